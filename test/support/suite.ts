@@ -1,24 +1,44 @@
 /**
- * The two suites. `npm test` takes a part of what is random or long and has to be quick; `npm run test:slow` takes all of it. A test file
- * that asks here how much is wanted runs in both (vitest.config.ts sees that it imports this one).
+ * Sizes and seeds for the three ways to run tests:
+ *
+ * - `npm test`, the quick suite: a sample of each random or long test, with fixed seeds.
+ * - `npm run test:slow`, which the gate runs: more cases and real processes, with fixed seeds.
+ * - `npm run test:full`, which `.ci/run --full` runs: the long forms, with new seeds.
+ *
+ * A `*.test.ts` file that imports this module runs in all three (see vitest.config.ts).
  */
 import { test } from "vitest";
 
-/** True in `npm run test:slow`. */
+/** True in `npm run test:slow` and `npm run test:full`. */
 export const IS_SLOW: boolean = process.env["RAFTWORK_SLOW"] === "1";
 
-/** All of a list in the slow suite; in the quick one `count` of it, evenly spread from the first on. */
+/** True in `npm run test:full`. */
+export const IS_FULL: boolean = process.env["RAFTWORK_FULL"] === "1";
+
+/** The seed of a random test: `SEED` if it is set, a new one in the full suite, otherwise 1. Put it in the name of the test. */
+export function testSeed(): number {
+  const requested = process.env["SEED"];
+  if (requested !== undefined) return Number(requested);
+  return IS_FULL ? Date.now() % 1_000_000 : 1;
+}
+
+/** The whole list in the slow suite; `count` evenly spaced elements in the quick suite. */
 export function some<T>(all: readonly T[], count: number): T[] {
   const step = IS_SLOW ? 1 : Math.max(1, all.length / count);
   return all.filter((_, at) => Math.floor(at / step) !== Math.floor((at - 1) / step));
 }
 
-/** Cases of a property test: all of them in the slow suite, a fifth in the quick one. */
+/** Number of cases of a property test: all of them in the slow suite, a fifth in the quick suite. */
 export function cases(count: number): number {
   return IS_SLOW ? count : Math.ceil(count / 5);
 }
 
-/** Declares a test that only the slow suite runs. */
+/** Declares a test that the quick suite leaves out. */
 export function slowTest(name: string, body: () => Promise<void> | void, timeoutMs?: number): void {
   if (IS_SLOW) test(name, body, timeoutMs);
+}
+
+/** Declares a test that only the full suite runs. */
+export function fullTest(name: string, body: () => Promise<void> | void, timeoutMs?: number): void {
+  if (IS_FULL) test(name, body, timeoutMs);
 }
