@@ -39,7 +39,7 @@ export class KnownCandidates implements CandidateSource {
 export class Discoveries implements CandidateSource {
   readonly #sources: readonly Discovery[];
   readonly #logger: Logger;
-  #subscriptions: ReadonlyArray<() => void> = [];
+  readonly #subscriptions: Array<() => void> = [];
   #hasBegun = false;
   /** Called when a source knows others than before. */
   onChange: () => void = () => {};
@@ -52,11 +52,6 @@ export class Discoveries implements CandidateSource {
   begin(self: DiscoveringNode): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
-    this.#subscriptions = this.#sources.map((source) =>
-      source.subscribe(() => {
-        this.onChange();
-      }),
-    );
     for (const source of this.#sources) void this.#start(source, self);
   }
 
@@ -66,11 +61,12 @@ export class Discoveries implements CandidateSource {
 
   /** Ends all sources. Idempotent. */
   async end(): Promise<void> {
-    for (const unsubscribe of this.#subscriptions) unsubscribe();
-    this.#subscriptions = [];
     if (!this.#hasBegun) return;
     this.#hasBegun = false;
-    const stopped = await Promise.allSettled(this.#sources.map(async (source) => source.stop()));
+    const stopped = await Promise.allSettled([
+      ...this.#subscriptions.splice(0).map(async (unsubscribe) => unsubscribe()),
+      ...this.#sources.map(async (source) => source.stop()),
+    ]);
     for (const outcome of stopped) {
       if (outcome.status === "fulfilled") continue;
       this.#logger.warn({ err: outcome.reason as unknown }, "a discovery did not stop in order");
@@ -79,12 +75,22 @@ export class Discoveries implements CandidateSource {
 
   async #start(source: Discovery, self: DiscoveringNode): Promise<void> {
     try {
+      this.#subscriptions.push(source.subscribe(this.#changed));
       await source.start(self);
-      this.onChange();
+      this.#changed();
     } catch (error) {
       this.#logger.warn({ err: error }, "a discovery does not work; this node goes on without it");
     }
   }
+
+  /** Sources call this from their own timers and sockets, where an error would end the process. */
+  readonly #changed = (): void => {
+    try {
+      this.onChange();
+    } catch (error) {
+      this.#logger.warn({ err: error }, "failed to apply a change reported by discovery");
+    }
+  };
 
   /** A source of the user's may throw, or name what is no address: whoever dials says so. */
   #peersOf(source: Discovery): string[] {

@@ -6,7 +6,6 @@
  */
 import { readFile } from "node:fs/promises";
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { formatAddress } from "../../transport/address.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { type Candidate, CandidateList, type Discovery } from "./source.ts";
@@ -22,22 +21,11 @@ export interface KubernetesDiscoveryOptions {
   readonly logger: Logger;
 }
 
-/** The parts of an EndpointSlice that are looked at. */
-export interface EndpointSlice {
-  readonly metadata?: { readonly name?: string };
-  readonly ports?: ReadonlyArray<{ readonly name?: string; readonly port?: number }>;
-  readonly endpoints?: ReadonlyArray<{
-    readonly addresses: readonly string[];
-    readonly hostname?: string;
-    readonly conditions?: { readonly serving?: boolean; readonly terminating?: boolean };
-  }>;
-}
-
 /** The parts of the client library that are used; its own types would make it a dependency of ours. */
 interface Informer {
-  on(event: "add" | "update" | "delete", listener: (slice: EndpointSlice) => void): void;
+  on(event: "add" | "update" | "delete", listener: () => void): void;
   on(event: "error", listener: (error: unknown) => void): void;
-  list(): readonly EndpointSlice[];
+  list(): readonly unknown[];
   start(): Promise<void>;
   stop(): Promise<void>;
 }
@@ -71,11 +59,21 @@ export class KubernetesDiscovery implements Discovery {
   }
 
   async start(): Promise<void> {
+    const { candidatesOf } = await import("./endpoint-slice.ts");
+    const { service, port, logger } = this.#options;
+    const read = (slice: unknown): Candidate[] => {
+      try {
+        return candidatesOf(slice, port);
+      } catch (error) {
+        logger.warn({ service, err: error }, "ignoring a malformed EndpointSlice");
+        return [];
+      }
+    };
     const informer = await this.#makeInformer();
     this.#informer = informer;
     const changed = (): void => {
       this.#said = null;
-      this.#list.set(candidatesOf(informer.list(), this.#options.port));
+      this.#list.set(informer.list().flatMap(read));
     };
     for (const event of ["add", "update", "delete"] as const) informer.on(event, changed);
     informer.on("error", (error) => {
@@ -140,25 +138,6 @@ export class KubernetesDiscovery implements Discovery {
       api.listNamespacedEndpointSlice({ namespace, labelSelector });
     return client.makeInformer(config, path, list, labelSelector);
   }
-}
-
-/** Nodes of all slices: an endpoint may be in two of them, and each family of addresses has its own. */
-export function candidatesOf(slices: readonly EndpointSlice[], portName: string): Candidate[] {
-  return slices.flatMap(({ ports = [], endpoints = [] }) => {
-    const port = (ports.find(({ name }) => name === portName) ?? onlyOne(ports))?.port;
-    if (port === undefined) return [];
-    return endpoints.flatMap(({ addresses, hostname, conditions }) => {
-      const [host] = addresses;
-      // What a missing condition means stands in the API: serving, and not terminating.
-      if (host === undefined || conditions?.terminating === true) return [];
-      const address = formatAddress({ host, port });
-      return [hostname === undefined ? { address } : { address, nodeId: hostname }];
-    });
-  });
-}
-
-function onlyOne<T>(list: readonly T[]): T | undefined {
-  return list.length === 1 ? list[0] : undefined;
 }
 
 async function ownNamespace(): Promise<string> {

@@ -100,16 +100,27 @@ export class MdnsDiscovery implements Discovery {
 
   #ask(): void {
     const { scheduler } = this.#options;
-    this.#open();
-    for (const socket of this.#sockets.values()) {
-      socket.query([{ name: this.#type, type: "PTR" }], () => {});
-    }
-    this.#forgetSilent();
+    this.#guard(() => {
+      this.#open();
+      for (const socket of this.#sockets.values()) {
+        socket.query([{ name: this.#type, type: "PTR" }], () => {});
+      }
+      this.#forgetSilent();
+    });
     const pause = ASK_AGAIN_MS[Math.min(this.#asked, ASK_AGAIN_MS.length - 1)] ?? 0;
     this.#asked += 1;
     this.#timer = scheduler.setTimeout(() => {
       this.#ask();
     }, pause);
+  }
+
+  /** Runs the callback of a timer or socket, where an error would end the process. */
+  #guard(callback: () => void): void {
+    try {
+      callback();
+    } catch (error) {
+      this.#options.logger.warn({ err: error }, "multicast DNS discovery failed; retrying");
+    }
   }
 
   /** One socket for each interface that is there: a single one sends on one of them only, and stays deaf where one comes back. */
@@ -137,11 +148,13 @@ export class MdnsDiscovery implements Discovery {
         logger.debug({ interface: address, err: error }, "multicast DNS");
       });
       socket.on("query", ({ questions }) => {
-        const isAsked = questions?.some(({ name }) => name.toLowerCase() === this.#type);
-        if (isAsked === true) socket.respond({ answers: this.#answers(TTL_S) }, () => {});
+        this.#guard(() => {
+          const isAsked = questions?.some(({ name }) => name.toLowerCase() === this.#type);
+          if (isAsked === true) socket.respond({ answers: this.#answers(TTL_S) }, () => {});
+        });
       });
       socket.on("response", (packet) => {
-        this.#heard(packet);
+        this.#guard(() => this.#heard(packet));
       });
     }
   }
