@@ -3,40 +3,48 @@ import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import LongestFirst from "./test/support/longest-first.ts";
 
+// The three suites are described in test/support/suite.ts.
 const isSlow = process.env["RAFTWORK_SLOW"] === "1";
-/** What a test file imports that asks how much is wanted: test/support/suite.ts, or what stands on it. */
-const ASKS = /from "[./\w]*\/(suite|seeds|modes|fuzz)\.ts"/;
+const isFull = process.env["RAFTWORK_FULL"] === "1";
+/** Matches a quick test that has a longer form: it imports suite.ts, or a module built on it. */
+const HAS_LONG_FORM = /from "[./\w]*\/(suite|seeds|modes|fuzz)\.ts"/;
 const root = fileURLToPath(new URL("test/", import.meta.url));
 const files = readdirSync(root, { recursive: true, encoding: "utf8" });
 
-/** They take the handlers of the whole process away, also those of nodes that other files have left, or measure its memory. */
-const alone = [
+/** Quick tests that need a process of their own: they replace its error handlers or measure its memory. */
+const ISOLATED = [
   "fuzz/bytes.test.ts",
   "transport/hostile.test.ts",
   "workflow/hostile.test.ts",
   "workflow/rejections.test.ts",
 ];
 
-/** Of the slow suite: what measures time or memory, or does as much as it can in a given time. CI runs no more than one other file beside it. */
+/** Slow tests that measure memory, and fuzzers. */
 const MEASURED =
   /^(endurance|fuzz|util)\/|^packages\/(opening|resident-bytes)\.|^runtime\/(bulk|many-runs|sleepers|waiting-starts)\./;
-/** Of the slow suite: real processes, disks and clocks. Much of their time is waiting. */
+/** Slow tests with real processes, disks and clocks. They spend much of their time waiting. */
 const REAL =
-  /^(ai|cli|crash|examples|gen|packages|page|processes|runtime|server|transport)\b|^cluster\/ending\.|^storage\/kill\./;
-/** Of the slow suite: it counts the objects of its process. */
+  /^(ai|cli|crash|examples|gen|packages|page|processes|released|runtime|server|transport)\b|^cluster\/ending\.|^storage\/kill\./;
+/** A slow test that counts the objects of its process. */
 const COUNTING = "cluster/ancestors-graft.test.ts";
 
-/** CI runs both suites, and the projects of the slow one side by side (.ci/run). */
+function isInSlowSuite(file: string): boolean {
+  if (file.endsWith(".slow.ts")) return true;
+  if (file.endsWith(".full.ts")) return isFull;
+  if (!file.endsWith(".test.ts") || (file.startsWith("fuzz/") && !isFull)) return false;
+  return HAS_LONG_FORM.test(readFileSync(root + file, "utf8"));
+}
+
+/** The project of a file, or null if this suite does not run it. `.ci/run` runs the projects of the slow suite in two lanes. */
 function projectOf(file: string): string | null {
   if (!isSlow) {
     if (!file.endsWith(".test.ts")) return null;
-    return alone.includes(file) ? "alone" : "shared";
+    return ISOLATED.includes(file) ? "alone" : "shared";
   }
-  const isLonger = file.endsWith(".test.ts") && ASKS.test(readFileSync(root + file, "utf8"));
-  if (!isLonger && !file.endsWith(".slow.ts")) return null;
+  if (!isInSlowSuite(file)) return null;
   if (MEASURED.test(file)) return "measured";
   if (REAL.test(file)) return "real";
-  return isLonger && file !== COUNTING ? "shared" : "alone";
+  return file.endsWith(".test.ts") && ![COUNTING, ...ISOLATED].includes(file) ? "shared" : "alone";
 }
 
 const projects = new Map<string, string[]>([["shared", []]]);
@@ -61,11 +69,14 @@ export default defineConfig({
     env: { RAFTWORK_RAFT_HOST: "inline" },
     pool: "forks",
     maxWorkers: 2,
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
+    // Timeouts only catch a test that hangs; a busy machine must not reach them.
+    testTimeout: 300_000,
+    hookTimeout: 300_000,
+    expect: { poll: { timeout: 120_000 } },
+    setupFiles: ["./test/support/setup.ts"],
     // Unhandled rejections and uncaught exceptions fail the run: that is how a lost promise is found.
     dangerouslyIgnoreUnhandledErrors: false,
-    reporters: ["default", "./test/support/reporter.ts"],
+    reporters: [isSlow ? "default" : "minimal", "./test/support/reporter.ts"],
     sequence: { sequencer: LongestFirst },
     // What one file has loaded and compiled serves the next one: a quarter of the time. The other projects have a process for each file.
     projects: [...projects].map(([name, include]) => ({

@@ -1,10 +1,15 @@
-/** Seeds of tests on whole clusters: a few for the suite, many others where a minute does not matter (`npm run test:slow`). */
+/** Seeds for tests of whole clusters. */
+import { IS_FULL, IS_SLOW, testSeed } from "../support/suite.ts";
 
-const IS_SLOW = process.env["RAFTWORK_SLOW"] === "1";
-const SLOW_SEEDS = Number(process.env["SEEDS"] ?? 5);
+const FULL_SEEDS = Number(process.env["SEEDS"] ?? 5);
 
-/** So many seeds from 1 on, or those of the slow suite behind them: `slowCount`, or as many as the environment says. */
-export function seeds(count: number, slowCount: number = SLOW_SEEDS): number[] {
-  const length = IS_SLOW ? slowCount : count;
-  return Array.from({ length }, (_, at) => (IS_SLOW ? count : 0) + at + 1);
+/**
+ * The quick suite gets seeds 1 to `count`. The full suite gets the `fullCount` seeds after those and a new one; the gate gets the first
+ * two fifths of the `fullCount`.
+ */
+export function seeds(count: number, fullCount: number = FULL_SEEDS): number[] {
+  if (!IS_SLOW) return Array.from({ length: count }, (_, at) => at + 1);
+  const length = IS_FULL ? fullCount : Math.ceil((2 * fullCount) / 5);
+  const fixed = Array.from({ length }, (_, at) => count + at + 1);
+  return IS_FULL ? [...new Set([...fixed, testSeed()])] : fixed;
 }

@@ -1,32 +1,31 @@
 /** What all fuzzers have in common: seeds, time, and what is done to bytes that were right. */
 import * as fc from "fast-check";
-import { IS_SLOW } from "../support/suite.ts";
+import { IS_FULL, testSeed } from "../support/suite.ts";
 
-/** One fuzzer at most, in the suite and in the slow one. */
+/** Time limit of one fuzzer in the full suite. */
 const TIME_MS = 2000;
 
-/** Seeds of a fuzzer: one in the suite, others in the slow one; `SEED` asks for one. */
+/** Seed 1 in the quick suite; seed 2 and a new one in the full suite; only `SEED` if that is set. */
 export function fuzzSeeds(): number[] {
-  const asked = process.env["SEED"];
-  if (asked !== undefined) return [Number(asked)];
-  return IS_SLOW ? [2, Date.now() % 2 ** 31] : [1];
+  return IS_FULL && process.env["SEED"] === undefined ? [2, testSeed()] : [testSeed()];
 }
 
 /**
- * A quarter of so many inputs in the quick suite, a hundred times as many in the slow one, or as many as there is time for; those that take whole runs have
- * more of it in the slow one.
+ * The quick suite tries a quarter of `inputs`, however long that takes. The full suite tries a hundred times `inputs`, or as many as fit
+ * into `timeFactor` times the time limit.
  */
-export function fuzzing<T>(seed: number, inputs: number, slowFactor = 1): fc.Parameters<T> {
+export function fuzzing<T>(seed: number, inputs: number, timeFactor = 1): fc.Parameters<T> {
+  if (!IS_FULL) return { seed, numRuns: Math.ceil(inputs / 4) };
   return {
     seed,
-    numRuns: IS_SLOW ? 100 * inputs : Math.ceil(inputs / 4),
-    interruptAfterTimeLimit: IS_SLOW ? TIME_MS * slowFactor : TIME_MS,
+    numRuns: 100 * inputs,
+    interruptAfterTimeLimit: TIME_MS * timeFactor,
     markInterruptAsFailure: false,
   };
 }
 
-/** Time for a test that runs one fuzzer, with its making smaller of what it has found. */
-export const FUZZ_TEST_MS: number = 10 * TIME_MS + 60_000;
+/** Timeout of a test that runs one fuzzer and shrinks what it finds. */
+export const FUZZ_TEST_MS = 300_000;
 
 /** Varints that promise much: 2^31, 2^32 - 1, 2^40, 2^53, 2^63, and one that does not end. */
 const HUGE = [

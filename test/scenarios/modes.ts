@@ -7,7 +7,7 @@ import type { AnyWorkflow } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
 import { expect, test } from "vitest";
 import { type ClusterMode, ClusterRuntime } from "../support/cluster-runtime.ts";
-import { IS_SLOW } from "../support/suite.ts";
+import { IS_FULL, IS_SLOW, testSeed } from "../support/suite.ts";
 import { EXCEPTIONS } from "./exceptions.ts";
 
 export type ModeName = "M1" | "M1 replay" | "M2" | "M3" | "M4" | "M5";
@@ -23,8 +23,9 @@ export interface Mode {
   readonly lateMs: number;
 }
 
-/** The slow suite kills at many more moments. */
-const KILL_SEEDS = IS_SLOW ? Array.from({ length: 12 }, (_, at) => at + 2) : [1];
+/** Each seed kills the leader at other moments. */
+const FULL_SEEDS = [...new Set([...Array.from({ length: 12 }, (_, at) => at + 2), testSeed()])];
+const KILL_SEEDS = IS_FULL ? FULL_SEEDS : IS_SLOW ? [2, 3, 4] : [1];
 const LATE_MS = 100;
 const FAILOVER_MS = 1500;
 

@@ -1,3 +1,6 @@
+/** Number of events of the core simulator within which its known seeds catch their bugs. */
+export const KNOWN_EVENTS = 5000;
+
 /**
  * Seeds that have caught a planted bug, by the mutant's name: tried before all others. `npm run sim:mutants -- --search --seeds` prints them. One
  * that does not see its bug any more costs a second; the search then begins with the first seed.

@@ -5,7 +5,7 @@
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { type Effort, type Fate, fateOf } from "./fate.ts";
-import { KNOWN_SEEDS } from "./known-seeds.ts";
+import { KNOWN_EVENTS, KNOWN_SEEDS } from "./known-seeds.ts";
 import type { Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
 
@@ -14,7 +14,7 @@ const { values } = parseArgs({
     only: { type: "string" },
     // Seeds are the same each time; how long it takes to come to the one that sees a bug is up to the machine.
     seconds: { type: "string", default: "600" },
-    events: { type: "string", default: "5000" },
+    events: { type: "string", default: String(KNOWN_EVENTS) },
     from: { type: "string", default: "1" },
     // Runs the simulator also where a scenario is known to catch the bug.
     simulate: { type: "boolean", default: false },
@@ -58,6 +58,9 @@ async function work(): Promise<void> {
     const seeds = scenario === undefined || values.simulate ? `${fate.seeds} seeds` : "scenario";
     const verdict = fate.isCaught ? "caught  " : "SURVIVED";
     console.log(`${verdict} ${listed.name} | ${seeds}, ${seconds} s | ${fate.by}`);
+    if (fate.seed !== undefined && fate.seed !== KNOWN_SEEDS[listed.name]) {
+      console.log(`         put seed ${fate.seed} into known-seeds.ts, so that the gate runs it`);
+    }
   }
 }
 

@@ -1,0 +1,40 @@
+// Goal: the gate notices every planted bug that a simulator can see, and gives the same answer each time. Method: the seeds that catch the
+// planted bugs, and the first seeds of each simulator, run on the real sources. `.ci/run --full simulators` tries new seeds.
+import { expect, test } from "vitest";
+import { runSeed } from "./core/run-seed.ts";
+import { runHostSeed } from "./host/run-seed.ts";
+import { KNOWN_EVENTS, KNOWN_SEEDS } from "./mutants/known-seeds.ts";
+import { MUTANTS } from "./mutants/mutants.ts";
+import { runSeed as runOneNodeSeed } from "./one-node.ts";
+
+function knownSeeds(wanted: "core" | "host"): number[] {
+  const seeds = MUTANTS.filter(({ simulator = "core" }) => simulator === wanted).flatMap(
+    ({ name }) => KNOWN_SEEDS[name] ?? [],
+  );
+  return [...new Set(seeds)];
+}
+
+function range(first: number, count: number): number[] {
+  return Array.from({ length: count }, (_, at) => first + at);
+}
+
+test.each([
+  ...knownSeeds("core").map((seed) => ({ seed, events: KNOWN_EVENTS })),
+  ...range(1, 100).map((seed) => ({ seed, events: 20_000 })),
+])("a Raft group is safe and heals (SEED=$seed, $events events)", (options) => {
+  const result = runSeed(options);
+  expect(result.isGood ? "" : result.report).toBe("");
+});
+
+test.each([...new Set([...knownSeeds("host"), ...range(1, 30)])])(
+  "a cluster of whole nodes is safe and heals (SEED=%d)",
+  async (seed) => {
+    const result = await runHostSeed({ seed });
+    expect(result.isGood ? "" : result.report).toBe("");
+  },
+);
+
+// one-node.test.ts has the first hundred.
+test.each(range(101, 200))("a node that crashes loses nothing (SEED=%d)", async (seed) => {
+  expect((await runOneNodeSeed(seed)).violations).toEqual([]);
+});
