@@ -318,11 +318,18 @@ describe("documents", () => {
     expect(wrong).toEqual([]);
   });
 
-  test("the README names every page of the guide", () => {
-    const text = read("README.md");
+  test("examples/README.md names every example", () => {
+    const text = read("examples/README.md");
+    const examples = tracked("examples/[0-9]*.ts").map((path) => path.slice("examples/".length));
+    expect(examples.length).toBeGreaterThan(10);
+    expect(examples.filter((name) => !text.includes(`](${name})`))).toEqual([]);
+  });
+
+  test("docs/README.md names every page of the guide", () => {
+    const text = read("docs/README.md");
     const pages = tracked("docs/guide/*.md", "docs/guide/**/*.md");
     expect(pages.length).toBeGreaterThan(10);
-    expect(pages.filter((path) => !text.includes(`](${path})`))).toEqual([]);
+    expect(pages.filter((path) => !text.includes(`](${path.slice("docs/".length)})`))).toEqual([]);
   });
 
   test("docs/internals/MAP.md names files and functions that exist", () => {
