@@ -6,9 +6,12 @@ import { CommandNotHandledError, CommandTimeoutError } from "../../src/errors/in
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
 import { TestCluster } from "../support/cluster.ts";
 
+/** No handler here does real I/O, so one that waits need not be given real time. */
+const NO_GRACE = { stepGrace: 0 };
+
 describe("a node that is alone", () => {
   test("carries a command out, gives its result with all that it can hold, and its error", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     const day = new Date(0);
     runtime.registerCommandHandler<{ by: number }>("add", ({ by }, { nodeId }) => {
       return { nodeId, sum: 40 + by, day };
@@ -26,7 +29,7 @@ describe("a node that is alone", () => {
   });
 
   test("says when it has no handler, after the time that its program has to register one", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     runtime.registerCommandHandler("known", () => {});
     const [outcome] = await runtime.broadcastCommand({ command: "unknown" });
     expect(outcome?.error).toBeInstanceOf(CommandNotHandledError);
@@ -34,14 +37,14 @@ describe("a node that is alone", () => {
   });
 
   test("a handler that is registered a moment after the node has opened is waited for", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     const asked = runtime.broadcastCommand({ command: "late" });
     runtime.registerCommandHandler("late", () => "here");
     expect(await asked).toEqual([{ nodeId: "test-node", result: "here" }]);
   });
 
   test("a handler that takes longer than the timeout is told to stop", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     let reason: unknown;
     runtime.registerCommandHandler("hang", (_params, { abortSignal }) => {
       return new Promise((_resolve, reject) => {
@@ -60,7 +63,7 @@ describe("a node that is alone", () => {
   });
 
   test("a handler that does not stop when its time is over holds up the next command, and is not overtaken", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     const done: string[] = [];
     let end = (): void => {};
     const atWork = new Promise<void>((resolve) => {
@@ -84,7 +87,7 @@ describe("a node that is alone", () => {
   });
 
   test("a command that its death has interrupted is carried out by the next life", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     const keys: string[] = [];
     let isStuck = true;
     const begun = new Promise<void>((resolve) => {
@@ -118,7 +121,7 @@ describe("a node that is alone", () => {
   });
 
   test("a second handler for a command is refused until the first one is taken away", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     const remove = runtime.registerCommandHandler("x", () => 1);
     expect(() => runtime.registerCommandHandler("x", () => 2)).toThrow(
       'Expected registerCommandHandler: command to be a command that has no handler on this node, got "x"',
@@ -129,7 +132,7 @@ describe("a node that is alone", () => {
   });
 
   test("what cannot be sent is refused by name", async () => {
-    await using runtime = await TestRuntime.open();
+    await using runtime = await TestRuntime.open(NO_GRACE);
     const send = (given: object): Promise<unknown> => runtime.broadcastCommand(given as never);
     await expect(send({})).rejects.toThrow("Expected broadcastCommand.command to be");
     await expect(send({ command: "x", timeout: "2h" })).rejects.toThrow("at most 1 h");

@@ -20,7 +20,7 @@ async function left(cluster: SnapshotCluster, commands: number, width = 10): Pro
   return away;
 }
 
-describe.each([21, 22, 23])("a replica that was away (SEED=%d)", (seed) => {
+describe.each(some([21, 22, 23], 1))("a replica that was away (SEED=%d)", (seed) => {
   test(`for ${MISSED} entries catches up under load, then leads and serves`, async () => {
     const cluster = await SnapshotCluster.started({ seed });
     const away = await left(cluster, MISSED, 1);

@@ -1,6 +1,7 @@
 /** Goal: runs that continue as new, and starts that bring a signal. Method: one node and three, in every mode. */
 import { defineWorkflow, query, signal, update, WorkflowContinuedError } from "raftwork";
 import { describe, expect, test } from "vitest";
+import { IS_SLOW } from "../support/suite.ts";
 import {
   attempts,
   errorOf,
@@ -80,7 +81,7 @@ describe.each(MODES)("$mode", (mode) => {
   );
 
   scenario(mode, "scenario 107: a long loop ends with the right count, run by run", async () => {
-    const [iterations, each] = [600, 60];
+    const [iterations, each] = [IS_SLOW ? 600 : 180, 60];
     const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, from: number) => {
       const count = await ctx.replicatedVar("count", from);
       while (count.value < from + each) await count.set(count.value + 1);

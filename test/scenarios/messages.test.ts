@@ -1,29 +1,28 @@
 /** Goal: scenarios of timers, signals and cancellation. Method: one node and three, in every mode. */
 import { defineWorkflow, matchesError, type WorkflowContext } from "raftwork";
 import { describe, expect } from "vitest";
+import { cases } from "../support/suite.ts";
 import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
 const HOUR = 3_600_000;
 
 describe.each(MODES)("$mode", (mode) => {
-  scenario(
-    mode,
-    "scenario 43: no sleep ends early, in fifty runs of twenty at a time",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, seed: number) => {
-        const from = ctx.now();
-        const sleeps = Array.from({ length: 20 }, async (_, at) => {
-          const ms = 10 + ((seed * 7 + at * 13) % 41);
-          await ctx.sleep(ms);
-          return ctx.now() - from - ms;
-        });
-        return Math.min(...(await Promise.all(sleeps)));
+  scenario(mode, "scenario 43: no sleep ends early, in many runs of twenty at a time", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, seed: number) => {
+      const from = ctx.now();
+      const sleeps = Array.from({ length: 20 }, async (_, at) => {
+        const ms = 10 + ((seed * 7 + at * 13) % 41);
+        await ctx.sleep(ms);
+        return ctx.now() - from - ms;
       });
-      await using runtime = await openIn(mode, [workflow]);
-      const runs = Array.from({ length: 50 }, (_, seed) => runtime.runWorkflow(workflow, seed));
-      for (const early of await Promise.all(runs)) expect(early).toBeGreaterThanOrEqual(0);
-    },
-  );
+      return Math.min(...(await Promise.all(sleeps)));
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const runs = Array.from({ length: cases(50) }, (_, seed) =>
+      runtime.runWorkflow(workflow, seed),
+    );
+    for (const early of await Promise.all(runs)) expect(early).toBeGreaterThanOrEqual(0);
+  });
 
   scenario(
     mode,

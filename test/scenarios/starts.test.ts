@@ -3,6 +3,7 @@ import { defineWorkflow, InvalidArgumentError, signal } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { z } from "zod";
+import { cases } from "../support/suite.ts";
 import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (ctx, input: unknown) =>
@@ -207,14 +208,15 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 15: two hundred starts at once all complete, each once", async () => {
+  scenario(mode, "scenario 15: many starts at once all complete, each once", async () => {
+    const count = cases(200);
     await using runtime = await openIn(mode, [echo]);
-    const starts = Array.from({ length: 200 }, (_, at) => runtime.startWorkflow(echo, at));
+    const starts = Array.from({ length: count }, (_, at) => runtime.startWorkflow(echo, at));
     const runs = await Promise.all(starts);
-    expect(new Set(runs.map(({ workflowId }) => workflowId)).size).toBe(200);
+    expect(new Set(runs.map(({ workflowId }) => workflowId)).size).toBe(count);
     const results = await Promise.all(runs.map((run) => run.waitForCompletion()));
-    expect(results).toEqual(Array.from({ length: 200 }, (_, at) => at));
-    expect(runtime.executions("echo")).toBe(200);
+    expect(results).toEqual(Array.from({ length: count }, (_, at) => at));
+    expect(runtime.executions("echo")).toBe(count);
   });
 
   scenario(mode, "scenario 16: one name and version is registered once", async () => {

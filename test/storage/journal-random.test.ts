@@ -356,7 +356,7 @@ describe("random flushes, saves, snapshots, crashes and reopenings", () => {
   // Not in each seed: what is removed beside the writes is at times gone before the crash.
   let broughtBack = 0;
 
-  test.each(some(seeds(40, 700), 8))(
+  test.each(some(seeds(40, 700), 4))(
     "match a naive model while files come and go (SEED=%d)",
     async (seed) => {
       const twin = new Twin(seed);

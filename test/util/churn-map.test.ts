@@ -4,9 +4,10 @@ import { describe, expect, test } from "vitest";
 import { ChurnMap, ChurnSet } from "../../src/util/churn-map.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { SmallMap } from "../../src/util/small-map.ts";
+import { cases, testSeed } from "../support/suite.ts";
 
-const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));
-const STEPS = 5_000;
+const SEED = testSeed();
+const STEPS = cases(5_000);
 
 /** What is asked of all of them. */
 interface Tried {

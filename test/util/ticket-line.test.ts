@@ -2,8 +2,9 @@
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
 import { TicketLine } from "../../src/util/ticket-line.ts";
+import { testSeed } from "../support/suite.ts";
 
-const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));
+const SEED = testSeed();
 
 test(`gives what a map would, whatever the order (SEED=${SEED})`, () => {
   const random = new SeededRandom(SEED);

@@ -21,10 +21,11 @@ import { type Dice, diceFor } from "../simulation/core/dice.ts";
 import { seeds } from "../storage/support.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { finish } from "../support/log-node.ts";
+import { cases } from "../support/suite.ts";
 import { commandsOf, Harness } from "./harness.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
-const SEEDS = Number(process.env["SEEDS"] ?? 15);
+const SEEDS = Number(process.env["SEEDS"] ?? cases(15));
 const NODES = 3;
 const RUNS = ["x", "y", "z"];
 const ROUNDS = 250;

@@ -13,10 +13,11 @@ import { allRows, shownRuns } from "../machine/support/shown.ts";
 import { type Dice, diceFor } from "../simulation/core/dice.ts";
 import { seeds } from "../storage/support.ts";
 import { finish } from "../support/log-node.ts";
+import { cases } from "../support/suite.ts";
 import { StoreReplica } from "./store-replica.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
-const SEEDS = Number(process.env["SEEDS"] ?? 4);
+const SEEDS = Number(process.env["SEEDS"] ?? cases(4));
 const BATCHES = 80;
 const REPLICAS = 3;
 const MOVES_MAX = 5000;
