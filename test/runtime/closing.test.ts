@@ -37,7 +37,7 @@ test.each([1, 2, 5, 20, 100])(
 test("a close that is refused leaves the node as it is: signals still close it", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "raftwork-closing-"));
   const before = process.listenerCount("SIGTERM");
-  const runtime = await WorkflowRuntime.open({ dataDir, closeOn: ["SIGTERM"] });
+  const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "error", closeOn: ["SIGTERM"] });
   try {
     await expect(runtime.close({ drain: "soon" as "1s" })).rejects.toThrow("close.drain");
     expect(process.listenerCount("SIGTERM")).toBe(before + 1);

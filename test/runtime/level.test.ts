@@ -9,6 +9,7 @@ import { defineWorkflow, type WorkflowDefinition, WorkflowRuntime } from "../../
 import { slowTest } from "../support/suite.ts";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
+const QUIET = { logLevel: "error" } as const;
 let dataDir = "";
 
 beforeEach(async () => {
@@ -68,14 +69,14 @@ function line(process: ChildProcess, wanted: string): Promise<void> {
 describe("on disk", () => {
   test("runs end, and their results are there after a restart", async () => {
     {
-      await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [sum] });
+      await using runtime = await WorkflowRuntime.open({ ...QUIET, dataDir, workflows: [sum] });
       expect(runtime.nodeId).toBe("node-1");
       const runs = Array.from({ length: 50 }, (_, at) =>
         runtime.runWorkflow(sum, [at, 1, 2], { workflowId: `sum-${at}` }),
       );
       expect(await Promise.all(runs)).toEqual(Array.from({ length: 50 }, (_, at) => at + 3));
     }
-    await using runtime = await WorkflowRuntime.open({ dataDir });
+    await using runtime = await WorkflowRuntime.open({ ...QUIET, dataDir });
     expect(await runtime.getRun(sum, "sum-7").waitForCompletion()).toBe(10);
     await expect(runtime.getRun("sum-99").waitForCompletion()).rejects.toMatchObject({
       code: "ERR_WORKFLOW_NOT_FOUND",
@@ -89,32 +90,34 @@ describe("on disk", () => {
       return ctx.now() - before;
     });
     {
-      await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [nap] });
+      await using runtime = await WorkflowRuntime.open({ ...QUIET, dataDir, workflows: [nap] });
       await runtime.startWorkflow(nap, undefined, { workflowId: "nap" });
     }
-    await using runtime = await WorkflowRuntime.open({ dataDir });
+    await using runtime = await WorkflowRuntime.open({ ...QUIET, dataDir });
     runtime.registerWorkflow(nap);
     expect(await runtime.getRun(nap, "nap").waitForCompletion()).toBeGreaterThanOrEqual(300);
   });
 
   test("a directory in use is refused after lockTimeout, and free after close", async () => {
-    const runtime = await WorkflowRuntime.open({ dataDir });
-    await expect(WorkflowRuntime.open({ dataDir, lockTimeout: 50 })).rejects.toMatchObject({
+    const runtime = await WorkflowRuntime.open({ ...QUIET, dataDir });
+    await expect(
+      WorkflowRuntime.open({ ...QUIET, dataDir, lockTimeout: 50 }),
+    ).rejects.toMatchObject({
       code: "ERR_DATA_DIR_LOCKED",
     });
     await runtime.close();
     await runtime.close();
-    const again = await WorkflowRuntime.open({ dataDir });
+    const again = await WorkflowRuntime.open({ ...QUIET, dataDir });
     await again.close();
   });
 
   test("opening that fails leaves the directory free", async () => {
-    const first = await WorkflowRuntime.open({ dataDir, nodeId: "one" });
+    const first = await WorkflowRuntime.open({ ...QUIET, dataDir, nodeId: "one" });
     await first.close();
-    await expect(WorkflowRuntime.open({ dataDir, nodeId: "two" })).rejects.toMatchObject({
+    await expect(WorkflowRuntime.open({ ...QUIET, dataDir, nodeId: "two" })).rejects.toMatchObject({
       code: "ERR_DATA_DIR_MISMATCH",
     });
-    const again = await WorkflowRuntime.open({ dataDir, nodeId: "one" });
+    const again = await WorkflowRuntime.open({ ...QUIET, dataDir, nodeId: "one" });
     await again.close();
   });
 });

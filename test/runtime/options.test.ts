@@ -1,5 +1,5 @@
 /** Goal: every option shows its effect. Those of memory and retention are in memory.test.ts, of histories in calls.test.ts. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { defaultLogger, type LogLevel } from "../../src/runtime/host/logging.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
@@ -41,6 +41,16 @@ function recorder(lines: string[], fields: object = {}): Logger {
     error: write("error"),
     child: (more) => recorder(lines, { ...fields, ...more }),
   };
+}
+
+/** Collects process warnings instead of printing them, until the test ends. */
+function captureWarnings(): string[] {
+  const warnings: string[] = [];
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation((warning) => {
+    warnings.push(String(warning));
+  });
+  onTestFinished(() => spy.mockRestore());
+  return warnings;
 }
 
 describe("calls", () => {
@@ -168,9 +178,7 @@ describe("execution", () => {
     const methods = { debug: throwing, info: throwing, warn: throwing, error: throwing };
     const given: Logger = { ...methods, child: throwing };
     const { logger } = checkOptions({ dataDir: "/nowhere", logger: given }, {});
-    const told: string[] = [];
-    const listener = (warning: Error): number => told.push(warning.message);
-    process.on("warning", listener);
+    const warnings = captureWarnings();
     const world = makeWorld();
     const runtime = await openNode(world, { workflows: ALL, logger });
     const fatal: unknown[] = [];
@@ -178,9 +186,8 @@ describe("execution", () => {
     runtime.events.on("workflowStarted", throwing);
     expect(await within(world, runtime.runWorkflow(echo, 1))).toBe(1);
     await within(world, runtime.close());
-    process.off("warning", listener);
     expect(fatal).toEqual([]);
-    expect(told[0]).toContain("disk full");
+    expect(warnings[0]).toContain("disk full");
   });
 
   test("logger: one that is async and rejects costs its lines, and not the process", async () => {
@@ -190,9 +197,10 @@ describe("execution", () => {
     const methods = { debug: rejecting, info: rejecting, warn: rejecting, error: rejecting };
     const given: Logger = { ...methods, child: () => given };
     const { logger } = checkOptions({ dataDir: "/nowhere", logger: given }, {});
-    const told = new Promise<Error>((resolve) => process.once("warning", resolve));
+    const warnings = captureWarnings();
     logger.child({}).warn({}, "a line");
-    expect((await told).message).toBe("The logger of Raftwork threw: no connection");
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(warnings).toEqual(["The logger of Raftwork threw: no connection"]);
   });
 
   test("the default logger writes every error, odd ones too, and never throws", () => {
@@ -210,7 +218,9 @@ describe("execution", () => {
     for (const err of [...odd, new Error("outer", { cause: proxy })]) {
       logger.child({ run: 1 }).warn({ err }, "odd");
     }
+    const warnings = captureWarnings();
     logger.warn(proxy, "no fields");
+    expect(warnings).toEqual([expect.stringContaining("revoked")]);
     expect(lines).toHaveLength(5);
     for (const line of lines) expect(JSON.parse(line)).toMatchObject({ run: 1, msg: "odd" });
     expect(lines[0]).toContain("frozen");

@@ -171,10 +171,10 @@ describe("starting", () => {
     expect(await within(world, runtime.runWorkflow("echo", 5))).toEqual(["second", 5]);
     expect(await within(world, runtime.runWorkflow("echo", 5, { version: 1 }))).toBe(5);
     for (const call of [
-      runtime.startWorkflow("nobody", 1),
-      runtime.startWorkflow("echo", 1, { version: 9 }),
+      () => runtime.startWorkflow("nobody", 1),
+      () => runtime.startWorkflow("echo", 1, { version: 9 }),
     ]) {
-      expect(await codeOf(world, call)).toBe("ERR_WORKFLOW_NOT_REGISTERED");
+      expect(await codeOf(world, call())).toBe("ERR_WORKFLOW_NOT_REGISTERED");
     }
     await within(world, runtime.close());
   });

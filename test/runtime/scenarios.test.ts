@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { defineWorkflow, WorkflowRuntime } from "../../src/index.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
 let dataDir = "";
@@ -50,12 +51,18 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
     };
     process.on("warning", listener);
     {
-      await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [sleeper], replay });
+      await using runtime = await WorkflowRuntime.open({
+        dataDir,
+        logLevel: "error",
+        workflows: [sleeper],
+        replay,
+      });
       const days = 24 * 3_600_000;
       for (const ms of [2 ** 31 - 1, 2 ** 31, 60 * days, 365 * days]) {
         const run = await runtime.startWorkflow(sleeper, ms);
-        const { pendingOperations } = await run.describe();
-        expect(pendingOperations).toMatchObject([{ key: "sleep#0" }]);
+        await expect
+          .poll(async () => (await run.describe()).pendingOperations, EVENTUALLY)
+          .toMatchObject([{ key: "sleep#0" }]);
       }
       expect(await runtime.runWorkflow(sleeper, 5)).toBeGreaterThanOrEqual(5);
     }

@@ -45,6 +45,8 @@ describe("unhandled rejections", () => {
       await ctx.sleep(1000);
       return failing.catch((error: Error) => `caught ${error.name}`);
     });
+    // Without a listener Node prints a warning for a rejection that is handled late.
+    process.once("rejectionHandled", () => {});
     const node = await Harness.open({ workflows: [workflow], logger });
     expect(await node.run(workflow, undefined, { workflowId: "late" })).toBe(
       "caught StepFailedError",

@@ -8,6 +8,7 @@ import { cp, mkdtemp, open, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
@@ -30,7 +31,7 @@ afterEach(async () => {
   await rm(dataDir, { recursive: true, force: true });
 });
 
-function start(show: string, stderr: number | "inherit" = "inherit"): ChildProcess {
+function start(show: string, stderr: number | "inherit" | "pipe" = "inherit"): ChildProcess {
   const child = spawn(process.execPath, [CHILD, show, dataDir], {
     stdio: ["ignore", "pipe", stderr],
   });
@@ -147,7 +148,7 @@ test("another process is refused while the directory is open in a thread", async
   );
   child.kill("SIGKILL");
   await once(child, "close");
-  const runtime = await WorkflowRuntime.open({ dataDir });
+  const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "error" });
   await runtime.close();
 });
 
@@ -156,7 +157,7 @@ test("where there is no file to start a thread from, that is said", async () => 
   await expect(
     WorkflowRuntime.open({ dataDir, raftHost: "thread", logLevel: "silent" }),
   ).rejects.toThrow(PackageIncompleteError);
-  const runtime = await WorkflowRuntime.open({ dataDir, raftHost: "inline" });
+  const runtime = await WorkflowRuntime.open({ dataDir, raftHost: "inline", logLevel: "error" });
   await runtime.close();
 });
 
@@ -216,8 +217,10 @@ test("what one thread writes is read by the one that had opened the database fir
   expect(database.get("b")).toBe(undefined);
   await writer.close();
   expect(database.get("a")).toStrictEqual(Buffer.from([1]));
-  const child = start("holds");
-  const [code] = await once(child, "close");
+  const child = start("holds", "pipe");
+  if (child.stderr === null) throw new Error("the child has no stderr");
+  const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, "close")]);
+  expect(stderr).toContain("ERR_DATA_DIR_LOCKED");
   expect(code).not.toBe(0);
   await database.close();
   await directory.close();
