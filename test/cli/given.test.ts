@@ -46,8 +46,10 @@ test("a day that is none is no last day of a token", () => {
 });
 
 test("a length may have a blank before its unit", () => {
+  const before = Date.now();
   const since = Number(queryOf({ since: "2 h" })["startedAfter"]);
-  expect(Math.abs(Date.now() - 7_200_000 - since)).toBeLessThan(60_000);
+  expect(since).toBeGreaterThanOrEqual(before - 7_200_000);
+  expect(since).toBeLessThanOrEqual(Date.now() - 7_200_000);
 });
 
 test("a queue may be called anything", async () => {

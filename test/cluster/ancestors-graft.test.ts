@@ -189,15 +189,18 @@ test("F19: who asks, subscribes and waits, however often, leaves nothing behind"
 
 test("F20: a node is ready when it has all that was committed, and not while it knows of no leader", async () => {
   const [at] = await started(5, { workflows: [counting] });
+  // Health uses the system's clock and timers, not those of the cluster.
+  vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+  });
   const health = new Health(new ServedNode(at.node("n1"), at.core("n1")));
   expect(await at.wait(health.look())).toMatchObject({ ready: true });
   for (const nodeId of ["n2", "n3"]) at.kill(nodeId);
   await at.until(() => at.node("n1").cluster.info().leaderNodeId === null);
   // Events tell of it a moment later.
   await at.advance(100);
-  const later = Date.now() + 60_000;
-  const clock = vi.spyOn(Date, "now").mockImplementation(() => later);
-  onTestFinished(() => clock.mockRestore());
+  vi.setSystemTime(Date.now() + 60_000);
   const { ready, checks } = await at.wait(health.look());
   expect([ready, checks.node.ok, checks.leader.ok]).toEqual([false, true, false]);
   expect(checks.leader.say).toContain("n2, n3");

@@ -6,13 +6,12 @@ import { join } from "node:path";
 import { type GraphNodeContext, UnknownGraphNodeError, WorkflowRuntime } from "raftwork";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { slowTest } from "../support/suite.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
 
 interface Count {
   readonly n: number;
 }
 
-/** For a busy machine. */
-const PATIENCE = { timeout: 30_000, interval: 10 };
 let directory = "";
 let runtimes: WorkflowRuntime[] = [];
 
@@ -30,6 +29,7 @@ async function open(nodeId: string, known?: string): Promise<WorkflowRuntime> {
   const runtime = await WorkflowRuntime.open({
     nodeId,
     dataDir: join(directory, nodeId),
+    logLevel: "silent",
     listen: { host: "127.0.0.1", port: 0 },
     ...(known !== undefined && { cluster: { join: [known] } }),
   });
@@ -43,7 +43,7 @@ function addressOf(runtime: WorkflowRuntime): Promise<string> {
     const [member] = runtime.cluster.info().members;
     if (member === undefined) throw new Error("it is no member yet");
     return member.address;
-  }, PATIENCE);
+  }, EVENTUALLY);
 }
 
 const START = { initialState: { n: 0 }, initialNodes: [{ nodeName: "add", config: 3 }] };
@@ -90,7 +90,7 @@ slowTest(
     const run = await client.graph.startWorkflow<Count>({ ...START, workflowId: "three" });
     expect(await run.waitForCompletion()).toEqual({ n: 4 });
     const keys = [0, 1, 2, 3].map((at) => `step:add#${at}`);
-    await expect.poll(() => [...seen.values()], PATIENCE).toEqual([keys, keys, keys]);
+    await expect.poll(() => [...seen.values()], EVENTUALLY).toEqual([keys, keys, keys]);
 
     const where = await client.graph.startWorkflow({
       initialState: {},
@@ -105,7 +105,7 @@ slowTest(
       workflowId: "long",
     });
     await expect
-      .poll(async () => (await long.getStatus()).executed.length, PATIENCE)
+      .poll(async () => (await long.getStatus()).executed.length, EVENTUALLY)
       .toBeGreaterThan(3);
     await first.close();
     expect(await long.waitForCompletion()).toEqual({ n: 61 });
@@ -130,6 +130,10 @@ test("F7: a name that no member has is refused at the start, and when a node ret
 
 test("F21: a node that closes lets its graph nodes end, and its next life goes on without a failed attempt", async () => {
   const attempts: number[] = [];
+  let release = (): void => {};
+  const released = new Promise<void>((resolve) => {
+    release = resolve;
+  });
   const slow = (): {
     name: string;
     execute: (ctx: GraphNodeContext, state: Count) => Promise<object>;
@@ -137,17 +141,19 @@ test("F21: a node that closes lets its graph nodes end, and its next life goes o
     name: "add",
     execute: async ({ attempt, next }, { n }) => {
       attempts.push(attempt);
-      await new Promise((resolve) => {
-        setTimeout(resolve, 150);
-      });
+      await released;
       return { update: { n: n + 1 }, nextNodes: n < 2 ? [next("add")] : [] };
     },
   });
   const before = await open("n1");
   before.graph.registerNode(slow());
   await before.graph.startWorkflow({ ...START, workflowId: "closing" });
-  await expect.poll(() => attempts.length, PATIENCE).toBe(1);
-  await before.close();
+  await expect.poll(() => attempts.length, EVENTUALLY).toBe(1);
+  const closing = before.close({ drain: "1m" });
+  // The node still answers, because it waits for the graph node.
+  expect((await before.graph.getRun("closing").getStatus()).executed).toEqual([]);
+  release();
+  await closing;
   const after = await open("n1");
   after.graph.registerNode(slow());
   expect(await after.graph.getRun("closing").waitForCompletion()).toEqual({ n: 3 });

@@ -12,6 +12,7 @@ import { checkServeOptions, type ServeOptions } from "../../src/server/serve-opt
 import { newToken, Tokens } from "../../src/server/tokens.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { slowTest } from "../support/suite.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
 import { got, openServed, type Served } from "./support/served.ts";
 
 const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
@@ -161,7 +162,7 @@ slowTest(
     const cookie = { cookie: headers.get("set-cookie")?.split(";")[0] ?? "" };
     expect((await other.get("/me", cookie)).status).toBe(200);
     writeFileSync(file, tokens.read.line);
-    await expect.poll(async () => (await other.get("/me", cookie)).status).toBe(401);
+    await expect.poll(async () => (await other.get("/me", cookie)).status, EVENTUALLY).toBe(401);
     expect((await other.get("/me", bearer("read"))).status).toBe(200);
   },
 );

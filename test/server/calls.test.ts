@@ -79,9 +79,9 @@ test("cancel and terminate end a run, and say why", async () => {
   await start("c-4");
   expect((await served.post("/runs/c-3/cancel", { reason: "changed mind" })).status).toBe(204);
   expect((await served.post("/runs/c-4/terminate", { reason: "by mistake" })).status).toBe(204);
-  const cancelled = await served.get("/runs/c-3/result?wait=10s");
+  const cancelled = await served.get("/runs/c-3/result?wait=50s");
   expect(cancelled.body["status"]).toBe("cancelled");
-  const terminated = await served.get("/runs/c-4/result?wait=10s");
+  const terminated = await served.get("/runs/c-4/result?wait=50s");
   expect(terminated.body).toMatchObject({ status: "terminated", error: { message: "by mistake" } });
 });
 
@@ -90,7 +90,7 @@ test("a run that has ended starts again with what it had", async () => {
   const early = await served.post("/runs/c-5/rerun");
   expect([early.status, early.body["code"]]).toEqual([409, "ERR_WORKFLOW_ALREADY_STARTED"]);
   await served.post("/runs/c-5/signals/paid", { payload: "bad" });
-  const failed = await served.get("/runs/c-5/result?wait=10s");
+  const failed = await served.get("/runs/c-5/result?wait=50s");
   expect(failed.body["status"]).toBe("failed");
   const again = await served.post("/runs/c-5/rerun");
   expect([again.status, again.body]).toEqual([
@@ -98,7 +98,7 @@ test("a run that has ended starts again with what it had", async () => {
     { workflowId: "c-5", runNumber: 2, started: true },
   ]);
   await served.post("/runs/c-5/signals/paid", { payload: "good" });
-  const result = await served.get("/runs/c-5/result?wait=10s");
+  const result = await served.get("/runs/c-5/result?wait=50s");
   expect(result.body["value"]).toEqual({ input: { cents: 12 }, payment: "good" });
 });
 

@@ -9,6 +9,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { slowTest } from "../support/suite.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
 import { got } from "./support/served.ts";
 
 slowTest(
@@ -41,7 +42,10 @@ slowTest(
       });
 
     await expect
-      .poll(() => amber.cluster.info().members.filter(({ role }) => role === "voter").length)
+      .poll(
+        () => amber.cluster.info().members.filter(({ role }) => role === "voter").length,
+        EVENTUALLY,
+      )
       .toBe(2);
     const moved = await api("POST", "/transfer", { to: "birch", drain: "1s" });
     expect([moved.status, moved.body]).toEqual([200, { leaderNodeId: "birch" }]);
@@ -56,7 +60,7 @@ slowTest(
     expect(await api("POST", "/transfer", { to: "elm" })).toMatchObject({ status: 404 });
     expect(await api("DELETE", "/members/elm")).toMatchObject({ status: 404 });
     expect((await api("DELETE", "/members/birch")).status).toBe(204);
-    await expect.poll(() => amber.cluster.info().leaderNodeId).toBe("amber");
+    await expect.poll(() => amber.cluster.info().leaderNodeId, EVENTUALLY).toBe("amber");
     const last = await api("POST", "/leave", {});
     expect([last.status, last.body]).toMatchObject([409, { code: "ERR_LAST_MEMBER" }]);
     const audits = lines.filter(({ message }) => message === "audit").map(({ fields }) => fields);

@@ -3,7 +3,7 @@ import { defineWorkflow } from "raftwork";
 import type { FiguresAnswer, WorkflowsAnswer } from "raftwork/server";
 import { serve } from "raftwork/server";
 import * as v from "valibot";
-import { expect, test } from "vitest";
+import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import { figuresAnswer } from "../../src/server/answer-schemas.ts";
 import { ClusterFigures } from "../../src/server/cluster-figures.ts";
@@ -18,6 +18,15 @@ const HOUR_MS = 3_600_000;
 const hello = defineWorkflow({ name: "hello", version: 1 }, async (ctx) =>
   ctx.step("greet", () => "hello"),
 );
+
+// ClusterFigures also samples on a real interval, which would add samples to those that a test takes.
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+});
+
+afterEach(() => {
+  vi.useRealTimers();
+});
 
 function ended(status: string, lengthMs: number, closedAt: number) {
   return {

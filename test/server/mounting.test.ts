@@ -95,7 +95,7 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
       201,
       { workflowId, runNumber: 1, started: true },
     ]);
-    const path = `/api/v1/runs/${encodeURIComponent(workflowId)}/result?wait=10s`;
+    const path = `/api/v1/runs/${encodeURIComponent(workflowId)}/result?wait=50s`;
     expect((await got(url(path))).body["value"]).toEqual({ of: name });
   });
 

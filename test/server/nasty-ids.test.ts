@@ -47,7 +47,7 @@ test.each(IDS)("%j is the name of a run, and nothing else", async (workflowId) =
   const started = await served.post<StartedAnswer>("/runs", start);
   expect(started.body).toEqual({ workflowId, runNumber: 1, started: true });
   const path = `/runs/${pathPart(workflowId)}`;
-  const result = await served.get(`${path}/result?wait=10s`);
+  const result = await served.get(`${path}/result?wait=50s`);
   expect(result.body["value"]).toBe(workflowId);
   const run = await served.get(path);
   expect(run.body["workflowId"]).toBe(workflowId);

@@ -4,6 +4,7 @@ import type { HistoryAnswer, RunAnswer, RunsAnswer, WorkflowsAnswer } from "raft
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import * as schemas from "../../src/server/answer-schemas.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 const order = defineWorkflow(
@@ -37,7 +38,10 @@ beforeAll(async () => {
   await expect(runtime.getRun("order/fails").waitForCompletion()).rejects.toThrow("no luck");
   for (const how of ["waits", "sleeps"]) {
     const run = runtime.getRun(`order/${how}`);
-    await vi.waitUntil(async () => (await run.describe()).pendingOperations.length === 1);
+    await vi.waitUntil(
+      async () => (await run.describe()).pendingOperations.length === 1,
+      EVENTUALLY,
+    );
   }
 });
 afterAll(() => served[Symbol.asyncDispose]());

@@ -3,6 +3,13 @@ import { createInterface } from "node:readline";
 import { Level } from "level";
 import { ProcessLock } from "../../src/storage/base/process-lock.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
+import { HANG_MS } from "../support/waiting.ts";
+
+// The owner of a lock gets only 200 ms to report its process id, which a stall would exceed. That is the only global timer here.
+const realSetTimeout = setTimeout;
+Object.assign(globalThis, {
+  setTimeout: (callback: () => void) => realSetTimeout(callback, HANG_MS),
+});
 
 let backend: LevelBackend | null = null;
 let foreign: Level | null = null;

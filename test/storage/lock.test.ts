@@ -8,11 +8,12 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { Level } from "level";
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { lockAddress, ProcessLock } from "../../src/storage/base/process-lock.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { slowTest } from "../support/suite.ts";
+import { HANG_MS } from "../support/waiting.ts";
 import { bytesOf, IDENTITY, temporaryDirectory, textOf } from "./support.ts";
 
 /** A process that obeys lock-child.ts. */
@@ -67,6 +68,14 @@ beforeAll(async () => {
   child = await Child.start();
 });
 afterAll(() => child.kill());
+
+/** Disables the 200 ms that the owner of a lock gets to report its process id, until the test ends. */
+function waitForOwnersAnswer(): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => {
+    vi.useRealTimers();
+  });
+}
 
 async function openedHere(): Promise<{ dataDir: string; backend: LevelBackend }> {
   const dataDir = temporaryDirectory();
@@ -210,7 +219,7 @@ describe("a second opening in the same process is refused", () => {
 describe("a directory is free again", () => {
   test("when its owner closes it within lockTimeoutMs", async () => {
     const { dataDir, backend } = await openedHere();
-    const waiting = LevelBackend.open({ dataDir, lockTimeoutMs: 10_000 });
+    const waiting = LevelBackend.open({ dataDir, lockTimeoutMs: HANG_MS });
     await backend.close();
     const second = await waiting;
     expect(textOf(second.keyValue.get("a"))).toBe("acknowledged");
@@ -221,6 +230,7 @@ describe("a directory is free again", () => {
     const other = await Child.start();
     const dataDir = temporaryDirectory();
     expect(await other.ask("open", dataDir)).toBe("opened");
+    waitForOwnersAnswer();
     await expect(LevelBackend.open({ dataDir, lockTimeoutMs: 0 })).rejects.toMatchObject({
       code: "ERR_DATA_DIR_LOCKED",
       message: expect.stringContaining(`process ${other.pid}`),
@@ -279,7 +289,7 @@ test("a process that holds only LevelDB's lock is waited for, and its files are 
     message: expect.stringContaining("another process"),
   });
   writeFileSync(current, contents);
-  const waiting = LevelBackend.open({ dataDir, lockTimeoutMs: 10_000 });
+  const waiting = LevelBackend.open({ dataDir, lockTimeoutMs: HANG_MS });
   expect(await child.ask("close")).toBe("closed");
   await (await waiting).close();
   // Asked as often as it was, LevelDB has not put its log aside but once, when it opened.
@@ -290,6 +300,7 @@ test("a process that holds only LevelDB's lock is waited for, and its files are 
 
 describe("the lock as a socket in the temporary directory, where there are no abstract names", () => {
   slowTest("holds against another process, and a dead owner's file is taken over", async () => {
+    waitForOwnersAnswer();
     const address = await lockAddress(temporaryDirectory(), "darwin");
     const encoded = Buffer.from(address).toString("base64");
     const lock = await ProcessLock.tryAcquire(address);

@@ -1,5 +1,5 @@
 /** A scheduler of one process among several: while it is stopped, as by SIGSTOP, nothing of it runs. */
-import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
+import { type Scheduler, systemScheduler, type TimerHandle } from "../../src/util/scheduler.ts";
 
 /** One timer; without a callback when it was cancelled. */
 interface Own {
@@ -70,5 +70,20 @@ export class PausableScheduler implements Scheduler {
   #run(own: Own): void {
     if (this.#held === null) own.callback?.();
     else this.#held.push(own);
+  }
+}
+
+/** The real clock with timers that a test can hold, so that a short timeout cannot overtake I/O. Immediates always run. */
+export class HoldableTimers extends PausableScheduler {
+  constructor() {
+    super(systemScheduler);
+  }
+
+  override setImmediate(callback: () => void): TimerHandle {
+    return systemScheduler.setImmediate(callback);
+  }
+
+  override clearImmediate(handle: TimerHandle): void {
+    systemScheduler.clearImmediate(handle);
   }
 }

@@ -1,5 +1,5 @@
 // What Transport promises of calls; the same over both networks.
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   CallTimeoutError,
   FrameTooLargeError,
@@ -183,6 +183,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     const { handler, aborted, started } = waitForever(net);
     b.transport.handle("wait", handler);
     const call = failureOf(net, a.transport.call("b", "wait", { payload: NOTHING, timeoutMs: 60 }));
+    await net.untilBeforeTimeouts(a, () => started() > 0);
     expect(await call).toBeInstanceOf(CallTimeoutError);
     await net.until(() => aborted() > 0);
     expect(started()).toBe(1);
@@ -376,6 +377,9 @@ describe.each(NETS)("calls over $name", ({ make }) => {
   });
 
   test("an address that is taken is refused", async () => {
+    // grpc-js logs the failed bind.
+    const logged = vi.spyOn(console, "error").mockImplementation(() => {});
+    onTestFinished(() => logged.mockRestore());
     await using net = make();
     const a = await net.emptyNode("a");
     const real = Number(a.address.split(":")[1]);

@@ -2,6 +2,7 @@
 import { createServer, type Http2Server } from "node:http2";
 import { afterEach, expect, test } from "vitest";
 import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
+import { HoldableTimers } from "../support/pausable-scheduler.ts";
 
 const servers: Http2Server[] = [];
 
@@ -12,6 +13,10 @@ afterEach(() => {
 test("a call that was begun there is not told to be undelivered when the server goes away", async () => {
   const server = createServer();
   servers.push(server);
+  // The dial timeout may fire only after the client has answered the GOAWAY with its own.
+  const scheduler = new HoldableTimers();
+  scheduler.stop();
+  server.on("session", (session) => session.once("goaway", () => scheduler.goOn()));
   let bytes = 0;
   server.on("stream", (stream) => {
     stream.on("error", () => {});
@@ -26,8 +31,8 @@ test("a call that was begun there is not told to be undelivered when the server 
   const bound = server.address();
   const port = typeof bound === "object" ? bound?.port : 0;
   const settings = { dialTimeoutMs: 100 };
-  await using transport = await openGrpcTransport({ nodeId: "a", settings });
-  const call = { payload: new Uint8Array(100), timeoutMs: 400 };
+  await using transport = await openGrpcTransport({ nodeId: "a", settings, scheduler });
+  const call = { payload: new Uint8Array(100), timeoutMs: Infinity };
   const called = transport.call({ address: `127.0.0.1:${port}` }, "echo", call);
   await expect(called).rejects.toMatchObject({
     code: "ERR_PEER_UNREACHABLE",

@@ -20,11 +20,12 @@ import type { WireMethod, WireStream } from "../../src/transport/wire.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
-import { slowTest } from "../support/suite.ts";
+import { slowTest, testSeed } from "../support/suite.ts";
+import { EVENTUALLY, LONG_TIMEOUTS } from "../support/waiting.ts";
 import { CLUSTER, introduce, messageOf, Recorder, type TestNode } from "./nets.ts";
 
-const seed = Number(process.env["SEED"] ?? Date.now() % 2 ** 32);
-const limits = { frameBytesMax: 64 * 1024, redialMinMs: 1, redialMaxMs: 5 };
+const seed = testSeed();
+const limits = { ...LONG_TIMEOUTS, frameBytesMax: 64 * 1024, redialMinMs: 1, redialMaxMs: 5 };
 const name = { clusterId: CLUSTER, nodeId: "evil", incarnation: 1 };
 const victim = { clusterId: CLUSTER, nodeId: "a", incarnation: 1 };
 const opening = encodeOpening({
@@ -297,14 +298,11 @@ describe(`hostile input (SEED=${seed})`, () => {
     await many(20);
     // 2,000 refused calls with 20 MB of payload in all: nothing of it may stay. The last streams close some turns after their calls have
     // failed, and V8 frees and counts the memory of buffers beside the main thread.
-    await vi.waitFor(
-      () => {
-        collect();
-        const after = process.memoryUsage();
-        expect(after.arrayBuffers - before.arrayBuffers).toBeLessThan(5 * 1024 * 1024);
-        expect(after.heapUsed - before.heapUsed).toBeLessThan(40 * 1024 * 1024);
-      },
-      { timeout: 10_000, interval: 20 },
-    );
+    await vi.waitFor(() => {
+      collect();
+      const after = process.memoryUsage();
+      expect(after.arrayBuffers - before.arrayBuffers).toBeLessThan(5 * 1024 * 1024);
+      expect(after.heapUsed - before.heapUsed).toBeLessThan(40 * 1024 * 1024);
+    }, EVENTUALLY);
   });
 });

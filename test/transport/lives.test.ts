@@ -13,7 +13,7 @@ import { CLUSTER, introduce, messageOf, NETS, type Net, type TestNode } from "./
 
 const NOTHING = new Uint8Array(0);
 /** Far longer than a test lasts. */
-const SILENCE_MS = 60_000;
+const SILENCE_MS = 600_000;
 const OLD = "01".repeat(16);
 const NEW = "02".repeat(16);
 const BEAT = messageOf({ type: "heartbeat", to: 1 });
@@ -24,9 +24,7 @@ async function arrives(net: Net, from: TestNode, to: TestNode): Promise<boolean>
   const before = to.recorder.received.length;
   for (let round = 0; round < 200 && to.recorder.received.length === before; round += 1) {
     from.transport.send(to.transport.nodeId, [BEAT]);
-    await net.finish(
-      from.transport.call({ address: to.address }, "tick", { payload: NOTHING, timeoutMs: 1000 }),
-    );
+    await net.finish(from.transport.call({ address: to.address }, "tick", { payload: NOTHING }));
   }
   return to.recorder.received.length > before;
 }

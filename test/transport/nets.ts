@@ -21,6 +21,8 @@ import type { Wire } from "../../src/transport/wire.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
 import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { HoldableTimers } from "../support/pausable-scheduler.ts";
+import { LONG_TIMEOUTS } from "../support/waiting.ts";
 
 export const CLUSTER = "cluster-1";
 
@@ -95,6 +97,8 @@ export interface Net extends AsyncDisposable {
   until(condition: () => boolean): Promise<void>;
   /** Goes on until a promise is settled. */
   finish<T>(promise: Promise<T>): Promise<T>;
+  /** Like `until`, but no real timer of `node` fires before the condition holds. */
+  untilBeforeTimeouts(node: TestNode, condition: () => boolean): Promise<void>;
   /** For conditions that depend on more than recorders. */
   changed(): void;
   /** Breaks every connection that is open; new ones may be made at once. */
@@ -111,7 +115,7 @@ export interface Net extends AsyncDisposable {
 
 /** How a network is made. */
 export interface NetOptions {
-  /** How long a connection over which nothing comes is kept, in ms. @defaultValue 100 in memory, 5000 for gRPC */
+  /** How long a connection over which nothing comes is kept, in ms. @defaultValue 100 in memory, longer than any test for gRPC */
   readonly silenceMs?: number;
 }
 
@@ -171,6 +175,10 @@ class MemoryNet implements Net {
     promise.then(settle, settle);
     await this.until(() => isSettled);
     return promise;
+  }
+
+  untilBeforeTimeouts(_node: TestNode, condition: () => boolean): Promise<void> {
+    return this.until(condition);
   }
 
   changed(): void {}
@@ -291,8 +299,9 @@ class GrpcNet implements Net {
   readonly #proxies = new Map<Transport, Proxy>();
   readonly #waiting = new Set<() => void>();
   readonly #wires: Wire[] = [];
+  readonly #timers = new Map<Transport, HoldableTimers>();
 
-  constructor({ silenceMs = 5000 }: NetOptions) {
+  constructor({ silenceMs = LONG_TIMEOUTS.keepaliveMs }: NetOptions) {
     this.#keepaliveMs = silenceMs;
   }
 
@@ -305,10 +314,17 @@ class GrpcNet implements Net {
   }
 
   async emptyNode(nodeId: string, options: NodeOptions = {}): Promise<TestNode> {
-    const settings = { ...FAST, keepaliveMs: this.#keepaliveMs, ...options.settings };
-    const given = { tls: options.tls, logger: options.logger };
+    const settings = {
+      ...FAST,
+      ...LONG_TIMEOUTS,
+      keepaliveMs: this.#keepaliveMs,
+      ...options.settings,
+    };
+    const scheduler = new HoldableTimers();
+    const given = { tls: options.tls, logger: options.logger, scheduler };
     const transport = await openGrpcTransport({ nodeId, settings, ...given });
     this.#nodes.push(transport);
+    this.#timers.set(transport, scheduler);
     const { proxy, address } = await Proxy.open(
       await transport.listen({ port: options.port ?? 0 }),
     );
@@ -330,6 +346,12 @@ class GrpcNet implements Net {
 
   async finish<T>(promise: Promise<T>): Promise<T> {
     return promise;
+  }
+
+  async untilBeforeTimeouts({ transport }: TestNode, condition: () => boolean): Promise<void> {
+    this.#timers.get(transport)?.stop();
+    await this.until(condition);
+    this.#timers.get(transport)?.goOn();
   }
 
   changed(): void {
@@ -356,7 +378,7 @@ class GrpcNet implements Net {
   }
 
   async wire(_name: string): Promise<Wire> {
-    const settings = checkSettings(FAST);
+    const settings = checkSettings({ ...FAST, ...LONG_TIMEOUTS });
     const parts = { settings, scheduler: systemScheduler, logger: silentLogger, tls: null };
     const wire = await GrpcWire.open(parts);
     this.#wires.push(wire);

@@ -188,7 +188,10 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
   test("a receiver that dies ends the transfer after the resume timeout", async () => {
     await using net = make();
     const settings = { ...SMALL.settings, resumeTimeoutMs: 100 };
-    const [a, b] = await pair(net, { settings });
+    const a = await net.node("a", { settings });
+    const b = await net.node("b", SMALL);
+    introduce(a, b);
+    await net.until(() => a.recorder.up.length > 0 && b.recorder.up.length > 0);
     let isWaiting = false;
     b.recorder.takeSnapshot = async ({ chunks, abortSignal }) => {
       await chunks[Symbol.asyncIterator]().next();
@@ -200,7 +203,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
     };
     const { chunks } = source(100, 60_000);
     const sending = failed(a.transport.sendSnapshot("b", { header: HEADER, chunks: chunks() }));
-    await net.until(() => isWaiting);
+    await net.untilBeforeTimeouts(a, () => isWaiting);
     await net.kill(b);
     const failure = await net.finish(sending);
     expect(failure).toBeInstanceOf(SnapshotTransferError);

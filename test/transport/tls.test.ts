@@ -14,11 +14,12 @@ import type { TlsOptions } from "../../src/transport/tls.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+import { LONG_TIMEOUTS } from "../support/waiting.ts";
 import { CLUSTER, introduce, messageOf, Proxy, Recorder, type TestNode } from "./nets.ts";
 
 const files = fileURLToPath(new URL("testdata/tls/", import.meta.url));
 const MARK = "a text that nobody else shall read";
-const settings = { redialMinMs: 5, redialMaxMs: 20 };
+const settings = { ...LONG_TIMEOUTS, redialMinMs: 5, redialMaxMs: 20 };
 const cleanups: (() => void | Promise<void>)[] = [];
 
 afterEach(async () => {

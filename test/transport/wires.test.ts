@@ -2,7 +2,7 @@
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { wireCases } from "../../src/testing/wire-cases.ts";
@@ -13,18 +13,33 @@ import type { Wire } from "../../src/transport/wire.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { systemScheduler as scheduler } from "../../src/util/scheduler.ts";
 import { TcpWire } from "../support/tcp-wire.ts";
+import { EVENTUALLY, LONG_TIMEOUTS } from "../support/waiting.ts";
 
 const network = new MemoryNetwork({ scheduler, seed: 1, dialTimeoutMs: 60_000 });
 let places = 0;
 const WIRES: Record<string, () => Wire | Promise<Wire>> = {
   gRPC: () =>
-    GrpcWire.open({ settings: checkSettings({}), scheduler, logger: silentLogger, tls: null }),
+    GrpcWire.open({
+      settings: checkSettings(LONG_TIMEOUTS),
+      scheduler,
+      logger: silentLogger,
+      tls: null,
+    }),
   "the network in memory": () => network.wire(`place ${++places}`),
   "one of the user's own": () => new TcpWire(),
 };
 
 describe.each(Object.entries(WIRES))("%s", (_name, open) => {
-  for (const one of wireCases(open)) test(one.name, () => one.run());
+  for (const one of wireCases(open)) {
+    test(one.name, async () => {
+      if (one.name === "an address that is taken is refused") {
+        // grpc-js logs the failed bind.
+        const logged = vi.spyOn(console, "error").mockImplementation(() => {});
+        onTestFinished(() => logged.mockRestore());
+      }
+      await one.run();
+    });
+  }
 });
 
 test("a cluster runs on a network of the user's own", async () => {
@@ -37,11 +52,12 @@ test("a cluster runs on a network of the user's own", async () => {
       nodeId,
       dataDir: join(directory, nodeId),
       workflows: [greet],
+      logLevel: "silent",
       listen: { port: 0 },
       cluster: { transport: () => new TcpWire(), ...cluster },
     });
   const first = await open("n1", {});
-  const address = await vi.waitUntil(() => first.cluster.info().members[0]?.address);
+  const address = await vi.waitUntil(() => first.cluster.info().members[0]?.address, EVENTUALLY);
   const second = await open("n2", { join: [address] });
   expect(await second.runWorkflow(greet, "you")).toBe("hello you");
   const members = second.cluster.info().members.map(({ nodeId }) => nodeId);

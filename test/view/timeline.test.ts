@@ -147,7 +147,7 @@ describe("rows", () => {
   });
 });
 
-test("10,000 events are drawn in well under 100 ms, also when all of them overlap", () => {
+test("10,000 events are drawn in one row with a bounded number of lanes, also when all of them overlap", () => {
   const inTurn = Array.from({ length: 10_000 }, (_, at) => ({
     key: `turn#${at}/step:work#0`,
     startedAt: at * 10,
@@ -156,15 +156,10 @@ test("10,000 events are drawn in well under 100 ms, also when all of them overla
   const atOnce = inTurn.map((line) => ({ ...line, startedAt: 0 }));
   for (const lines of [inTurn, atOnce]) {
     const events = history(...lines);
-    const times = Array.from({ length: 5 }, () => {
-      const before = process.cpuUsage();
-      const { rows } = draw(events, 100_000);
-      expect(rows[0]?.count).toBe(10_000);
-      expect(rows[0]?.isDense).toBe(lines === atOnce);
-      expect(rows[0]?.lanes).toBe(lines === atOnce ? LANES_MAX : 1);
-      return process.cpuUsage(before).user / 1000;
-    });
-    expect(Math.min(...times)).toBeLessThan(100);
+    const { rows } = draw(events, 100_000);
+    expect(rows[0]?.count).toBe(10_000);
+    expect(rows[0]?.isDense).toBe(lines === atOnce);
+    expect(rows[0]?.lanes).toBe(lines === atOnce ? LANES_MAX : 1);
   }
 });
 

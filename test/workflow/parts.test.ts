@@ -42,7 +42,7 @@ describe("TurnQueue", () => {
 
   test("what comes behind a turn in the same pass of the event loop is nobody's", async () => {
     const scheduler = systemScheduler;
-    const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 5, onError: fail });
+    const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 60_000, onError: fail });
     const seen: string[] = [];
     const see = (when: string): void => {
       seen.push(`${when}: ${turns.current?.run.workflowId ?? "nobody"}`);

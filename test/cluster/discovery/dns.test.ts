@@ -7,6 +7,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { checkDiscovery, type DnsDiscoveryChoice } from "../../../src/cluster/discovery/options.ts";
 import type { Discovery } from "../../../src/cluster/discovery/source.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
+import { EVENTUALLY } from "../../support/waiting.ts";
 
 const lines: LogLine[] = [];
 const log = recordingLogger(lines);
@@ -78,7 +79,7 @@ test("A and AAAA records name hosts, and the option the port; changes are heard 
   records["nodes.test"] = [{ type: "A", data: "10.0.0.3" }];
   await vi.waitFor(() => {
     expect(peers()).toEqual(["10.0.0.3:7400"]);
-  });
+  }, EVENTUALLY);
   expect(changed).toHaveBeenCalledTimes(1);
   unsubscribe?.();
 });
@@ -89,7 +90,7 @@ test("a name that is gone is one warning, and the last list stays", async () => 
   records = {};
   await vi.waitFor(() => {
     expect(lines.filter(({ level }) => level === "warn")).toHaveLength(1);
-  });
+  }, EVENTUALLY);
   expect(peers()).toEqual(["10.0.0.1:7400"]);
 });
 

@@ -6,6 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { checkDiscovery } from "../../../src/cluster/discovery/options.ts";
 import type { Discovery } from "../../../src/cluster/discovery/source.ts";
 import { silentLogger } from "../../../src/util/logger.ts";
+import { EVENTUALLY } from "../../support/waiting.ts";
 
 const open: Discovery[] = [];
 
@@ -46,19 +47,16 @@ test("nodes of one cluster find each other, and forget who says goodbye", async 
   const amber = await begin("amber", "shop", port);
   const birch = await begin("birch", "shop", port);
   const other = await begin("cedar", "bank", port);
-  await vi.waitFor(
-    () => {
-      expect([names(amber), names(birch)]).toEqual(["amber,birch", "amber,birch"]);
-    },
-    { timeout: 10_000 },
-  );
+  await vi.waitFor(() => {
+    expect([names(amber), names(birch)]).toEqual(["amber,birch", "amber,birch"]);
+  }, EVENTUALLY);
   expect(names(other)).toBe("cedar");
   expect(amber.peers()).toContainEqual({ nodeId: "birch", address: "127.0.0.1:7401" });
   open.splice(open.indexOf(birch), 1);
   await birch.stop();
   await vi.waitFor(() => {
     expect(names(amber)).toBe("amber");
-  });
+  }, EVENTUALLY);
 });
 
 test("a name is needed, so that two clusters in one network stay apart", () => {
