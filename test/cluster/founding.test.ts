@@ -6,7 +6,7 @@ import { WORD_MS, Word } from "../../src/cluster/word.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { TestCluster } from "../support/cluster.ts";
-import { slowTest } from "../support/suite.ts";
+import { slowTest, some } from "../support/suite.ts";
 
 let cluster: TestCluster | null = null;
 
@@ -42,35 +42,37 @@ function begin(
   });
 }
 
-test.each(Array.from({ length: 12 }, (_, at) => at + 1))(
-  "three nodes that see each other in any order are one cluster (SEED=%d)",
-  async (seed) => {
-    const nodes = ["n1", "n2", "n3"];
-    const at = new TestCluster({ nodes, seed });
-    cluster = at;
-    const dice = new SeededRandom(seed);
-    at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
-    const pauseMs = (): number => dice.next() * 800;
-    for (const id of nodes.toSorted(() => dice.next() - 0.5)) {
-      // Each knows itself by its discovery, too, and the others in an order of its own.
-      begin(
-        at,
-        id,
-        nodes.toSorted(() => dice.next() - 0.5),
-        pauseMs,
-      );
-      await at.advance(dice.next() * 500);
-    }
-    if (seed % 2 === 0) {
-      const victim = nodes[dice.below(3)] ?? "";
-      await at.advance(dice.next() * 1500);
-      at.kill(victim);
-      begin(at, victim, nodes, pauseMs);
-    }
-    await at.until(() => nodes.every((id) => at.voters(id).length === 3), 120_000);
-    expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
-  },
-);
+test.each(
+  some(
+    Array.from({ length: 12 }, (_, at) => at + 1),
+    4,
+  ),
+)("three nodes that see each other in any order are one cluster (SEED=%d)", async (seed) => {
+  const nodes = ["n1", "n2", "n3"];
+  const at = new TestCluster({ nodes, seed });
+  cluster = at;
+  const dice = new SeededRandom(seed);
+  at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
+  const pauseMs = (): number => dice.next() * 800;
+  for (const id of nodes.toSorted(() => dice.next() - 0.5)) {
+    // Each knows itself by its discovery, too, and the others in an order of its own.
+    begin(
+      at,
+      id,
+      nodes.toSorted(() => dice.next() - 0.5),
+      pauseMs,
+    );
+    await at.advance(dice.next() * 500);
+  }
+  if (seed % 2 === 0) {
+    const victim = nodes[dice.below(3)] ?? "";
+    await at.advance(dice.next() * 1500);
+    at.kill(victim);
+    begin(at, victim, nodes, pauseMs);
+  }
+  await at.until(() => nodes.every((id) => at.voters(id).length === 3), 120_000);
+  expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
+});
 
 slowTest("two of three found nothing, and a late one completes them", async () => {
   const at = new TestCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });

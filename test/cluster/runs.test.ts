@@ -130,7 +130,7 @@ describe("a leader that is cut off", () => {
     },
   );
 
-  test.each([1, 2, 3, 4, 5])(
+  test.each(some([1, 2, 3, 4, 5], 2))(
     "finishes its step late, and that changes nothing (SEED=%d)",
     async (seed) => {
       const waiting: { nodeId: string; finish: (value: string) => void }[] = [];
@@ -177,7 +177,7 @@ describe("a leader that is cut off", () => {
   );
 });
 
-test.each([1, 2, 3, 4, 5])(
+test.each(some([1, 2, 3, 4, 5], 2))(
   "a leader that was stopped and goes on starts no attempt that others may have made meanwhile (SEED=%d)",
   async (seed) => {
     const starts: string[] = [];

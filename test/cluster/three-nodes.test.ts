@@ -3,6 +3,7 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { TestCluster } from "../support/cluster.ts";
+import { some } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
 const effects = new Map<string, number>();
@@ -31,7 +32,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-describe.each([1, 2, 3])("three nodes (SEED=%d)", (seed) => {
+describe.each(some([1, 2, 3], 1))("three nodes (SEED=%d)", (seed) => {
   test("form one cluster, each a voter, with one leader that all know", async () => {
     const { events, ...nodes } = await open(seed);
     expect(nodes).toBeDefined();

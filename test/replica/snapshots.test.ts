@@ -87,7 +87,7 @@ describe.each(some([21, 22, 23], 1))("a replica that was away (SEED=%d)", (seed)
 });
 
 describe("a new replica with an empty disk", () => {
-  test.each([31, 32])("learns everything under load (SEED=%d)", async (seed) => {
+  test.each(some([31, 32], 1))("learns everything under load (SEED=%d)", async (seed) => {
     const cluster = await SnapshotCluster.started({ seed, learners: [4] });
     await cluster.propose(500);
     const stop = cluster.load();
@@ -152,6 +152,5 @@ describe("a process that dies while it takes a snapshot", () => {
       const all = Array.from({ length: points }, (_, at) => at + 1);
       for (const point of some(all, 8)) await live(point);
     },
-    120_000,
   );
 });

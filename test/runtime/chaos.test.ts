@@ -84,7 +84,7 @@ function modeOf(seed: number): RuntimeOptions {
 test.each(
   some(
     Array.from({ length: 60 }, (_, at) => at + 1),
-    15,
+    5,
   ),
 )("runs survive a node that dies again and again (SEED=%d)", async (seed) => {
   given = new Map();

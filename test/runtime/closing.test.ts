@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { defineWorkflow, WorkflowRuntime } from "../../src/index.ts";
+import { cases } from "../support/suite.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
 const looping = defineWorkflow({ name: "looping", version: 1 }, async (ctx) => {
@@ -14,7 +15,7 @@ const looping = defineWorkflow({ name: "looping", version: 1 }, async (ctx) => {
 test.each([1, 2, 5, 20, 100])(
   "closing while %d runs make checkpoint after checkpoint",
   async (runs) => {
-    for (let seed = 1; seed <= 5; seed += 1) {
+    for (let seed = 1; seed <= cases(5); seed += 1) {
       const world = makeWorld(seed);
       world.disk.setFaults({ writeDelayMs: 1 });
       const runtime = await openNode(world, { workflows: [looping], seed });

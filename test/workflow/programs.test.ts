@@ -263,7 +263,6 @@ slowTest(
     expect(ended).toBe(cases(200));
     expect(cancelled).toBeGreaterThan(cases(5));
   },
-  120_000,
 );
 
 test("a fork takes the path of its run up to the place where it begins (SEED=20261223)", async () => {
@@ -312,4 +311,4 @@ test("a fork takes the path of its run up to the place where it begins (SEED=202
   );
   await fc.assert(property, { numRuns: cases(50), seed: 20_261_223 });
   expect(copied).toBeGreaterThan(cases(50));
-}, 120_000);
+});

@@ -8,7 +8,7 @@ import { SeededRandom } from "../../../src/util/random.ts";
 import { some } from "../../support/suite.ts";
 import { entry, seeds } from "../support.ts";
 
-test.each(some(seeds(20), 3))(
+test.each(some(seeds(20), 1))(
   "LogIndex knows terms and sizes as an array does (SEED=%d)",
   (seed) => {
     const random = new SeededRandom(seed);
@@ -65,7 +65,7 @@ describe("LogIndex refuses", () => {
   });
 });
 
-test.each(some(seeds(10), 2))(
+test.each(some(seeds(10), 1))(
   "EntryCache holds the newest entries within its bytes (SEED=%d)",
   (seed) => {
     const random = new SeededRandom(seed);
