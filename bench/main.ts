@@ -4,6 +4,9 @@
  * `npm run bench -- --workload W7 --nodes 3 --disturbed-by none|busy|stops|quota [--seconds 20] [--json]`
  * `npm run bench -- --history 10000 [--json]`
  * `npm run bench -- --sleepers 100000 [--json]`
+ * `npm run bench -- --runs 100000 [--json]`
+ * `npm run bench -- --queued 100000 [--json]`
+ * `npm run bench -- --opening 10000 [--json]`
  *
  * With --json stdout has one JSON line for each figure and nothing else. Runs as in production (NODE_ENV) unless told otherwise.
  * Three nodes are three processes on this machine. The Raft host is inline unless `--raft-host thread` is given; nodes may poll for the
@@ -21,7 +24,10 @@ import { type Figure, print } from "./figures.ts";
 import { runHistory } from "./history.ts";
 import { runL1 } from "./l1.ts";
 import { measureLeaders } from "./leaders.ts";
+import { measureListing } from "./listing.ts";
 import { withNode } from "./node.ts";
+import { measureOpening } from "./opening.ts";
+import { measureQueued } from "./queued.ts";
 import { runSleepers } from "./sleepers.ts";
 import { workloads } from "./workflows.ts";
 
@@ -32,6 +38,9 @@ const { values } = parseArgs({
     workload: { type: "string" },
     history: { type: "string" },
     sleepers: { type: "string" },
+    runs: { type: "string" },
+    queued: { type: "string" },
+    opening: { type: "string" },
     nodes: { type: "string", default: "1" },
     seconds: { type: "string", default: "3" },
     kills: { type: "string", default: "50" },
@@ -63,18 +72,27 @@ function count(name: string, text: string, min: number): number {
 /** Measures, with three nodes those of another clone when its folder is given. */
 type Benchmark = (tree?: string) => Promise<Figure[]>;
 
+/** Benchmarks that are chosen by an option of their own, which gives their size. */
+const SIZED = [
+  { option: "history", min: 10, measure: (steps: number) => runHistory({ steps }) },
+  { option: "sleepers", min: 1, measure: (sleepers: number) => runSleepers({ sleepers }) },
+  { option: "runs", min: 1000, measure: measureListing },
+  { option: "queued", min: 2, measure: measureQueued },
+  { option: "opening", min: 1, measure: measureOpening },
+] as const;
+
 function chosen(): Benchmark {
-  const { workload, history, sleepers } = values;
-  if ([workload, history, sleepers].filter((one) => one !== undefined).length > 1) {
-    throw new Error("Expected one of --workload, --history and --sleepers, got several");
+  const { workload } = values;
+  const options = ["workload" as const, ...SIZED.map(({ option }) => option)];
+  const given = options.filter((option) => values[option] !== undefined);
+  if (given.length > 1) {
+    throw new Error(`Expected one of --${options.join(", --")}, got --${given.join(" and --")}`);
   }
-  if (history !== undefined) {
-    const steps = count("history", history, 10);
-    return () => runHistory({ steps });
-  }
-  if (sleepers !== undefined) {
-    const runs = count("sleepers", sleepers, 1);
-    return () => runSleepers({ sleepers: runs });
+  for (const { option, min, measure } of SIZED) {
+    const text = values[option];
+    if (text === undefined) continue;
+    const size = count(option, text, min);
+    return () => measure(size);
   }
   const name = `${workload ?? "L1"} --nodes ${values.nodes}`;
   const run = benchmarks[name];
