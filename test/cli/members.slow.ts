@@ -25,7 +25,7 @@ test("commands of members.txt", async () => {
   const nodes = [amber, await open("birch", [address]), await open("cedar", [address])];
   const voters = (): number =>
     amber.cluster.info().members.filter(({ role }) => role === "voter").length;
-  await vi.waitUntil(() => voters() === 3);
+  await vi.waitUntil(() => voters() === 3, { timeout: 30_000 });
   const { url } = await serve(amber, { port: 0 });
   const shell = new Shell(url);
   onTestFinished(async () => {

@@ -59,7 +59,7 @@ test("open starts the browser with the address of the page", async () => {
   chmodSync(browser, 0o755);
   const url = `${server.url}?run=a%26b`;
   expect(await shell.run('raftwork open "a&b"', { BROWSER: browser })).toBe(`${url}\n`);
-  await vi.waitUntil(() => existsSync(seen));
+  await vi.waitUntil(() => existsSync(seen), { timeout: 30_000 });
   expect(readFileSync(seen, "utf8")).toBe(url);
   const none = await shell.run("raftwork open", { BROWSER: join(directory, "none") });
   expect(none).toContain("open the address in one yourself");

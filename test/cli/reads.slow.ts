@@ -37,7 +37,7 @@ beforeAll(async () => {
     if (how === "waits") {
       const waits = async (): Promise<boolean> =>
         (await run.describe()).pendingOperations.some(({ kind }) => kind === "signal");
-      await vi.waitUntil(waits);
+      await vi.waitUntil(waits, { timeout: 30_000 });
     } else await run.waitForCompletion().catch(() => {});
   }
   shell = new Shell(served.server.url);

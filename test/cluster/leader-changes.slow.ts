@@ -1,4 +1,4 @@
-// Goal: leaders come and go a thousand times, and nothing of them stays: no timer, no stream, no listener, no object. Method: whole nodes on
+// Goal: leaders come and go hundreds of times, and nothing of them stays: no timer, no stream, no listener, no object. Method: whole nodes on
 // virtual time; each leader is cut off while runs and calls are under way. What is there at rest is counted after some changes and at the end.
 import { queryObjects } from "node:v8";
 import { expect, test } from "vitest";
@@ -12,15 +12,16 @@ import { RunSlot } from "../../src/workflow/leading/run-slot.ts";
 import { StepDrive } from "../../src/workflow/leading/step-drive.ts";
 import { StepRun } from "../../src/workflow/leading/step-run.ts";
 import { TestCluster } from "../support/cluster.ts";
+import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
-const CHANGES = 1000;
+const CHANGES = IS_FULL ? 1000 : 200;
 /** Changes before the first count. */
-const FIRST_CHANGES = 100;
+const FIRST_CHANGES = IS_FULL ? 100 : 50;
 const SLEEPERS = 30;
-const SEED = 11;
+const SEED = testSeed();
 const TEST_MS = 400_000;
-/** By so much the counts may differ: who leads and who follows have different timers. One for each change would be 900. */
+/** By so much the counts may differ: who leads and who follows have different timers. One for each change would be at least 150. */
 const DIFFERENCE_MAX = 30;
 
 /** Kinds of objects that come with leaders, their steps, and calls to them. */

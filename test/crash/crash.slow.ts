@@ -4,13 +4,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { IS_FULL, testSeed } from "../support/suite.ts";
 import { runCrashes } from "./crash.ts";
 
-const KILLS = 60;
+const KILLS = IS_FULL ? 60 : 20;
 /** Half a second for each on an idle machine; two and more beside other suites on a disk with a bad day. */
 const TEST_MS = KILLS * 8000 + 60_000;
 
-test.each([1])(
+test.each([testSeed()])(
   `a process killed ${KILLS} times loses nothing and repeats nothing (SEED=%d)`,
   async (seed) => {
     const directory = mkdtempSync(join(tmpdir(), "raftwork-crash-"));

@@ -7,7 +7,7 @@ import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 import { parseOperationKey } from "../../src/model/operation-key.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { cases } from "../support/suite.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { NaiveGraph, type NaiveNext } from "./naive-graph.ts";
 
 interface State {
@@ -157,7 +157,7 @@ function modelOf(plan: Plan): NaiveGraph {
   return new NaiveGraph(rules, FIRST);
 }
 
-describe.each(Array.from({ length: cases(100) }, (_, at) => at + 1))("SEED=%d", (seed) => {
+describe.each(Array.from({ length: IS_FULL ? 100 : 30 }, (_, at) => at + 1))("SEED=%d", (seed) => {
   const plan = planOf(seed);
 
   test("each execution begins when the naive model says, and no earlier or later", async () => {

@@ -4,10 +4,13 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { IS_FULL } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const NODE_IDS = ["n1", "n2", "n3"];
+/** Many election timeouts. */
+const SPIN_MS = IS_FULL ? 10_000 : 3000;
 
 function otherThan(nodeId: string): string {
   return NODE_IDS.find((one) => one !== nodeId) ?? "";
@@ -24,14 +27,17 @@ async function judged(cluster: ProcessCluster): Promise<void> {
   expect(violations).toEqual([]);
 }
 
-test("a step that spins for 10 s on the leader causes no election", async () => {
+test(`a step that spins for ${SPIN_MS} ms on the leader causes no election`, async () => {
   await using cluster = await ProcessCluster.open();
   const leader = await cluster.leader();
   const observer = cluster.node(otherThan(leader));
   const { term } = await observer.insist("info");
   const begun = spinning(cluster);
-  await observer.insist("start", "spins", "busy", { at: leader, lastsMs: 10_000 });
+  const latch = cluster.latch();
+  await observer.insist("start", "spins", "busy", { at: leader, latch: latch.path });
   expect(await begun).toBe(leader);
+  await delay(SPIN_MS);
+  latch.open();
   const value = await observer.insist("resultOf", "busy");
   const after = await observer.insist("info");
   expect({ term: after.term, leader: after.leaderNodeId }).toEqual({ term, leader });
@@ -44,15 +50,14 @@ test("a main thread that is silent beyond the watchdog does not lead, and its ru
   const leader = await cluster.leader();
   const observer = cluster.node(otherThan(leader));
   const begun = spinning(cluster);
-  const lastsMs = 20_000;
-  await observer.insist("start", "spins", "busy", { at: leader, lastsMs });
+  const latch = cluster.latch();
+  await observer.insist("start", "spins", "busy", { at: leader, latch: latch.path });
   expect(await begun).toBe(leader);
-  const from = performance.now();
   const value = await observer.insist("resultOf", "busy");
   // Another one led and ran the step again while the first one still spun.
-  expect(performance.now() - from).toBeLessThan(lastsMs);
   expect(value).not.toMatch(new RegExp(`^${leader}\\.`));
   expect((await observer.insist("info")).leaderNodeId).not.toBe(leader);
+  latch.open();
   await judged(cluster);
 });
 

@@ -1,5 +1,5 @@
-// Goal: a leader that does not hear a majority starts no step, although its own clock says that one is due (G3). Method: a step's second
-// attempt is due two seconds after the first; meanwhile the process that leads is cut off, or stands still, and another one is elected.
+// Goal: a leader that does not hear a majority starts no step, although its own clock says that one is due (G3). Method: a failing step
+// is retried every two seconds; meanwhile the process that leads is cut off, or stands still, and another one is elected.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { judge } from "./judge.ts";
@@ -51,18 +51,20 @@ test.each(STRIKES)("a leader that %s starts no attempt that is due", async (_, s
   const leader = await cluster.leader();
   const others = NODE_IDS.filter((nodeId) => nodeId !== leader);
   const client = cluster.node(others[0] ?? "");
-  const fromMs = performance.now();
+  const latch = cluster.latch();
   await Promise.all(
     RUNS.map(async (run) => {
-      await client.insist("start", "retries", run);
+      await client.insist("start", "retries", run, latch.path);
       // The first attempt has failed, and everybody knows.
       while ((await client.insist("history", run)).length < 2) await delay(5);
     }),
   );
   const undo = strike(cluster, leader);
-  expect(performance.now() - fromMs, "too slow a machine for this test").toBeLessThan(RETRY_MS);
+  const due = delay(DUE_MS);
   await cluster.leader(others);
-  await delay(DUE_MS);
+  // Attempts succeed only from here on, so it does not matter how many were made before the strike.
+  latch.open();
+  await due;
   undo();
   const results = await Promise.all(RUNS.map((run) => client.insist("resultOf", run)));
   for (const result of results) expect(result).not.toContain(`${leader}.`);

@@ -12,9 +12,13 @@ import { text } from "node:stream/consumers";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
+import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const SCRIPT = fileURLToPath(new URL("./ending.mjs", import.meta.url));
-const SEED = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
+const SEED = testSeed();
+const EXITS = IS_FULL ? 200 : 60;
+/** Processes for each of the other ways to end. */
+const EACH_OTHER = IS_FULL ? 6 : 2;
 const WORK_MS_MAX = 500;
 /** Processes beside each other, each with a directory that the next one in its place opens. */
 const PLACES = 6;
@@ -72,13 +76,13 @@ async function end(processes: number, ways: readonly Way[]): Promise<void> {
 }
 
 test(
-  `200 processes that call process.exit() while their node is at work end by that (SEED=${SEED})`,
-  () => end(200, [EXIT]),
+  `${EXITS} processes that call process.exit() while their node is at work end by that (SEED=${SEED})`,
+  () => end(EXITS, [EXIT]),
   TEST_MS,
 );
 
 test(
   `processes and threads end as they are told to in every other way, too (SEED=${SEED})`,
-  () => end(6 * OTHERS.length, OTHERS),
+  () => end(EACH_OTHER * OTHERS.length, OTHERS),
   TEST_MS,
 );

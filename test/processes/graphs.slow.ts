@@ -1,13 +1,14 @@
-// Goal: a graph loses no branch and does nothing twice, whoever dies. Method: three processes run ten graphs of a thousand nodes each, while
+// Goal: a graph loses no branch and does nothing twice, whoever dies. Method: three processes run graphs of a thousand nodes each, while
 // one of them, the leader more often than not, is killed again and again. Then the histories are counted.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
+import { IS_FULL, testSeed } from "../support/suite.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 import type { PlainRun } from "./protocol.ts";
 
 const NODE_IDS = ["n1", "n2", "n3"];
-const GRAPHS = 11;
+const GRAPHS = IS_FULL ? 11 : 4;
 /** Between two kills. */
 const STARTED_AT_ONCE = 2;
 const PARTS = 30;
@@ -17,7 +18,7 @@ const EXECUTIONS = 1 + PARTS + LEAVES + 1;
 /** Of the leaves of one graph, and of all graphs together. */
 const CONCURRENCY = 6;
 const ALL_CONCURRENCY = 9;
-const SEED = Number(process.env["SEED"] ?? 1);
+const SEED = testSeed();
 
 /** When the execution of a node took place, by the clock that all processes share. */
 interface Span {
@@ -53,7 +54,7 @@ function mostAtOnce(spans: readonly Span[]): number {
   return most;
 }
 
-test(`ten thousand nodes of graphs are each committed once while processes die (SEED=${SEED})`, async () => {
+test(`the nodes of ${GRAPHS} graphs are each committed once while processes die (SEED=${SEED})`, async () => {
   const random = new SeededRandom(SEED);
   await using cluster = await ProcessCluster.open();
   const ids = Array.from({ length: GRAPHS }, (_, at) => `graph-${at}`);

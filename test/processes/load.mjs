@@ -100,34 +100,31 @@ export class Load {
 }
 
 /**
- * Callers that each start a run, wait for its end and start the next one, for some time. Who is refused for load calls again, for another
+ * Callers that each start a run, wait for its end and start the next one, until enough runs have started. Who is refused for load calls again, for another
  * run, after a moment.
  *
  * @param {import("../../dist/index.js").WorkflowRuntime} runtime
  * @param {import("./protocol.ts").CallersPlan} plan
  * @returns {Promise<import("./protocol.ts").CallersReport>}
  */
-export async function callAtOnce(runtime, { name, callers, durationMs, inputBytes }) {
+export async function callAtOnce(runtime, { name, callers, runs, inputBytes }) {
   /** @type {string[]} */
   const started = [];
   /** @type {string[]} */
   const refused = [];
-  const report = { started, refused, ended: 0, slowestMs: 0, rssBytesMax: 0 };
+  const report = { started, refused, ended: 0, rssBytesMax: 0 };
   const input = "x".repeat(inputBytes);
-  const end = performance.now() + durationMs;
   let count = 0;
   const caller = async () => {
-    while (performance.now() < end) {
+    while (started.length < runs) {
       count += 1;
       const workflowId = `${name} ${count}`;
       report.rssBytesMax = Math.max(report.rssBytesMax, process.memoryUsage.rss());
-      const from = performance.now();
       try {
         const run = await again(() => runtime.startWorkflow("echoes", input, { workflowId }));
         started.push(workflowId);
         await again(() => run.waitForCompletion());
         report.ended += 1;
-        report.slowestMs = Math.max(report.slowestMs, performance.now() - from);
       } catch (error) {
         if (/** @type {{ code?: string }} */ (error).code !== "ERR_OVERLOADED") throw error;
         refused.push(workflowId);

@@ -2,18 +2,19 @@
 // for all of that. Method: processes whose logs keep few entries, and runs that make many.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { IS_FULL } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const NODE_IDS = ["n1", "n2", "n3"];
 /** Entries that are kept for followers that are behind; so far behind is a node that was away. */
 const TRAILING_ENTRIES = 500;
-const AWAY_ENTRIES = 100_000;
+const AWAY_ENTRIES = IS_FULL ? 100_000 : 10_000;
 /** Ended runs that are kept: what a snapshot has. */
 const KEPT_RUNS = 200;
 /** Runs at a time, and checkpoints of each. */
 const LINES = 48;
-const CHECKPOINTS = 200;
+const CHECKPOINTS = IS_FULL ? 200 : 50;
 const TEST_MS = 600_000;
 
 /** Runs that only count, so many at a time, called for at the node that is set. */
@@ -84,8 +85,11 @@ test(
     await cluster.start(away);
     await cluster.whole();
     // By a snapshot: what was committed meanwhile was not applied there one by one.
-    const { checkpoints } = await cluster.node(away).ask("usage");
-    expect(checkpoints).toBeLessThan(AWAY_ENTRIES / 2);
+    const [{ checkpoints }, applied] = await Promise.all([
+      cluster.node(away).ask("usage"),
+      index(away),
+    ]);
+    expect(applied - from - checkpoints).toBeGreaterThan(AWAY_ENTRIES / 2);
 
     await cluster.kill(wiped);
     cluster.wipe(wiped);

@@ -4,11 +4,14 @@
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { IS_FULL } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const NODE_IDS = ["n1", "n2", "n3", "n4", "n5"];
-const INPUT = { count: 8, lastsMs: 8000 };
+const STEPS = 8;
+/** How long steps go on under the new leader. */
+const OUTLIVES_MS = IS_FULL ? 5000 : 2000;
 /** More than a second, also where a report waits for a processor. */
 const UNDER_WAY_MS = 2500;
 
@@ -27,40 +30,54 @@ interface Strike {
 
 const STRIKES: readonly Strike[] = [
   { name: "the leader is killed", killed: ["leader"], cutOff: [] },
+  {
+    name: "the leader is killed and a node that has some of them is cut off",
+    killed: ["leader"],
+    cutOff: ["executor"],
+  },
+];
+const MORE_STRIKES: readonly Strike[] = [
   { name: "a node that has some of them is killed", killed: ["executor"], cutOff: [] },
   { name: "both are killed", killed: ["leader", "executor"], cutOff: [] },
-  { name: "the leader is killed, the other cut off", killed: ["leader"], cutOff: ["executor"] },
 ];
 
-test.each(STRIKES)("steps that last go on when $name", async ({ killed, cutOff }) => {
-  await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
-  const leader = await cluster.leader();
-  const client = NODE_IDS.find((nodeId) => nodeId !== leader) ?? "";
-  const begunAt: string[] = [];
-  const allBegun = cluster.marked((nodeId, _, name) => {
-    if (name.startsWith("began ")) begunAt.push(nodeId);
-    return begunAt.length === INPUT.count;
-  });
-  await cluster.node(client).insist("start", "away", "run", INPUT);
-  await allBegun;
-  await delay(UNDER_WAY_MS);
-  const nodes: Nodes = { leader, executor: begunAt.find((nodeId) => nodeId !== client) ?? "" };
-  for (const role of cutOff) cluster.cutOff(nodes[role]);
-  await Promise.all(killed.map((role) => cluster.kill(nodes[role])));
-  const result = (await cluster.node(client).insist("resultOf", "run")) as readonly string[];
-  cluster.switchboard.heal();
-  for (const role of killed) await cluster.start(nodes[role]);
-  await cluster.compare();
-  const runs = await cluster.node(client).insist("runs");
-  const { violations, starts } = judge({ outside: cluster.outside(), runs });
-  expect(violations).toEqual([]);
-  // Only those begin again that nobody could wait for.
-  const isLost = [...killed, ...cutOff].includes("executor");
-  const lost = isLost ? begunAt.filter((nodeId) => nodeId === nodes.executor).length : 0;
-  expect(starts).toBe(INPUT.count + lost);
-  const kept = result.filter((value) => value.startsWith(`${nodes.executor}.1.`));
-  expect(kept.length > 0).toBe(!isLost);
-});
+test.each(IS_FULL ? [...STRIKES, ...MORE_STRIKES] : STRIKES)(
+  "steps that last go on when $name",
+  async ({ killed, cutOff }) => {
+    await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
+    const leader = await cluster.leader();
+    const client = NODE_IDS.find((nodeId) => nodeId !== leader) ?? "";
+    const begunAt: string[] = [];
+    const allBegun = cluster.marked((nodeId, _, name) => {
+      if (name.startsWith("began ")) begunAt.push(nodeId);
+      return begunAt.length === STEPS;
+    });
+    const latch = cluster.latch();
+    await cluster.node(client).insist("start", "away", "run", { count: STEPS, latch: latch.path });
+    await allBegun;
+    await delay(UNDER_WAY_MS);
+    const nodes: Nodes = { leader, executor: begunAt.find((nodeId) => nodeId !== client) ?? "" };
+    for (const role of cutOff) cluster.cutOff(nodes[role]);
+    await Promise.all(killed.map((role) => cluster.kill(nodes[role])));
+    const gone = [...killed, ...cutOff].map((role) => nodes[role]);
+    await cluster.leader(NODE_IDS.filter((nodeId) => !gone.includes(nodeId)));
+    await delay(OUTLIVES_MS);
+    latch.open();
+    const result = (await cluster.node(client).insist("resultOf", "run")) as readonly string[];
+    cluster.switchboard.heal();
+    for (const role of killed) await cluster.start(nodes[role]);
+    await cluster.compare();
+    const runs = await cluster.node(client).insist("runs");
+    const { violations, starts } = judge({ outside: cluster.outside(), runs });
+    expect(violations).toEqual([]);
+    // Only those begin again that nobody could wait for.
+    const isLost = [...killed, ...cutOff].includes("executor");
+    const lost = isLost ? begunAt.filter((nodeId) => nodeId === nodes.executor).length : 0;
+    expect(starts).toBe(STEPS + lost);
+    const kept = result.filter((value) => value.startsWith(`${nodes.executor}.1.`));
+    expect(kept.length > 0).toBe(!isLost);
+  },
+);
 
 /** What keeps the leader from leading, and gives back what undoes it. */
 type Absence = (cluster: ProcessCluster, leader: string) => () => void;
@@ -82,7 +99,7 @@ const ABSENCES: readonly [string, Absence][] = [
   ],
 ];
 
-test.each(ABSENCES)(
+test.each(IS_FULL ? ABSENCES : ABSENCES.slice(0, 1))(
   "steps that last on a leader that %s go on there when another one leads",
   async (_, absence) => {
     await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
@@ -92,23 +109,30 @@ test.each(ABSENCES)(
     let begun = 0;
     const allBegun = cluster.marked((_nodeId, _run, name) => {
       if (name.startsWith("began ")) begun += 1;
-      return begun === INPUT.count;
+      return begun === STEPS;
     });
-    await client.insist("start", "away", "run", { ...INPUT, runOn: "leader" });
+    const latch = cluster.latch();
+    await client.insist("start", "away", "run", {
+      count: STEPS,
+      latch: latch.path,
+      runOn: "leader",
+    });
     await allBegun;
     await delay(UNDER_WAY_MS);
     const undo = absence(cluster, leader);
     await cluster.leader(others);
     undo();
+    await delay(OUTLIVES_MS);
+    latch.open();
     const result = (await client.insist("resultOf", "run")) as readonly string[];
-    expect(result.filter((value) => value.startsWith(`${leader}.1.`))).toHaveLength(INPUT.count);
+    expect(result.filter((value) => value.startsWith(`${leader}.1.`))).toHaveLength(STEPS);
     await cluster.compare();
     const { violations, starts, terms } = judge({
       outside: cluster.outside(),
       runs: await client.insist("runs"),
     });
     expect(violations).toEqual([]);
-    expect(starts).toBe(INPUT.count);
+    expect(starts).toBe(STEPS);
     expect(terms).toBeGreaterThan(1);
   },
 );

@@ -2,7 +2,15 @@
  * ProcessCluster is a cluster of nodes that are processes on this machine: each with a directory of its own, all connections through a
  * switchboard. Nodes can be killed, paused, cut off, wiped and started again. At the end nothing of it is left.
  */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -195,6 +203,12 @@ export class ProcessCluster implements AsyncDisposable {
       };
       this.#onMark.add(listener);
     });
+  }
+
+  /** A latch that steps on all nodes can wait for: they are given its `path`, which exists once it is open. */
+  latch(): { readonly path: string; open(): void } {
+    const path = join(mkdtempSync(join(this.directory, "latch-")), "open");
+    return { path, open: () => writeFileSync(path, "") };
   }
 
   /** What each life has left outside, in its own order. */

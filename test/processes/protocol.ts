@@ -118,7 +118,8 @@ export interface CallersPlan {
   /** Begins the ids of their runs. */
   readonly name: string;
   readonly callers: number;
-  readonly durationMs: number;
+  /** They call until so many runs have started. */
+  readonly runs: number;
   /** Of the input of each run. */
   readonly inputBytes: number;
 }
@@ -130,8 +131,6 @@ export interface CallersReport {
   /** Runs that were refused for load. */
   readonly refused: readonly string[];
   readonly ended: number;
-  /** From the call that starts a run to its result, at most. */
-  readonly slowestMs: number;
   readonly rssBytesMax: number;
 }
 

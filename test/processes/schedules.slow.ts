@@ -1,16 +1,21 @@
 /**
- * Goal: a time of a schedule gets its run once, whoever dies. Method: three nodes of the built package and a schedule of one second for two
- * minutes; who leads is killed by SIGKILL every ten seconds.
+ * Goal: a time of a schedule gets its run once, whoever dies. Method: three nodes of the built package and a schedule of one second;
+ * the leader is killed by SIGKILL again and again.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
+import { IS_FULL } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
-const KILLS = 12;
-const EVERY_MS = 10_000;
+const KILLS = IS_FULL ? 12 : 4;
+const EVERY_MS = IS_FULL ? 10_000 : 5000;
 
-test("each second has one run while its leader is killed every ten seconds", async () => {
+function timeOf(workflowId: string): number {
+  return Date.parse(workflowId.replace("second/", ""));
+}
+
+test(`each second has one run while the leader is killed ${KILLS} times`, async () => {
   await using cluster = await ProcessCluster.open();
   await cluster.node("n1").insist("schedule", "steps", "second", { count: 1, lastsMs: 0 });
   const begunAt = performance.now();
@@ -21,12 +26,15 @@ test("each second has one run while its leader is killed every ten seconds", asy
     await cluster.start(leader);
   }
   await cluster.whole();
-  await delay(1000);
+  // Until the schedule has started a run after the last kill.
+  const wholeAt = Date.now();
+  const isAfter = ({ workflowId }: { workflowId: string }): boolean => timeOf(workflowId) > wholeAt;
+  while (!(await cluster.node("n1").insist("runs")).some(isAfter)) await delay(100);
   await cluster.node("n2").insist("unschedule", "second");
   const before = await cluster.node("n1").insist("runs");
   for (const { workflowId } of before) await cluster.node("n1").insist("resultOf", workflowId);
   const runs = await cluster.node("n3").insist("runs");
-  const times = runs.map(({ workflowId }) => Date.parse(workflowId.replace("second/", "")));
+  const times = runs.map(({ workflowId }) => timeOf(workflowId));
   const [first = 0] = times.toSorted((one, other) => one - other);
   expect(times.length).toBeGreaterThanOrEqual((KILLS * EVERY_MS) / 1000 - 1);
   expect(times.toSorted((one, other) => one - other)).toEqual(

@@ -18,6 +18,8 @@ export interface SoakOptions {
   readonly seed: number;
   /** Time for faults; the end comes on top. */
   readonly durationMs: number;
+  /** Faults go on after `durationMs` while this returns true. */
+  readonly needsMore?: (report: SoakReport) => boolean;
   /** Called after each round of faults. */
   readonly onRound?: (report: SoakReport) => void;
 }
@@ -75,10 +77,11 @@ class Soak {
   }
 
   async run(): Promise<void> {
-    const { durationMs, onRound } = this.#options;
+    const { durationMs, needsMore, onRound } = this.#options;
     const end = performance.now() + durationMs;
+    const goesOn = (): boolean => performance.now() < end || needsMore?.(this.#report) === true;
     await Promise.all(NODE_IDS.map((nodeId) => this.#load(nodeId)));
-    while (performance.now() < end && this.#cluster.wrong.length === 0) {
+    while (goesOn() && this.#cluster.wrong.length === 0) {
       await this.#round();
       onRound?.(this.#report);
     }

@@ -3,12 +3,15 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
+import { IS_FULL, testSeed } from "../support/suite.ts";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
-const SEED = 7;
+const SEED = testSeed();
 const NODE_IDS = ["n1", "n2", "n3"];
-const LASTS_MS = 60_000;
+/** Stops of each node, about two a second. */
+const STOPS = IS_FULL ? 125 : 35;
+const RUNS_MIN = 6;
 const STOP_MS = { from: 50, to: 300 };
 const BETWEEN_MS = { from: 100, to: 500 };
 /** The first one, and two until the others have learned how long living leaders are silent. */
@@ -18,29 +21,26 @@ test(`nodes that are stopped for up to ${STOP_MS.to} ms keep their leader (SEED=
   await using cluster = await ProcessCluster.open();
   const random = new SeededRandom(SEED);
   const between = ({ from, to }: typeof STOP_MS): number => from + random.next() * (to - from);
-  const untilMs = performance.now() + LASTS_MS;
+  const runsOf = new Map(NODE_IDS.map((nodeId) => [nodeId, 0]));
+  const over = new AbortController();
   const disturb = async (nodeId: string): Promise<void> => {
-    while (performance.now() < untilMs) {
+    for (let stop = 0; stop < STOPS || Math.min(...runsOf.values()) < RUNS_MIN; stop += 1) {
       await delay(between(BETWEEN_MS));
       cluster.node(nodeId).pause();
       await delay(between(STOP_MS));
       cluster.node(nodeId).resume();
     }
   };
-  const load = async (nodeId: string): Promise<number> => {
-    let runs = 0;
-    for (; performance.now() < untilMs; runs += 1) {
+  const load = async (nodeId: string): Promise<void> => {
+    for (let runs = 1; !over.signal.aborted; runs += 1) {
       const run = `${nodeId} ${runs}`;
       await cluster.node(nodeId).insist("start", "steps", run, { count: 5, lastsMs: 20 });
       expect(await cluster.node(nodeId).insist("resultOf", run)).toHaveLength(5);
+      runsOf.set(nodeId, runs);
     }
-    return runs;
   };
-  const [counts] = await Promise.all([
-    Promise.all(NODE_IDS.map(load)),
-    Promise.all(NODE_IDS.map(disturb)),
-  ]);
-  for (const runs of counts) expect(runs).toBeGreaterThan(5);
+  const disturbed = Promise.all(NODE_IDS.map(disturb)).finally(() => over.abort());
+  await Promise.all([disturbed, ...NODE_IDS.map(load)]);
   await cluster.compare();
   const verdict = judge({
     outside: cluster.outside(),

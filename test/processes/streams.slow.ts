@@ -2,14 +2,11 @@
  * Goal: a step that writes on one node is read on all others, whole and in order, whoever is killed meanwhile. Method: three nodes of the built
  * package; the one that leads, or the one that writes, is killed by SIGKILL in the middle.
  */
-import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const NODE_IDS = ["n1", "n2", "n3"];
 const INPUT = { count: 800, everyMs: 5 };
-/** By then the log says where the step runs. */
-const UNDER_WAY_MS = 2000;
 
 test.each(["leader", "writer"])("a stream is whole when the %s is killed", async (role) => {
   await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
@@ -19,6 +16,8 @@ test.each(["leader", "writer"])("a stream is whole when the %s is killed", async
     if (name === "writes") writer = nodeId;
     return name === "writes";
   });
+  // That takes at least two seconds: by then the log says where the step runs.
+  const halfWritten = cluster.marked((_, __, name) => name === "half written");
   const client = NODE_IDS.find((nodeId) => nodeId !== leader) ?? "";
   await cluster.node(client).insist("start", "writes", "run", INPUT);
   await begun;
@@ -26,7 +25,7 @@ test.each(["leader", "writer"])("a stream is whole when the %s is killed", async
   const killed = role === "leader" ? leader : writer;
   const readers = NODE_IDS.filter((nodeId) => nodeId !== killed);
   const reading = readers.map((nodeId) => cluster.node(nodeId).insist("stream", "run", "numbers"));
-  await delay(UNDER_WAY_MS);
+  await halfWritten;
   await cluster.kill(killed);
   const [parts = [], ...others] = await Promise.all(reading);
   for (const other of others) expect(other).toEqual(parts);

@@ -1,5 +1,6 @@
 // @ts-check
 /** The workflows of a node process, in plain JavaScript on the built package. */
+import { existsSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { defineGraph, defineQueue, defineWorkflow, matchesError } from "../support/built.mjs";
 import { defineRandomProgram } from "../support/random-program.mjs";
@@ -51,14 +52,14 @@ export function makeWorkflows({ outside, life, mark }) {
     },
   );
 
-  /** Steps side by side, none of them on the leader unless its input says so. */
+  /** Steps side by side, none of them on the leader unless its input says so. They last until the latch is open. */
   const away = defineWorkflow(
     { name: "away", version: 1 },
     async (
       ctx,
-      /** @type {{ count: number, lastsMs: number, runOn?: "leader" }} */ {
+      /** @type {{ count: number, latch: string, runOn?: "leader" }} */ {
         count,
-        lastsMs,
+        latch,
         runOn = "others",
       },
     ) => {
@@ -66,7 +67,15 @@ export function makeWorkflows({ outside, life, mark }) {
       return Promise.all(
         upTo(count).map(async (at) => {
           const key = `step:work#${at}`;
-          const value = await ctx.step("work", work(key, workflowId, lastsMs), { runOn });
+          const value = await ctx.step(
+            "work",
+            async (step) => {
+              const made = await work(key, workflowId)(step);
+              while (!existsSync(latch)) await delay(20);
+              return made;
+            },
+            { runOn },
+          );
           seen(workflowId, key, value);
           return value;
         }),
@@ -86,6 +95,7 @@ export function makeWorkflows({ outside, life, mark }) {
           mark(workflowId, "writes");
           for (let at = 0; at < count; at += 1) {
             await numbers.write(`${attempt}/${at}`);
+            if (at === count / 2) mark(workflowId, "half written");
             await delay(everyMs);
           }
         },
@@ -152,22 +162,32 @@ export function makeWorkflows({ outside, life, mark }) {
     },
   );
 
-  /** A step whose first attempt fails, and whose second one follows after a while. */
-  const retries = defineWorkflow({ name: "retries", version: 1 }, async (ctx) => {
-    const { workflowId } = ctx;
-    const key = "step:work#0";
-    const value = await ctx.step(
-      "work",
-      (step) => {
-        const made = outside.perform(step, key, workflowId);
-        if (step.attempt === 1) throw new Error("the first attempt");
-        return made;
-      },
-      { retry: { initialInterval: RETRY_MS, jitter: "none" } },
-    );
-    seen(workflowId, key, value);
-    return value;
-  });
+  /** A step that is retried at a fixed interval, and fails until the latch is open. */
+  const retries = defineWorkflow(
+    { name: "retries", version: 1 },
+    async (ctx, /** @type {string} */ latch) => {
+      const { workflowId } = ctx;
+      const key = "step:work#0";
+      const value = await ctx.step(
+        "work",
+        (step) => {
+          const made = outside.perform(step, key, workflowId);
+          if (!existsSync(latch)) throw new Error("the latch is closed");
+          return made;
+        },
+        {
+          retry: {
+            initialInterval: RETRY_MS,
+            maximumInterval: RETRY_MS,
+            maximumAttempts: 100,
+            jitter: "none",
+          },
+        },
+      );
+      seen(workflowId, key, value);
+      return value;
+    },
+  );
 
   /** As many checkpoints as its input says, each of an entry of its own; nothing happens outside. */
   const counts = defineWorkflow(
@@ -185,16 +205,16 @@ export function makeWorkflows({ outside, life, mark }) {
     async (ctx, /** @type {string} */ input) => ctx.step("echo", () => input.length),
   );
 
-  /** A step that keeps the main thread of one node busy, and of no other. */
+  /** A step that keeps the main thread of one node busy, and of no other, until the latch is open. */
   const spins = defineWorkflow(
     { name: "spins", version: 1 },
-    async (ctx, /** @type {{ at: string, lastsMs: number }} */ { at, lastsMs }) => {
+    async (ctx, /** @type {{ at: string, latch: string }} */ { at, latch }) => {
       const { workflowId } = ctx;
       const key = "step:work#0";
       const value = await ctx.step("work", (step) => {
         const made = outside.perform(step, key, workflowId);
         mark(workflowId, "spins");
-        if (life.startsWith(`${at}.`)) spinFor(lastsMs);
+        if (life.startsWith(`${at}.`)) while (!existsSync(latch));
         return made;
       });
       seen(workflowId, key, value);
@@ -209,7 +229,7 @@ export function makeWorkflows({ outside, life, mark }) {
     const value = await ctx.step("work", work(key, workflowId));
     seen(workflowId, key, value);
     mark(workflowId, "hangs");
-    if (life.endsWith(".1")) spinFor(Infinity);
+    if (life.endsWith(".1")) for (;;);
     return value;
   });
 
@@ -268,10 +288,4 @@ function makeFans() {
 /** @param {number} count */
 function upTo(count) {
   return Array.from({ length: count }, (_, at) => at);
-}
-
-/** @param {number} durationMs */
-function spinFor(durationMs) {
-  const from = performance.now();
-  while (performance.now() - from < durationMs);
 }

@@ -1,5 +1,5 @@
 /**
- * Goal: scenario 165: ten thousand runs are cancelled by a filter, with progress, and memory that does not grow with their number. Method: a
+ * Goal: scenario 165: thousands of runs are cancelled by a filter, with progress, and memory that does not grow with their number. Method: a
  * node on a real disk, by the clock of the machine; the heap is measured while it is under way.
  */
 import { mkdtemp, rm } from "node:fs/promises";
@@ -9,8 +9,9 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { defineWorkflow, WorkflowRuntime } from "../../src/index.ts";
+import { IS_FULL } from "../support/suite.ts";
 
-const RUNS = 10_000;
+const RUNS = IS_FULL ? 10_000 : 3000;
 const MEASURED_EACH = 1000;
 const HEAP_GROWTH_MAX = 48 * 1024 * 1024;
 
@@ -26,7 +27,7 @@ function heapUsed(): number {
   return process.memoryUsage().heapUsed;
 }
 
-test("ten thousand runs are cancelled by a filter", async () => {
+test(`${RUNS} runs are cancelled by a filter`, async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "raftwork-bulk-"));
   try {
     await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [waits] });

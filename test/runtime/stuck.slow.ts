@@ -200,14 +200,14 @@ test("turnTimeout: a turn that returns late is told, and nothing is held against
     for (const until = performance.now() + ms; performance.now() < until; );
   };
   const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx, inStep: boolean) => {
-    if (inStep) return ctx.step("slow", () => spin(400));
-    spin(400);
+    if (inStep) return ctx.step("slow", () => spin(1200));
+    spin(1200);
     return ctx.sleep(1);
   });
   await using runtime = await WorkflowRuntime.open({
     dataDir,
     workflows: [slow],
-    turnTimeout: 100,
+    turnTimeout: 500,
     logger,
   });
   await runtime.runWorkflow(slow, true, { workflowId: "step" });

@@ -133,9 +133,12 @@ describe("a stderr that nobody reads", () => {
     lines.write("second\n");
     expect(taken.join("")).toBe("fir");
     room = 100;
-    await vi.waitFor(() => {
-      expect(taken.join("")).toBe("first\nsecond\n");
-    });
+    await vi.waitFor(
+      () => {
+        expect(taken.join("")).toBe("first\nsecond\n");
+      },
+      { timeout: 30_000 },
+    );
     room = 0;
     lines.write("last\n");
     room = 100;

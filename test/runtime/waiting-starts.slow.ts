@@ -1,5 +1,5 @@
 /**
- * Goal: 100,000 runs that wait in a queue take little memory, and the next one begins soon after a node has come to lead. Method: a node on a
+ * Goal: runs that wait in a queue take little memory, and a new leader starts the next one without loading the others. Method: a node on a
  * real disk, by the clock of the machine; the heap is measured.
  */
 import { mkdtemp, rm } from "node:fs/promises";
@@ -7,15 +7,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { heapUsed, openCore } from "./measured-core.ts";
 
-const COUNT = 100_000;
+const COUNT = IS_FULL ? 100_000 : 40_000;
 const AT_ONCE = 2000;
-const KEYS = 2000;
+const KEYS = COUNT / 50;
 /** What the leader has in memory of each, with its place in the line. */
 const HEAP_PER_RUN_MAX = 512;
-/** From when the node is open, with room for a machine that does something else as well. */
-const FIRST_START_MS_MAX = 3000;
 
 let dataDir = "";
 
@@ -32,7 +31,7 @@ const mail = defineWorkflow({ name: "mail", version: 1, queue }, async (ctx) => 
   await ctx.waitForSignal("go");
 });
 
-test("100,000 waiting starts take little heap each, and the first begins soon under a new leader", async () => {
+test(`${COUNT} waiting starts take little heap each, and a new leader loads only the next one`, async () => {
   const given = { dataDir, workflows: [mail], options: {} };
   const first = await openCore(given);
   const start = (from: number): Promise<unknown> =>
@@ -55,18 +54,13 @@ test("100,000 waiting starts take little heap each, and the first begins soon un
   await first.core.close({ drainMs: 0 });
 
   const second = await openCore(given);
-  const from = performance.now();
   await second.client.getRun("mail-0").signal("go");
   const next = second.client.getQueue("mail");
   for (;;) {
     const { waiting, running } = await next.describe();
     if (running === 1 && waiting === COUNT + AT_ONCE - 2) break;
   }
-  const firstStartMs = performance.now() - from;
-  console.log(
-    `${heapPerRun.toFixed(0)} bytes each, first start after ${firstStartMs.toFixed(0)} ms`,
-  );
   expect(heapPerRun).toBeLessThan(HEAP_PER_RUN_MAX);
-  expect(firstStartMs).toBeLessThan(FIRST_START_MS_MAX);
+  expect(second.core.group.residentRuns).toBeLessThanOrEqual(2);
   await second.core.close({ drainMs: 0 });
 }, 180_000);

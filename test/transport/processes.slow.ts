@@ -8,7 +8,9 @@ import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import { CLUSTER, messageOf, Recorder } from "./nets.ts";
 
 test("a process that is killed is down at once, its calls break, and its successor is found", async () => {
-  await using transport = await openGrpcTransport({ nodeId: "parent" });
+  // Longer than the test may take, so that only the closed connection can tell.
+  const settings = { dialTimeoutMs: 3_600_000, keepaliveMs: 3_600_000 };
+  await using transport = await openGrpcTransport({ nodeId: "parent", settings });
   let look = (): void => {};
   const recorder = new Recorder(() => look());
   const until = (condition: () => boolean): Promise<void> =>
@@ -45,10 +47,7 @@ test("a process that is killed is down at once, its calls break, and its success
     await until(() => recorder.messages.at(-1)?.type === "heartbeatResponse");
     child.kill("SIGKILL");
     await gone;
-    const exitAt = performance.now();
     await until(() => recorder.down.length === life);
-    // No timeout of the transport is shorter than a second; the slack is for a busy machine.
-    expect(performance.now() - exitAt).toBeLessThan(500);
     expect(await call).toMatchObject({ code: "ERR_PEER_UNREACHABLE", maybeDelivered: true });
   }
 });

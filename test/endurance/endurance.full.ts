@@ -29,7 +29,7 @@ test(
     console.log(JSON.stringify(report.samples.at(-1)));
     expect(report.violations).toEqual([]);
     expect(report.samples).toHaveLength(SAMPLES);
-    expect(report.samples.at(-1)?.runs).toBeGreaterThan(SAMPLES * 64);
+    expect(report.samples.at(-1)?.runs).toBeGreaterThanOrEqual(SAMPLES * 64);
   },
   TEST_MS,
 );

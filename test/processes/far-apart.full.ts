@@ -1,14 +1,11 @@
 // Goal: three processes that are further apart than an election timeout finish runs, and go on when their leader is killed. Method: the
-// switchboard holds each byte back for 200 ms in either direction, from the first connection on.
+// switchboard holds each byte back for 200 ms in either direction, from the first connection on. How many round trips a step
+// and a failover take is tested on virtual time, in test/cluster/far-apart.test.ts.
 import { expect, test } from "vitest";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const WAY_MS = 200;
-/** There and back, and what a busy machine takes. */
-const STEP_MS = 2 * WAY_MS + 300;
-/** A redial, a question to all, a vote of all, the first commit; with what a busy machine takes. */
-const FAILOVER_MS = 4 * 2 * WAY_MS + 2000;
 const STEPS = 10;
 const KILLS = 3;
 
@@ -21,9 +18,7 @@ test(`processes ${WAY_MS} ms apart finish runs, and go on when their leader is k
     const node = cluster.node(client);
     const run = `undisturbed ${kill}`;
     await node.insist("start", "steps", run, input);
-    const fromMs = performance.now();
     expect(await node.insist("resultOf", run)).toHaveLength(STEPS);
-    expect(performance.now() - fromMs).toBeLessThan((STEPS + 2) * (STEP_MS + input.lastsMs));
 
     const taken = `taken over ${kill}`;
     const isUnderWay = cluster.marked(
@@ -31,13 +26,11 @@ test(`processes ${WAY_MS} ms apart finish runs, and go on when their leader is k
     );
     await node.insist("start", "steps", taken, input);
     expect(await isUnderWay).toBe(leader);
-    const killedMs = performance.now();
     const goesOn = cluster.marked(
       (nodeId, name, mark) => nodeId !== leader && name === taken && mark.startsWith("began "),
     );
     await cluster.kill(leader);
     await goesOn;
-    expect(performance.now() - killedMs).toBeLessThan(FAILOVER_MS);
     expect(await node.insist("resultOf", taken)).toHaveLength(STEPS);
     await cluster.start(leader);
   }

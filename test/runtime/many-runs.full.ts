@@ -1,17 +1,17 @@
 /**
- * Goal: a page of 100,000 runs costs what is on it. Method: a node on a real disk; processor time of all its threads, the least of several
- * calls, because what else the machine does makes each of them dearer. Each question is one that some index answers.
+ * Goal: a page of 100,000 runs costs what is on it. Method: a node on a real disk; the rows that it scans are counted.
+ * Each question is one that some index answers. `npm run bench -- --runs 100000` measures the time.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { defineWorkflow, type RunFilter, WorkflowRuntime } from "../../src/index.ts";
+import { Overlay } from "../../src/storage/group/overlay.ts";
 
 const RUNS = 100_000;
 const AT_ONCE = 1000;
-const BUDGET_MS = 10;
-const CALLS = 15;
+const SCANNED_ROWS_MAX = 3000;
 
 const order = defineWorkflow({ name: "order", version: 1 }, async (_ctx, at: number) => {
   if (at % 100 === 0) throw new RangeError("sold out");
@@ -35,23 +35,28 @@ beforeAll(async () => {
     });
     await Promise.all(batch);
   }
-  // What is applied reaches the disk, and the disk puts its files in order.
-  await new Promise((resolve) => setTimeout(resolve, 3000));
 }, 600_000);
 afterAll(async () => {
   await runtime.close();
   await rm(dataDir, { recursive: true, force: true });
 });
 
-async function leastMs(call: () => Promise<unknown>): Promise<number> {
-  const taken: number[] = [];
-  for (let left = CALLS; left > 0; left -= 1) {
-    const before = process.cpuUsage();
-    await call();
-    const { user, system } = process.cpuUsage(before);
-    taken.push((user + system) / 1000);
-  }
-  return Math.min(...taken);
+/** How many rows of the state a call scans. */
+async function scannedRows(call: () => Promise<void>): Promise<number> {
+  let rows = 0;
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with its own `this` below
+  const { scan } = Overlay.prototype;
+  using _ = vi.spyOn(Overlay.prototype, "scan").mockImplementation(async function* (
+    this: Overlay,
+    ...args
+  ) {
+    for await (const page of scan.apply(this, args)) {
+      rows += page.length;
+      yield page;
+    }
+  });
+  await call();
+  return rows;
 }
 
 const QUESTIONS: readonly {
@@ -77,10 +82,12 @@ const QUESTIONS: readonly {
   },
 ];
 
-test.each(QUESTIONS)(`a page of $what takes ${BUDGET_MS} ms`, async ({ what, filter, found }) => {
-  expect((await runtime.listRuns(filter)).runs).toHaveLength(found);
-  const takenMs = await leastMs(() => runtime.listRuns(filter));
-  expect(takenMs, what).toBeLessThanOrEqual(BUDGET_MS);
+test.each(QUESTIONS)("a page of $what scans few rows", async ({ filter, found }) => {
+  const rows = await scannedRows(async () => {
+    expect((await runtime.listRuns(filter)).runs).toHaveLength(found);
+  });
+  expect(rows).toBeGreaterThanOrEqual(found);
+  expect(rows).toBeLessThanOrEqual(SCANNED_ROWS_MAX);
 });
 
 test("all are counted, and all pages have each of them once", async () => {

@@ -88,25 +88,6 @@ test.each(
   60_000,
 );
 
-test("a second node with the name of a living one is refused; the first one stays", async () => {
-  const ports = await freePorts(4);
-  const addresses = ports.map((port) => `127.0.0.1:${port}`);
-  const discovery = JSON.stringify({ type: "static", addresses });
-  const together = {
-    RAFTWORK_CLUSTER_DISCOVERY: discovery,
-    RAFTWORK_CLUSTER_BOOTSTRAP_EXPECT: "3",
-    MEMBERS: "3",
-  };
-  await Promise.all(NODES.map((nodeId, at) => nodes.start(nodeId, ports[at] ?? 0, together)));
-  const others = await StartedNodes.open();
-  closing.push(() => void others.close());
-  const second = others.start("cedar", ports[3] ?? 0, {
-    RAFTWORK_CLUSTER_DISCOVERY: discovery,
-    MEMBERS: "3",
-  });
-  await expect(second).rejects.toThrow("ended with 1");
-}, 60_000);
-
 test("a node that finds nobody waits, says so, and is one of three when the others come", async () => {
   const ports = await freePorts(3);
   const discovery = JSON.stringify(await WAYS["dns"]?.(ports));

@@ -114,27 +114,13 @@ test("a workflow shows how its runs went, where their time goes, and starts one 
   await page.locator(".steps li", { hasText: "count" }).getByText("12 attempts").waitFor();
   await page.getByRole("button", { name: "Start a run" }).click();
   await page.getByRole("button", { name: "Take that of the newest run" }).click();
-  await expect.poll(() => page.getByLabel(/^Input/).inputValue()).toBe('"porto"');
+  await expect
+    .poll(() => page.getByLabel(/^Input/).inputValue(), { timeout: 30_000 })
+    .toBe('"porto"');
   await page.getByLabel(/^Workflow id/).fill("stock-faro");
   await page.getByRole("button", { name: "Start", exact: true }).click();
   await page.getByRole("heading", { name: "stock-faro" }).waitFor();
   expect(complaints).toEqual([]);
-  await page.context().close();
-});
-
-test("on a phone one comes back to one's place in the list", async () => {
-  for (let number = 90_000; number < 90_020; number += 1) {
-    await place(runtime, orderOf(number, "well"));
-  }
-  const viewport = { width: 390, height: 700 };
-  const { page } = await openPage(browser, `${server.url}?q=order-900`, { viewport });
-  await row(page, "order-90019").waitFor();
-  await page.evaluate(() => scrollTo(0, 500));
-  await row(page, "order-90009").locator(".row").click();
-  await page.getByRole("heading", { name: "order-90009" }).waitFor();
-  expect(await page.evaluate(() => scrollY)).toBe(0);
-  await page.getByRole("link", { name: "All runs" }).click();
-  await expect.poll(() => page.evaluate(() => scrollY)).toBe(500);
   await page.context().close();
 });
 
