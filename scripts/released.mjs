@@ -1,0 +1,100 @@
+/**
+ * Builds a released commit from git into a cache outside the checkout, and prints the path of the built package.
+ *
+ *   node scripts/released.mjs 39a055e
+ *
+ * The cache is `raftwork/released` under `XDG_CACHE_HOME` (default `~/.cache`) and can be deleted at any time. A build gets its final name by
+ * a rename when it is complete, so an interrupted or concurrent build never leaves a partial one under that name.
+ */
+import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+const root = fileURLToPath(new URL("..", import.meta.url));
+const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "raftwork/released");
+/** Development dependencies that only lint or test. Their versions have no effect on a build. */
+const NOT_FOR_BUILDS = /^(@biomejs\/|oxlint|vitest$|fast-check$|playwright-core$|axe-core$)/;
+
+function fail(message) {
+  process.stderr.write(`released: ${message}\n`);
+  process.exit(1);
+}
+
+function git(...args) {
+  return spawnSync("git", args, { cwd: root, encoding: "utf8" });
+}
+
+function fullHashOf(commit) {
+  const { status, stdout, stderr, error } = git(
+    "rev-parse",
+    "--verify",
+    "-q",
+    `${commit}^{commit}`,
+  );
+  if (status === 0) return stdout.trim();
+  if (status !== 1) fail(`a git clone is needed to build ${commit}: ${error?.message ?? stderr}`);
+  const isShallow = git("rev-parse", "--is-shallow-repository").stdout.trim() === "true";
+  return fail(
+    isShallow
+      ? `commit ${commit} is not in this shallow clone; run \`git fetch --unshallow\``
+      : `commit ${commit} is not in this repository`,
+  );
+}
+
+/** True if the checkout has installed exactly the versions that the commit names for building and running. */
+function canShareModules(hash) {
+  const { dependencies, devDependencies } = JSON.parse(git("show", `${hash}:package.json`).stdout);
+  return Object.entries({ ...dependencies, ...devDependencies }).every(([name, requested]) => {
+    if (NOT_FOR_BUILDS.test(name)) return true;
+    const manifest = join(root, "node_modules", name, "package.json");
+    // An alias is written as `npm:name@version`.
+    const version = requested.split("@").at(-1);
+    return existsSync(manifest) && JSON.parse(readFileSync(manifest, "utf8")).version === version;
+  });
+}
+
+function build(hash, { target, sharesModules }) {
+  mkdirSync(cache, { recursive: true });
+  const partial = mkdtempSync(`${target}.partial-`);
+  // Standard output is for the path alone.
+  const run = (file, ...args) =>
+    execFileSync(file, args, { cwd: partial, stdio: ["ignore", 2, 2] });
+  try {
+    const archive = join(partial, "source.tar");
+    run("git", "-C", root, "archive", "-o", archive, hash, "--", ".", ":!test", ":!docs");
+    run("tar", "-xf", archive);
+    rmSync(archive);
+    if (sharesModules) symlinkSync(join(root, "node_modules"), join(partial, "node_modules"));
+    else run("npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund");
+    run(process.execPath, "scripts/build.mjs");
+    renameSync(partial, target);
+  } catch (error) {
+    // The rename fails if a concurrent build has finished first; its result is as good.
+    if (!existsSync(target)) throw error;
+  } finally {
+    rmSync(partial, { recursive: true, force: true });
+  }
+}
+
+const [commit, ...rest] = process.argv.slice(2);
+if (commit === undefined || rest.length > 0 || !/^[0-9a-f]{7,40}$/.test(commit)) {
+  fail(`expected one commit hash of 7 to 40 digits, got "${process.argv.slice(2).join(" ")}"`);
+}
+const hash = fullHashOf(commit);
+const sharesModules = canShareModules(hash);
+// A build that links to the modules of one checkout is valid for that checkout only.
+const owner = sharesModules ? createHash("sha256").update(root).digest("hex").slice(0, 8) : "own";
+const target = join(cache, `${hash.slice(0, 12)}-${owner}`);
+if (!existsSync(target)) build(hash, { target, sharesModules });
+process.stdout.write(`${target}\n`);
