@@ -1,0 +1,34 @@
+/**
+ * Goal: the current state machine and that of a release do not diverge on the same log. Method: the log that the release recorded (record.mjs)
+ * is applied entry by entry; results and changed rows must be those of the release, byte for byte.
+ */
+import { expect, test } from "vitest";
+import { Machine } from "../../src/machine/machine.ts";
+import { MemoryState } from "../support/memory-state.ts";
+import { RELEASES, recorded } from "./releases.ts";
+
+interface Applied {
+  readonly results: unknown[];
+  readonly changed: Record<string, string | null>;
+}
+
+interface Entry extends Applied {
+  readonly index: number;
+  readonly bytes: string;
+}
+
+const { applyEntry } = (await import(new URL("apply-entry.mjs", import.meta.url).href)) as {
+  applyEntry: (machine: Machine, rows: Map<string, Uint8Array>, entry: Entry) => Applied;
+};
+
+test.each(RELEASES)("the log of %s gives the results and rows that it gave there", (commit) => {
+  const log = recorded<Entry[]>(commit, "log.json.gz");
+  expect(log.length).toBeGreaterThan(30);
+  const state = new MemoryState();
+  const machine = new Machine({ group: 0, state });
+  for (const entry of log) {
+    const { index, results, changed } = entry;
+    const applied = applyEntry(machine, state.rows, entry);
+    expect(applied, `entry ${index}`).toEqual({ results, changed });
+  }
+});

@@ -1,0 +1,76 @@
+/**
+ * Goal: the data directory of each release opens, and its runs end as they do under that release, without repeating a completed step.
+ * Method: a real node opens the directory that the release left when it was killed (record.mjs), and is compared with what the release itself
+ * did after a restart.
+ */
+import { mkdir, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import * as raftwork from "raftwork";
+import { durable } from "raftwork/ai";
+import { expect, test } from "vitest";
+import { RELEASES, recorded, scratchDirectory } from "./releases.ts";
+
+interface Scenario {
+  readonly workflows: raftwork.AnyWorkflow[];
+  executed(): string[];
+  resume(runtime: raftwork.WorkflowRuntime): Promise<unknown>;
+  outcomes(runtime: raftwork.WorkflowRuntime): Promise<Record<string, string>>;
+}
+
+interface Expected {
+  readonly executedBeforeKill: string[];
+  readonly executedAfterRestart: string[];
+  readonly observed: unknown;
+  readonly outcomes: Record<string, string>;
+}
+
+const { loadScenario } = (await import(new URL("scenario/index.mjs", import.meta.url).href)) as {
+  loadScenario: (commit: string, build: object) => Promise<Scenario>;
+};
+
+async function unpack(commit: string): Promise<string> {
+  const dataDir = await scratchDirectory();
+  const files = recorded<Record<string, string>>(commit, "data.json.gz");
+  for (const [name, content] of Object.entries(files)) {
+    await mkdir(dirname(join(dataDir, name)), { recursive: true });
+    await writeFile(join(dataDir, name), Buffer.from(content, "base64"));
+  }
+  return dataDir;
+}
+
+/** Rejects when a run is blocked, with the reason. Without it the test would wait for that run until it times out. */
+function blocked(runtime: raftwork.WorkflowRuntime): Promise<never> {
+  return new Promise((_resolve, reject) => {
+    runtime.events.on("runBlocked", ({ workflowId, error }) => {
+      reject(new Error(`run "${workflowId}" does not replay: ${error.message}`));
+    });
+  });
+}
+
+test.each(RELEASES)("runs in a data directory of %s end as they do under it", async (commit) => {
+  const expected = recorded<Expected>(commit, "expected.json");
+  const scenario = await loadScenario(commit, { raftwork, durable });
+  const { workflows } = scenario;
+  const dataDir = await unpack(commit);
+  const options = { dataDir, nodeId: "recorded", workflows, logLevel: "silent" } as const;
+  {
+    await using runtime = await raftwork.WorkflowRuntime.open(options);
+    const failure = blocked(runtime);
+    expect(await Promise.race([scenario.resume(runtime), failure])).toEqual(expected.observed);
+    expect(await Promise.race([scenario.outcomes(runtime), failure])).toEqual(expected.outcomes);
+  }
+
+  // The directory now has rows of both versions.
+  await using runtime = await raftwork.WorkflowRuntime.open(options);
+  expect(await scenario.outcomes(runtime)).toEqual(expected.outcomes);
+  expect(await runtime.countRuns()).toBe(Object.keys(expected.outcomes).length);
+  const { runs } = await runtime.listRuns({ workflowId: { prefix: "ret" } });
+  expect(runs.map(({ workflowId }) => workflowId)).toEqual(["retries"]);
+  const failed = runtime.getRun("fails").waitForCompletion();
+  expect(await failed.catch((error) => raftwork.matchesError(error, RangeError))).toBe(true);
+
+  expect(scenario.executed()).toEqual(expected.executedAfterRestart);
+  // Only steps that had not completed run on both sides of the kill.
+  const repeated = scenario.executed().filter((step) => expected.executedBeforeKill.includes(step));
+  expect(repeated).toEqual(["interrupted hangs", "retries flaky"]);
+});
