@@ -22,7 +22,7 @@ const { applyEntry } = (await import(new URL("apply-entry.mjs", import.meta.url)
 };
 
 test.each(RELEASES)("the log of %s gives the results and rows that it gave there", (commit) => {
-  const log = recorded<Entry[]>(commit, "log.json.gz");
+  const log = recorded(commit, "log.json.gz") as Entry[];
   expect(log.length).toBeGreaterThan(30);
   const state = new MemoryState();
   const machine = new Machine({ group: 0, state });

@@ -30,7 +30,7 @@ const { loadScenario } = (await import(new URL("scenario/index.mjs", import.meta
 
 async function unpack(commit: string): Promise<string> {
   const dataDir = await scratchDirectory();
-  const files = recorded<Record<string, string>>(commit, "data.json.gz");
+  const files = recorded(commit, "data.json.gz") as Record<string, string>;
   for (const [name, content] of Object.entries(files)) {
     await mkdir(dirname(join(dataDir, name)), { recursive: true });
     await writeFile(join(dataDir, name), Buffer.from(content, "base64"));
@@ -48,7 +48,7 @@ function blocked(runtime: raftwork.WorkflowRuntime): Promise<never> {
 }
 
 test.each(RELEASES)("runs in a data directory of %s end as they do under it", async (commit) => {
-  const expected = recorded<Expected>(commit, "expected.json");
+  const expected = recorded(commit, "expected.json") as Expected;
   const scenario = await loadScenario(commit, { raftwork, durable });
   const { workflows } = scenario;
   const dataDir = await unpack(commit);

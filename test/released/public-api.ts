@@ -52,10 +52,9 @@ function declarationLines(statement: ts.Statement): Line[] {
     }));
   if (ts.isInterfaceDeclaration(statement) || ts.isClassDeclaration(statement)) {
     const { modifiers, typeParameters, heritageClauses } = statement;
-    const create = ts.isClassDeclaration(statement)
-      ? factory.createClassDeclaration
-      : factory.createInterfaceDeclaration;
-    const empty = create(modifiers, name, typeParameters, heritageClauses, []);
+    const empty = ts.isClassDeclaration(statement)
+      ? factory.createClassDeclaration(modifiers, name, typeParameters, heritageClauses, [])
+      : factory.createInterfaceDeclaration(modifiers, name, typeParameters, heritageClauses, []);
     return [head(empty), ...members(statement.members)];
   }
   if (ts.isTypeAliasDeclaration(statement) && ts.isUnionTypeNode(statement.type)) {

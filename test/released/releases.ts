@@ -25,7 +25,7 @@ export async function buildRelease(commit: string): Promise<string> {
 }
 
 /** Reads a JSON file that record.mjs wrote. */
-export function recorded<T>(commit: string, name: string): T {
+export function recorded(commit: string, name: string): unknown {
   const bytes = readFileSync(new URL(`recorded/${commit}/${name}`, import.meta.url));
   return JSON.parse((name.endsWith(".gz") ? gunzipSync(bytes) : bytes).toString());
 }

@@ -88,7 +88,7 @@ export function workflows({ define, step }) {
 
 /** Starts the runs. */
 export async function start(runtime) {
-  const run = (name, options = {}, input = undefined) =>
+  const run = (name, options, input) =>
     runtime.startWorkflow(name, input, { workflowId: name, ...options });
   const ended = (handle) => handle.waitForCompletion().catch(() => {});
 

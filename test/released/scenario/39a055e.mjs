@@ -157,7 +157,7 @@ function agent({ define, durable, record }) {
 
 /** Starts the runs. */
 export async function start(runtime) {
-  const run = (name, options = {}, input = undefined) =>
+  const run = (name, options, input) =>
     runtime.startWorkflow(name, input, { workflowId: name, ...options });
   await run("graph", {}, { initialState: { words: [] } });
   await run("waits", { workflowId: "receiver" });

@@ -55,7 +55,7 @@ async function outcomes(runtime) {
       ({ workflowId, runNumber }) => !found.has(`${workflowId} #${runNumber}`),
     );
     if (next.length === 0)
-      return Object.fromEntries([...found.keys()].sort().map((key) => [key, found.get(key)]));
+      return Object.fromEntries([...found].sort(([one], [other]) => (one < other ? -1 : 1)));
     for (const { workflowId, runNumber } of next) {
       const run = runtime.getRun(workflowId, { runNumber });
       found.set(`${workflowId} #${runNumber}`, await run.waitForCompletion().then(asText, causes));

@@ -1,0 +1,119 @@
+/**
+ * Goal: programs written against a release keep working. Method: the examples of each released commit are copied into a project that has the
+ * current built package installed, compiled with the compiler options of that commit, and run as processes.
+ */
+import { execFile } from "node:child_process";
+import { cp, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { IS_FULL } from "../support/suite.ts";
+import { buildRelease, RELEASES, root } from "./releases.ts";
+
+const TIMEOUT_MS = 600_000;
+
+interface Example {
+  readonly name: string;
+  /** Text that it prints when it has worked. */
+  readonly prints: string;
+  readonly args?: readonly string[];
+  /** Only the full suite runs it. */
+  readonly isLong?: boolean;
+}
+
+const FIRST_EXAMPLES: readonly Example[] = [
+  { name: "01-order", prints: "20 orders started" },
+  { name: "02-computation", prints: "2 x 3^4 = 162" },
+  { name: "03-fan-out", prints: "total: 78" },
+  { name: "04-cluster", prints: "Only the step in flight ran again", isLong: true },
+];
+
+const EXAMPLES: Readonly<Record<string, readonly Example[]>> = {
+  "2742880": FIRST_EXAMPLES,
+  "39a055e": [
+    ...FIRST_EXAMPLES,
+    { name: "05-graph", prints: "result: processed: Hello, World! (24 characters)" },
+    { name: "06-documents", prints: "published 6 pages" },
+    { name: "07-clients", prints: "Run this again" },
+    { name: "08-checksums", prints: " files, by ", args: ["examples"], isLong: true },
+    { name: "09-order-saga", prints: "left: 2 tea, balance: 500 cents" },
+    { name: "10-cart", prints: "paid for: tea, pot" },
+    { name: "11-loyalty", prints: "2000 points after 1000 purchases", isLong: true },
+    { name: "12-children", prints: "asked 1000 times for 1000 shops", isLong: true },
+    { name: "13-approval", prints: "a chair: bought\na yacht: refused" },
+    { name: "14-pausing", prints: "mail to Ada: please pay 42" },
+    { name: "15-repair", prints: "20 reservations for 20 orders" },
+    { name: "16-search", prints: "shipped: order-4, order-1" },
+    { name: "17-mail-queue", prints: "books: letter 4" },
+    { name: "18-nightly-report", prints: "to Ada: 2026-03-30 has sold for 1100" },
+    { name: "19-reload", prints: "tea costs 350 at amber, 320 at cedar" },
+    { name: "20-agent", prints: "People drink 300 billion litres a year." },
+    { name: "21-progress", prints: "written at birch, read at amber" },
+  ],
+};
+
+/** Makes `project` a user's project: the examples of a release, and the current package. */
+async function install(project: string, release: string): Promise<void> {
+  await cp(join(release, "examples"), join(project, "examples"), { recursive: true });
+  await mkdir(join(project, "node_modules"));
+  await symlink(root, join(project, "node_modules/raftwork"));
+  for (const name of ["@types", "ai", "zod"]) {
+    await symlink(join(root, "node_modules", name), join(project, "node_modules", name));
+  }
+  await writeFile(join(project, "package.json"), '{ "type": "module" }');
+  const compilerOptions = {
+    isolatedDeclarations: false,
+    declaration: false,
+    rootDir: ".",
+    outDir: ".",
+  };
+  const config = { extends: join(release, "tsconfig.json"), compilerOptions };
+  await writeFile(
+    join(project, "tsconfig.json"),
+    JSON.stringify({ ...config, include: ["examples/*.ts"], exclude: [] }),
+  );
+}
+
+describe.each(RELEASES)("the examples of %s", (commit) => {
+  const examples = EXAMPLES[commit] ?? [];
+  let project = "";
+  let diagnostics = "";
+  // The default options apply, as for a user: the test suite's own setting is removed.
+  const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };
+  const node = (...args: string[]): Promise<{ stdout: string }> =>
+    promisify(execFile)(process.execPath, args, {
+      cwd: project,
+      env: { ...env, CLIENTS_EXAMPLE_DIR: join(project, "clients") },
+      timeout: TIMEOUT_MS,
+    });
+
+  beforeAll(async () => {
+    project = await mkdtemp(join(tmpdir(), "raftwork-released-"));
+    await install(project, await buildRelease(commit));
+    // The compiler writes the JavaScript even if it finds errors.
+    const compiler = join(root, "node_modules/typescript-native/bin/tsc");
+    diagnostics = await node(compiler, "--pretty", "false").then(
+      ({ stdout }) => stdout,
+      (error: Error & { stdout: string }) => `${error.stdout}${error.message}`,
+    );
+  }, TIMEOUT_MS);
+
+  afterAll(() => rm(project, { recursive: true, force: true }));
+
+  test("compile against the current types", async () => {
+    expect(diagnostics).toBe("");
+    const files = await readdir(join(project, "examples"));
+    const programs = files.filter((name) => /^\d+-.*\.js$/.test(name)).sort();
+    expect(programs).toEqual(examples.map(({ name }) => `${name}.js`));
+  });
+
+  test.each(examples.filter(({ isLong }) => IS_FULL || isLong !== true))(
+    "$name runs on the current package",
+    async ({ name, prints, args = [] }) => {
+      const { stdout } = await node(`examples/${name}.js`, ...args);
+      expect(stdout).toContain(prints);
+    },
+    TIMEOUT_MS,
+  );
+});

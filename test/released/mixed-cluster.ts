@@ -1,0 +1,200 @@
+/** Three processes (node.mjs) that each run either a release or the current build, and the rolling upgrade from one to the other. */
+import { type ChildProcess, fork } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { setTimeout as delay } from "node:timers/promises";
+import type { ClusterInfo } from "raftwork";
+import { onTestFailed, onTestFinished } from "vitest";
+import { freePorts } from "../processes/started-node.ts";
+import { buildRelease, root, scratchDirectory } from "./releases.ts";
+
+export const NODE_IDS: readonly string[] = ["amber", "birch", "cedar"];
+const POLL_MS = 20;
+/** Codes of calls that a node's stop has cut off. Another node takes the call. */
+const STOPPED = ["ERR_RUNTIME_CLOSED", "ERR_PROCESS_STOPPED"];
+
+type Build = "released" | "current";
+
+interface CallError {
+  readonly code?: string;
+  readonly message: string;
+  readonly retryable?: boolean;
+}
+
+interface Reply {
+  readonly id: number;
+  readonly value?: unknown;
+  readonly error?: CallError;
+}
+
+interface NodeProcess {
+  readonly child: ChildProcess;
+  readonly build: Build;
+  readonly calls: Map<number, (reply: Reply) => void>;
+}
+
+export class MixedCluster {
+  /** File to which each step appends a line when it starts. */
+  readonly executions: string;
+  readonly #directory: string;
+  readonly #release: string;
+  readonly #ports: readonly number[];
+  readonly #nodes = new Map<string, NodeProcess>();
+  /** Restarts and the nodes' own output, printed when the test fails. */
+  readonly #log: string[] = [];
+  /** Set when a node exits by itself or the test ends. Every later call throws it. */
+  #failure: Error | null = null;
+  #calls = 0;
+
+  private constructor(directory: string, release: string, ports: readonly number[]) {
+    this.#directory = directory;
+    this.#release = release;
+    this.#ports = ports;
+    this.executions = join(directory, "executions.txt");
+  }
+
+  /** Starts three nodes of a release. They are killed when the test ends. */
+  static async open(commit: string): Promise<MixedCluster> {
+    const release = await buildRelease(commit);
+    const cluster = new MixedCluster(await scratchDirectory(), release, await freePorts(3));
+    onTestFailed(() => void process.stderr.write(cluster.#log.slice(-100).join("")));
+    onTestFinished(async () => {
+      cluster.#failure = new Error("the test has ended");
+      for (const nodeId of NODE_IDS) await cluster.#stop(nodeId, "SIGKILL");
+    });
+    for (const nodeId of NODE_IDS) cluster.#start(nodeId, "released");
+    await cluster.leader();
+    return cluster;
+  }
+
+  /** Ids of the running nodes of a build. */
+  nodesOf(build: Build): string[] {
+    return NODE_IDS.filter((nodeId) => this.#nodes.get(nodeId)?.build === build);
+  }
+
+  /** Calls a function of node.mjs on one node. Rejects with the error's `code` and `retryable`. */
+  async call<T>(nodeId: string, name: string, ...args: unknown[]): Promise<T> {
+    if (this.#failure !== null) throw this.#failure;
+    const node = this.#nodes.get(nodeId);
+    const id = (this.#calls += 1);
+    const { value, error } = await new Promise<Reply>((resolve) => {
+      if (node === undefined) return resolve(stopped(id));
+      node.calls.set(id, resolve);
+      node.child.send({ id, name, args }, (failed) => failed && resolve(stopped(id)));
+    });
+    node?.calls.delete(id);
+    if (error !== undefined) throw Object.assign(new Error(), error);
+    return value as T;
+  }
+
+  /** Makes an idempotent call as a client would: at `nodeId` first, then at the next node for as long as the error is temporary. */
+  async callWithRetry<T>(nodeId: string, name: string, ...args: unknown[]): Promise<T> {
+    for (let at = NODE_IDS.indexOf(nodeId); ; at += 1) {
+      try {
+        return await this.call<T>(NODE_IDS[at % NODE_IDS.length] ?? "", name, ...args);
+      } catch (error) {
+        const { code = "", retryable } = error as CallError;
+        if (retryable !== true && !STOPPED.includes(code)) throw error;
+        await delay(POLL_MS);
+      }
+    }
+  }
+
+  /** Waits until all three nodes vote, are connected, and name the same leader. */
+  async leader(): Promise<string> {
+    for (; ; await delay(POLL_MS)) {
+      const infos = await Promise.all(NODE_IDS.map((id) => this.call<ClusterInfo>(id, "info")));
+      const leader = infos[0]?.leaderNodeId ?? null;
+      const agrees = ({ leaderNodeId, members }: ClusterInfo): boolean =>
+        leaderNodeId === leader &&
+        members.filter(({ role, isConnected }) => role === "voter" && isConnected).length === 3;
+      if (leader !== null && infos.every(agrees)) return leader;
+    }
+  }
+
+  /** Stops a node, starts `build` on its data directory, and waits until the cluster is complete again. */
+  async replace(nodeId: string, build: Build, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
+    this.#log.push(`--- ${nodeId}: ${signal}, then the ${build} build\n`);
+    await this.#stop(nodeId, signal);
+    this.#start(nodeId, build);
+    await this.leader();
+  }
+
+  /**
+   * Upgrades every node, with a kill of the leader and one rollback. Both builds lead nodes of the other one on the way. `afterStage` is called
+   * after each stage; `isMixed` is false after the last one.
+   */
+  async upgrade(afterStage: (stage: { isMixed: boolean }) => Promise<void>): Promise<void> {
+    const leader = await this.leader();
+    const [first = "", last = ""] = NODE_IDS.filter((nodeId) => nodeId !== leader);
+    const stages = [
+      () => this.replace(first, "current"),
+      () => this.replace(leader, "current", "SIGKILL"),
+      () => this.#moveLeadershipFrom(last),
+      // The release opens a directory that the current build has written, and was killed in.
+      () => this.replace(first, "released", "SIGKILL"),
+      () => this.replace(first, "current"),
+      () => this.replace(last, "current"),
+    ];
+    for (const stage of stages) {
+      await stage();
+      await afterStage({ isMixed: this.nodesOf("released").length > 0 });
+    }
+  }
+
+  /** Restarts a released node until another node leads; the oldest release has no call that transfers leadership. */
+  async #moveLeadershipFrom(nodeId: string): Promise<void> {
+    while ((await this.leader()) === nodeId) await this.replace(nodeId, "released");
+  }
+
+  #start(nodeId: string, build: Build): void {
+    if (this.#failure !== null) throw this.#failure;
+    const initialNodes = NODE_IDS.map((id, at) => ({
+      nodeId: id,
+      address: `127.0.0.1:${this.#ports[at]}`,
+    }));
+    const options = {
+      nodeId,
+      dataDir: join(this.#directory, nodeId),
+      listen: { host: "127.0.0.1", port: this.#ports[NODE_IDS.indexOf(nodeId)] },
+      cluster: { initialNodes },
+    };
+    const args = [
+      build === "current" ? root : this.#release,
+      this.executions,
+      JSON.stringify(options),
+    ];
+    // The default options apply, as for a user: the test suite's own setting is removed.
+    const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };
+    const child = fork(join(root, "test/released/node.mjs"), args, {
+      env,
+      execArgv: [],
+      silent: true,
+    });
+    const node: NodeProcess = { child, build, calls: new Map() };
+    this.#nodes.set(nodeId, node);
+    for (const output of [child.stdout, child.stderr]) {
+      output?.on("data", (text) => this.#log.push(`${nodeId} (${build}): ${text}`));
+    }
+    child.on("message", (reply: Reply) => node.calls.get(reply.id)?.(reply));
+    child.on("exit", (code, signal) => {
+      if (this.#nodes.get(nodeId) === node) {
+        this.#nodes.delete(nodeId);
+        this.#failure ??= new Error(`${nodeId} (${build}) exited by itself: ${code ?? signal}`);
+      }
+      for (const [id, resolve] of node.calls) resolve(stopped(id));
+    });
+  }
+
+  async #stop(nodeId: string, signal: NodeJS.Signals): Promise<void> {
+    const node = this.#nodes.get(nodeId);
+    if (node === undefined) return;
+    this.#nodes.delete(nodeId);
+    node.child.kill(signal);
+    await once(node.child, "exit");
+  }
+}
+
+function stopped(id: number): Reply {
+  return { id, error: { code: "ERR_PROCESS_STOPPED", message: "the node's process has stopped" } };
+}

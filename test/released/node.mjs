@@ -1,0 +1,73 @@
+/**
+ * One node of the upgrade test, on any build: `node.mjs PACKAGE_DIRECTORY EXECUTIONS_FILE OPTIONS_JSON`. The parent calls the functions in
+ * CALLS over IPC. Code outside of CALLS and of workflow functions must work with the oldest release.
+ */
+import { appendFileSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+
+const [, , build, executions, options] = process.argv;
+const { exports } = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
+const entry = pathToFileURL(join(build, exports["."].default));
+const { defineWorkflow, WorkflowRuntime } = await import(entry.href);
+
+/** Keeps every booking, so one that is delivered twice shows twice. */
+const account = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
+  const bookings = [];
+  for (;;) {
+    const booking = await ctx.waitForSignal("book");
+    if (booking === "close") return bookings;
+    bookings.push(booking);
+  }
+});
+
+const transfer = defineWorkflow(
+  { name: "transfer", version: 1 },
+  async (ctx, { from, to, cents }) => {
+    const id = ctx.workflowId;
+    const book = (name, accountId, amount) =>
+      ctx.step(
+        name,
+        async ({ idempotencyKey }) => {
+          appendFileSync(executions, `${id} ${name}\n`);
+          const run = (await opened).getRun(accountId);
+          await run.signal("book", `${id} ${amount}`, { signalId: idempotencyKey });
+        },
+        { retry: { initialInterval: 50, maximumInterval: 500, maximumAttempts: 1000 } },
+      );
+    await book("debit", from, -cents);
+    await ctx.sleep(20);
+    await book("credit", to, cents);
+    return cents;
+  },
+);
+
+process.on("disconnect", () => process.exit());
+const opened = WorkflowRuntime.open({
+  ...JSON.parse(options),
+  workflows: [account, transfer],
+  logLevel: "warn",
+});
+
+process.on("SIGTERM", () => {
+  void opened.then((runtime) => runtime.close()).then(() => process.exit());
+});
+
+const CALLS = {
+  info: (runtime) => runtime.cluster.info(),
+  start: async (runtime, name, workflowId, input) => {
+    await runtime.startWorkflow(name, input, { workflowId });
+  },
+  /** Calls a method of a run's handle. */
+  run: (runtime, workflowId, method, ...args) => runtime.getRun(workflowId)[method](...args),
+};
+
+process.on("message", ({ id, name, args }) => {
+  void opened
+    .then((runtime) => CALLS[name](runtime, ...args))
+    .then(
+      (value) => process.send({ id, value }),
+      ({ code, message, retryable }) => process.send({ id, error: { code, message, retryable } }),
+    );
+});
+await opened;
