@@ -9,7 +9,8 @@ import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const NODE_IDS = ["n1", "n2", "n3", "n4", "n5"];
-const STEPS = 8;
+/** One for each follower: a busy node may be given only one at a time, and none ends before all have begun. */
+const STEPS = 4;
 /** How long steps go on under the new leader. */
 const OUTLIVES_MS = IS_FULL ? 5000 : 2000;
 /** More than a second, also where a report waits for a processor. */

@@ -89,7 +89,7 @@ test.each(["the node that ran it", "all nodes"])(
   },
 );
 
-test("scenario 44: a sleep goes on when the leader is killed, and does not begin again", async () => {
+test("scenario 44: a sleep goes on when the leader is killed, and ends once", async () => {
   await using cluster = await ProcessCluster.open();
   const { leader, follower } = await followerOf(cluster);
   const asleep = cluster.marked((nodeId, _, name) => nodeId === leader && name === "sleeps");
@@ -104,7 +104,7 @@ test("scenario 44: a sleep goes on when the leader is killed, and does not begin
   expect(to - from).toBeGreaterThanOrEqual(4000);
   const events = await cluster.node(follower).insist("history", "run");
   const timers = events.map(({ type }) => type).filter((type) => type.startsWith("Timer"));
-  expect(timers).toEqual(["TimerSet", "TimerFired"]);
+  expect(timers).toEqual(["TimerFired"]);
   await cluster.start(leader);
   await judged(cluster);
 });

@@ -7,12 +7,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
-import { IS_FULL } from "../support/suite.ts";
 import { heapUsed, openCore } from "./measured-core.ts";
 
-const COUNT = IS_FULL ? 100_000 : 40_000;
+const COUNT = 100_000;
 const AT_ONCE = 2000;
-const KEYS = COUNT / 50;
+const KEYS = 2000;
 /** What the leader has in memory of each, with its place in the line. */
 const HEAP_PER_RUN_MAX = 512;
 
