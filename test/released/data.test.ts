@@ -7,7 +7,7 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import * as raftwork from "raftwork";
 import { durable } from "raftwork/ai";
-import { expect, test } from "vitest";
+import { expect, onTestFailed, test } from "vitest";
 import { RELEASES, recorded, scratchDirectory } from "./releases.ts";
 
 interface Scenario {
@@ -47,6 +47,18 @@ function blocked(runtime: raftwork.WorkflowRuntime): Promise<never> {
   });
 }
 
+/** When the test times out, prints the runs that have not ended and closes the node. */
+function reportUnfinished(runtime: raftwork.WorkflowRuntime): void {
+  onTestFailed(async () => {
+    // After any other failure the node is closed already.
+    const page = await runtime.listRuns({ status: "running" }).catch(() => null);
+    if (page === null) return;
+    const ids = page.runs.map(({ workflowId }) => workflowId);
+    process.stderr.write(`runs that have not ended: ${ids.join(", ")}\n`);
+    await runtime.close();
+  });
+}
+
 test.each(RELEASES)("runs in a data directory of %s end as they do under it", async (commit) => {
   const expected = recorded(commit, "expected.json") as Expected;
   const scenario = await loadScenario(commit, { raftwork, durable });
@@ -55,6 +67,7 @@ test.each(RELEASES)("runs in a data directory of %s end as they do under it", as
   const options = { dataDir, nodeId: "recorded", workflows, logLevel: "silent" } as const;
   {
     await using runtime = await raftwork.WorkflowRuntime.open(options);
+    reportUnfinished(runtime);
     const failure = blocked(runtime);
     expect(await Promise.race([scenario.resume(runtime), failure])).toEqual(expected.observed);
     expect(await Promise.race([scenario.outcomes(runtime), failure])).toEqual(expected.outcomes);
