@@ -8,6 +8,8 @@ const AT_ONCE = 1000;
 const CALLS = 15;
 /** For LevelDB to finish compacting. */
 const SETTLE_MS = 3000;
+/** One run in a hundred fails on purpose. */
+const QUIET = { logLevel: "silent" } as const;
 
 const FILTERS: Readonly<Record<string, RunFilter>> = {
   all: {},
@@ -62,5 +64,5 @@ export function measureListing(runs: number): Promise<Figure[]> {
       });
     }
     return figures;
-  });
+  }, QUIET);
 }

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Level } from "level";
-import { WorkflowRuntime } from "raftwork";
+import { type RuntimeOptions, WorkflowRuntime } from "raftwork";
 import { Samples } from "./figures.ts";
 import { BareEngine } from "./floor.ts";
 import { graphs } from "./graphs.ts";
@@ -26,12 +26,16 @@ export function makeDirectory(): string {
 }
 
 /** Runs `measure` on a fresh node that is alone, and removes everything afterwards. */
-export async function withNode<T>(measure: (node: BenchNode) => Promise<T>): Promise<T> {
+export async function withNode<T>(
+  measure: (node: BenchNode) => Promise<T>,
+  options: RuntimeOptions = {},
+): Promise<T> {
   const directory = makeDirectory();
   const programs = makePrograms();
   try {
     const dataDir = join(directory, "node");
     const runtime = await WorkflowRuntime.open({
+      ...options,
       dataDir,
       workflows: [...programs.all, ...graphs],
     });

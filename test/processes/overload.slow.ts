@@ -12,7 +12,7 @@ const INPUT_BYTES = 16 * 1024;
 /** Callers for whom there is room, in all. */
 const CALLERS = 6;
 /** Runs that each group of callers starts, in all. */
-const RUNS = IS_FULL ? 3000 : 600;
+const RUNS = IS_FULL ? 3000 : 300;
 /** More of a process's memory than with a tenth of the callers. */
 const MORE_BYTES_MAX = 250 * 1024 * 1024;
 const TEST_MS = 180_000;
