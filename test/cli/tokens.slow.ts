@@ -24,9 +24,7 @@ test("a token of role read lists runs and ends none", async () => {
   expect(await shell.run("raftwork list -q")).toContain("exit code 5");
   writeFileSync(tokensFile, `${made.line}\n`);
   const variable = { RAFTWORK_TOKEN: made.token };
-  await expect
-    .poll(() => shell.run("raftwork list -q", variable), { timeout: 30_000 })
-    .toBe("hello-1\n");
+  await expect.poll(() => shell.run("raftwork list -q", variable)).toBe("hello-1\n");
 
   const file = join(directory, "token");
   writeFileSync(file, `${made.token}\n`);

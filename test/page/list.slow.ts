@@ -47,7 +47,7 @@ test("on a phone one comes back to one's place in the list", async () => {
   await page.getByRole("heading", { name: "order-90009" }).waitFor();
   expect(await page.evaluate(() => scrollY)).toBe(0);
   await page.getByRole("link", { name: "All runs" }).click();
-  await expect.poll(() => page.evaluate(() => scrollY), { timeout: 30_000 }).toBe(500);
+  await expect.poll(() => page.evaluate(() => scrollY)).toBe(500);
   await page.context().close();
 });
 

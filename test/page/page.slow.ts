@@ -162,9 +162,7 @@ test("a run that begins does not move the rows that one looks at", async () => {
   const list = page.locator(".lines");
   await list.hover();
   await page.mouse.wheel(0, 300);
-  await expect
-    .poll(() => list.evaluate(({ scrollTop }) => scrollTop), { timeout: 30_000 })
-    .toBe(300);
+  await expect.poll(() => list.evaluate(({ scrollTop }) => scrollTop)).toBe(300);
   const [first] = await list.locator(".row .id").allTextContents();
   await place(runtime, orderOf(50_004, "well"));
   const held = page.getByRole("button", { name: "1 new run" });

@@ -114,9 +114,7 @@ test("a workflow shows how its runs went, where their time goes, and starts one 
   await page.locator(".steps li", { hasText: "count" }).getByText("12 attempts").waitFor();
   await page.getByRole("button", { name: "Start a run" }).click();
   await page.getByRole("button", { name: "Take that of the newest run" }).click();
-  await expect
-    .poll(() => page.getByLabel(/^Input/).inputValue(), { timeout: 30_000 })
-    .toBe('"porto"');
+  await expect.poll(() => page.getByLabel(/^Input/).inputValue()).toBe('"porto"');
   await page.getByLabel(/^Workflow id/).fill("stock-faro");
   await page.getByRole("button", { name: "Start", exact: true }).click();
   await page.getByRole("heading", { name: "stock-faro" }).waitFor();

@@ -15,7 +15,6 @@ const STEPS = 4;
 const OUTLIVES_MS = IS_FULL ? 5000 : 2000;
 /** More than a second, also where a report waits for a processor. */
 const UNDER_WAY_MS = 2500;
-const TEST_MS = 180_000;
 
 interface Nodes {
   readonly leader: string;
@@ -79,7 +78,6 @@ test.each(IS_FULL ? [...STRIKES, ...MORE_STRIKES] : STRIKES)(
     const kept = result.filter((value) => value.startsWith(`${nodes.executor}.1.`));
     expect(kept.length > 0).toBe(!isLost);
   },
-  TEST_MS,
 );
 
 /** What keeps the leader from leading, and gives back what undoes it. */
@@ -138,5 +136,4 @@ test.each(IS_FULL ? ABSENCES : ABSENCES.slice(0, 1))(
     expect(starts).toBe(STEPS);
     expect(terms).toBeGreaterThan(1);
   },
-  TEST_MS,
 );
