@@ -21,7 +21,7 @@ const ISOLATED = [
 
 /** Slow tests that measure memory, and fuzzers. */
 const MEASURED =
-  /^(endurance|fuzz|util)\/|^packages\/(opening|resident-bytes)\.|^runtime\/(bulk|many-runs|sleepers|waiting-starts)\./;
+  /^(endurance|fuzz|util)\/|^packages\/resident-bytes\.|^runtime\/(bulk|many-runs|sleepers|waiting-starts)\./;
 /** Slow tests with real processes, disks and clocks. They spend much of their time waiting. */
 const REAL =
   /^(ai|cli|crash|examples|gen|packages|page|processes|released|runtime|server|transport)\b|^cluster\/ending\.|^storage\/kill\./;
