@@ -1,6 +1,7 @@
 /** ApiClient sends requests to the HTTP API of a node, and turns what goes wrong into exit codes. */
 import { readFile } from "node:fs/promises";
-import type { ProblemAnswer } from "../server/answers.ts";
+import { setTimeout as delay } from "node:timers/promises";
+import type { ProblemAnswer, ResultAnswer } from "../server/answers.ts";
 import { fileText } from "../util/file-text.ts";
 import { pathPart } from "../util/path-part.ts";
 import { CommandError, EXIT, type ExitCode } from "./command-error.ts";
@@ -30,7 +31,22 @@ export interface ApiRequest {
   readonly timeoutMs?: number | null | undefined;
 }
 
+/** Lines of a run that are read until the run has ended. */
+export interface FollowedLines<T> {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  /** Path below that of the run. */
+  readonly parts: readonly string[];
+  /** Position of the first line. */
+  readonly from: number | string | undefined;
+  readonly positionOf: (line: T) => number;
+  /** Pause before a lost connection is opened again, in ms. @defaultValue 1000 */
+  readonly reconnectMs?: number | undefined;
+}
+
 const TIMEOUT_MS = 60_000;
+/** Attempts in a row that reach no node before a command gives up. */
+const RECONNECTS_MAX = 60;
 
 /** Errors of the network after which no server has seen the request. */
 const UNSENT: ReadonlyMap<string, string> = new Map([
@@ -50,9 +66,17 @@ const EXIT_BY_CODE: ReadonlyMap<string, ExitCode> = new Map<string, ExitCode>([
 ]);
 const EXIT_BY_STATUS: ReadonlyMap<number, ExitCode> = new Map<number, ExitCode>([
   [404, EXIT.notFound],
+  [502, EXIT.unreached],
   [503, EXIT.unreached],
   [504, EXIT.unreached],
 ]);
+
+/** The connection was lost in the middle of a response. */
+class BrokenAnswerError extends CommandError {
+  constructor(cause: unknown) {
+    super(`The answer broke off: ${reasonOf(cause).text}`, EXIT.unreached);
+  }
+}
 
 /** Asks one cluster. */
 export class ApiClient {
@@ -93,14 +117,14 @@ export class ApiClient {
   async ask<T>(path: string, request: ApiRequest = {}): Promise<T> {
     const response = await this.#send(path, request);
     const text = await response.text().catch((error: unknown) => {
-      throw new CommandError(`The answer broke off: ${reasonOf(error).text}`, EXIT.unreached);
+      throw new BrokenAnswerError(error);
     });
     return (text === "" ? undefined : JSON.parse(text)) as T;
   }
 
   /** The lines of an answer that comes piece by piece, each read as JSON. @throws {CommandError} */
   async *lines<T>(path: string, query: Parameters): AsyncGenerator<T, void, undefined> {
-    const accept = "application/x-ndjson";
+    const accept = "application/x-ndjson; heartbeat=true";
     const { body } = await this.#send(path, { query, accept, timeoutMs: null });
     let rest = "";
     const texts = (body ?? new ReadableStream<Uint8Array>()).pipeThrough(new TextDecoderStream());
@@ -108,10 +132,41 @@ export class ApiClient {
       for await (const text of texts as unknown as AsyncIterable<string>) {
         const lines = (rest + text).split("\n");
         rest = lines.pop() ?? "";
-        for (const line of lines) yield JSON.parse(line) as T;
+        for (const line of lines) if (line !== "") yield JSON.parse(line) as T;
       }
     } catch (error) {
-      throw new CommandError(`The answer broke off: ${reasonOf(error).text}`, EXIT.unreached);
+      throw new BrokenAnswerError(error);
+    }
+  }
+
+  /** Yields lines until the run has ended. After a lost connection it resumes with the next line. @throws {CommandError} */
+  async *follow<T>(followed: FollowedLines<T>): AsyncGenerator<T, void, undefined> {
+    const { workflowId, runNumber: run, parts, positionOf, reconnectMs = 1000 } = followed;
+    let { from } = followed;
+    let hasEnded = false;
+    for (let failures = 0; ; ) {
+      try {
+        const query = { run, from, follow: true };
+        for await (const line of this.lines<T>(runPath(workflowId, ...parts), query)) {
+          from = positionOf(line) + 1;
+          yield line;
+        }
+        if (hasEnded) return;
+        // A proxy can end a broken response as if it were complete. Only a response that began
+        // after the end of the run is known to have all lines.
+        const result = await this.ask<ResultAnswer>(runPath(workflowId, "result"), {
+          query: { run },
+        });
+        hasEnded = result.status !== "running";
+        failures = 0;
+      } catch (error) {
+        const isLost = error instanceof CommandError && error.exitCode === EXIT.unreached;
+        // A response that broke off came from a node that was reached.
+        failures = error instanceof BrokenAnswerError ? 1 : failures + 1;
+        if (!isLost || failures > RECONNECTS_MAX) throw error;
+        if (failures === 1) process.stderr.write("Connection lost, reconnecting.\n");
+      }
+      if (!hasEnded || failures > 0) await delay(reconnectMs);
     }
   }
 
@@ -195,17 +250,38 @@ async function answered(response: Response): Promise<Response> {
   const type = response.headers.get("content-type") ?? "";
   if (response.ok && (response.status === 204 || /json/.test(type))) return response;
   if (!type.startsWith("application/problem+json")) {
-    const { origin } = new URL(response.url);
-    const found = `status ${response.status}, ${type || "no content type"}`;
-    throw new CommandError(`${origin} answers, but is no node of Raftwork: ${found}`, EXIT.refused);
+    await response.body?.cancel();
+    throw foreignAnswer(response);
   }
   const { code, detail, status, issues = [] } = (await response.json()) as ProblemAnswer;
   const lines = issues.map(({ path, message }) => `\n  ${path || "the whole"}: ${message}`);
   // A path that the server does not know is no run that is missing.
-  const isUnknown = code === "ERR_REQUEST_REFUSED" && status === 404;
+  const isUnknown = code === "ERR_REQUEST_REFUSED" && (status === 404 || status === 405);
   const exitCode = EXIT_BY_CODE.get(code) ?? EXIT_BY_STATUS.get(status) ?? EXIT.refused;
   const text = isUnknown ? "This node does not know the command: it is older" : detail;
   throw new CommandError(`${text} (${code})${lines.join("")}`, isUnknown ? EXIT.refused : exitCode);
+}
+
+/** The error for a response that is not from a node: it is from a proxy, or from another program. */
+function foreignAnswer({ url, status, headers }: Response): CommandError {
+  const { origin } = new URL(url);
+  const location = headers.get("location");
+  if (status >= 300 && status < 400 && location !== null && URL.canParse(location, url)) {
+    // Redirects are not followed, so that the token goes only where the user has sent it.
+    const { origin: to, pathname } = new URL(location, url);
+    const [base = ""] = pathname.split("/api/v1/");
+    const advice = base === pathname ? "" : ": use that address with --url";
+    const message = `${origin} redirects to ${to}${base} (status ${status})${advice}`;
+    return new CommandError(message, EXIT.refused);
+  }
+  if (EXIT_BY_STATUS.get(status) === EXIT.unreached) {
+    return new CommandError(
+      `${origin} answers, but reaches no node: status ${status}`,
+      EXIT.unreached,
+    );
+  }
+  const found = `status ${status}, ${headers.get("content-type") ?? "no content type"}`;
+  return new CommandError(`${origin} answers, but is no node of Raftwork: ${found}`, EXIT.refused);
 }
 
 function reasonOf(error: unknown): { readonly text: string; readonly isUnsent: boolean } {

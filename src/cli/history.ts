@@ -1,5 +1,5 @@
 /** `raftwork history`: the events of a run, one a line. */
-import type { HistoryAnswer, HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
+import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
 import { eventText } from "../view/event-text.ts";
 import { operationName, placedName } from "../view/operation-name.ts";
 import { errorOfEvent } from "../view/shown-event.ts";
@@ -34,21 +34,25 @@ export async function history(workflowId: string, flags: HistoryFlags): Promise<
   const client = await ApiClient.open(flags);
   // With the number, so that all answers are of one run.
   const query = { run: flags.run };
-  const { runNumber, startedAt } = await client.ask<RunAnswer>(runPath(workflowId), { query });
+  const run = await client.ask<RunAnswer>(runPath(workflowId), { query });
+  const { runNumber } = run;
   const path = runPath(workflowId, "history");
   const limit = last === undefined ? FIRST : undefined;
-  const first = await client.ask<HistoryAnswer>(path, {
-    query: { run: runNumber, from, last, limit },
-  });
-  const printer = new Printer(first.events, startedAt, flags.json === true);
-  printer.print(first.events);
-  const { next, events } = first;
-  if (next !== null || flags.follow) {
-    const rest = next ?? (events.at(-1)?.index ?? (from ?? 0) - 1) + 1;
-    const query = { run: runNumber, from: rest, follow: flags.follow };
-    for await (const event of client.lines<HistoryEventAnswer>(path, query)) printer.print([event]);
+  // As lines, so that the node does not build one large answer.
+  const first: HistoryEventAnswer[] = [];
+  const firstQuery = { run: runNumber, from, last, limit };
+  for await (const event of client.lines<HistoryEventAnswer>(path, firstQuery)) first.push(event);
+  const printer = new Printer(first, run.startedAt, flags.json === true);
+  printer.print(first);
+  const positionOf = ({ index }: HistoryEventAnswer): number => index;
+  const next = (first.at(-1)?.index ?? (from ?? 0) - 1) + 1;
+  if (flags.follow || first.length === limit) {
+    const rest = flags.follow
+      ? client.follow({ workflowId, runNumber, parts: ["history"], from: next, positionOf })
+      : client.lines<HistoryEventAnswer>(path, { run: runNumber, from: next });
+    for await (const event of rest) printer.print([event]);
   }
-  if (first.areValuesHidden) process.stderr.write("This server shows values to admins only.\n");
+  if (run.areValuesHidden) process.stderr.write("This server shows values to admins only.\n");
 }
 
 /** Prints events in columns whose widths the first ones have set, or as JSON. */

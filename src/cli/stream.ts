@@ -21,12 +21,14 @@ export async function stream(workflowId: string, name: string, flags: StreamFlag
   // With the number, so that both answers are of one run.
   const found = await client.ask<RunAnswer>(runPath(workflowId), { query: { run } });
   if (found.areValuesHidden) process.stderr.write("This server shows values to admins only.\n");
-  const query = { run: found.runNumber, from, follow };
+  const { runNumber } = found;
+  const parts = ["streams", name];
+  const positionOf = ({ offset }: StreamPartAnswer): number => offset;
+  const lines = follow
+    ? client.follow({ workflowId, runNumber, parts, from, positionOf })
+    : client.lines<StreamPartAnswer>(runPath(workflowId, ...parts), { run: runNumber, from });
   const printer = new ChunkPrinter();
-  for await (const part of client.lines<StreamPartAnswer>(
-    runPath(workflowId, "streams", name),
-    query,
-  )) {
+  for await (const part of lines) {
     if (json === true) writeLines(jsonLines([part]));
     else printer.print(part);
   }
