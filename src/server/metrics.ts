@@ -6,6 +6,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { type AnsweredRequest, HttpTimes } from "./http-times.ts";
 import { type Metric, nodeMetrics, one } from "./node-metrics.ts";
 import { RunCounts } from "./run-counts.ts";
+import type { Sample } from "./samples.ts";
 import type { ServedNode } from "./served-node.ts";
 
 /** A registry of prom-client. */
@@ -77,12 +78,9 @@ export class Metrics {
 
   #register(registry: MetricsRegistry): void {
     const metrics = [...this.#counted(), ...nodeMetrics(this.#node.core)];
-    for (const { samples, ...metric } of metrics) {
-      const get = async (): Promise<object> => {
-        return { ...metric, aggregator: "sum", values: await samples() };
-      };
+    for (const metric of metrics) {
       try {
-        registry.registerMetric({ ...metric, aggregator: "sum", get } as never);
+        registry.registerMetric(registered(metric) as never);
       } catch (cause) {
         this.close();
         const expected = "a registry that has no metrics of another server";
@@ -139,4 +137,32 @@ export class Metrics {
       ),
     ];
   }
+}
+
+/** Returns a metric with the members that a registry of prom-client uses. */
+function registered({ name, help, type, samples }: Metric): object {
+  /** The samples at the last reset. Nothing is cleared, because the page shows some of the same counts. */
+  let atReset: ReturnType<Metric["samples"]> = [];
+  const keyOf = ({ metricName, labels }: Sample): string => JSON.stringify([metricName, labels]);
+  const metric = {
+    name,
+    help,
+    type,
+    aggregator: "sum",
+    get: async (): Promise<object> => {
+      const before = new Map((await atReset).map((sample) => [keyOf(sample), sample.value]));
+      const now = await samples();
+      const since = (sample: Sample): Sample => ({
+        ...sample,
+        value: sample.value - (before.get(keyOf(sample)) ?? 0),
+      });
+      const values = before.size === 0 ? now : now.map(since);
+      // For OpenMetrics the registry takes `_total` off `metric.name`, and adds it to each sample.
+      return { name: metric.name, help, type, aggregator: "sum", values };
+    },
+    reset: (): void => {
+      if (type !== "gauge") atReset = samples();
+    },
+  };
+  return metric;
 }

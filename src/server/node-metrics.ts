@@ -36,8 +36,9 @@ export function nodeMetrics(core: NodeCore): Metric[] {
       try {
         return await samples();
       } catch (error) {
-        // It may have closed meanwhile.
-        if (core.standing === "open") throw error;
+        // One failure must not cost the other metrics. A node that has closed meanwhile is no failure.
+        if (core.standing === "open")
+          core.logger.warn({ err: error, metric: name }, "metric left out");
         return [];
       }
     },
@@ -112,7 +113,9 @@ function timeMetrics({ group, dataDir }: NodeCore, figures: Figures): Metric[] {
     gauge("disk_bytes", "Size of the data directory by part", async () => {
       if (dataDir === undefined) return [];
       const sizes = await diskSizes(dataDir);
-      return Object.entries(sizes).map(([part, value]) => ({ labels: { part }, value }));
+      return Object.entries(sizes).flatMap(([part, value]) =>
+        value === null ? [] : [{ labels: { part }, value }],
+      );
     }),
   ];
 }

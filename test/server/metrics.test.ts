@@ -1,8 +1,11 @@
 /** Goal: figures are right, also when those of all nodes are added up. Method: a real node's /metrics; three nodes of which each one leads for a while. */
-import { Registry } from "prom-client";
+import { mkdirSync, renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type OpenMetricsContentType, Registry } from "prom-client";
 import { defineWorkflow } from "raftwork";
 import { serve } from "raftwork/server";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import { nodeMetrics } from "../../src/server/node-metrics.ts";
 import { RunCounts } from "../../src/server/run-counts.ts";
 import { TestCluster } from "../support/cluster.ts";
@@ -140,4 +143,59 @@ test("what is true of the whole cluster is right when the figures of all nodes a
   expect(await sumOf("raftwork_peer_lag_entries")).toBe(0);
   expect(await sumOf("raftwork_peer_connected")).toBe(6);
   await cluster.close();
+});
+
+test("a registry for OpenMetrics ends the names of counters with one _total", async () => {
+  const registry = new Registry<OpenMetricsContentType>();
+  registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE);
+  await using served = await openServed([charge], { metrics: { registry } });
+  await served.runtime.runWorkflow(charge, 1);
+  const text = await registry.metrics();
+  expect(text).toContain("# TYPE raftwork_runs_started counter");
+  expect(text).toContain('raftwork_runs_started_total{workflow="charge"} 1');
+  expect(text).not.toContain("_total_total");
+  await served.server.close();
+  expect(await registry.metrics()).not.toContain("raftwork_");
+});
+
+test("resetMetrics() starts counters and histograms at zero, and leaves gauges", async () => {
+  const registry = new Registry();
+  await using served = await openServed([charge], { metrics: { registry } });
+  await served.runtime.runWorkflow(charge, 1);
+  await served.runtime.runWorkflow(charge, 2);
+  registry.resetMetrics();
+  await served.runtime.runWorkflow(charge, 3);
+  expect((await registry.metrics()).split("\n")).toEqual(
+    expect.arrayContaining([
+      'raftwork_runs_started_total{workflow="charge"} 1',
+      'raftwork_run_duration_seconds_count{workflow="charge"} 1',
+      "raftwork_raft_leader 1",
+    ]),
+  );
+});
+
+test("folders of others in the data directory are not read", async () => {
+  await using served = await openServed([]);
+  const dataDir = insideOf(served.runtime)?.dataDir ?? "";
+  mkdirSync(join(dataDir, "lost+found"));
+  writeFileSync(join(dataDir, "lost+found", "#12"), new Uint8Array(1_000_000));
+  const { text } = await got(`${served.server.url}metrics`);
+  const otherBytes = Number(/disk_bytes\{part="other"\} (\d+)/.exec(text)?.[1]);
+  expect(otherBytes).toBeGreaterThan(0);
+  expect(otherBytes).toBeLessThan(1_000_000);
+});
+
+test("a figure that cannot be read is left out, and the others are sent", async () => {
+  await using served = await openServed([]);
+  const { runtime, server } = served;
+  const { core, dataDir } = insideOf(runtime) ?? expect.unreachable();
+  const [state, moved] = [join(dataDir ?? "", "db"), join(dataDir ?? "", "moved")];
+  vi.spyOn(core, "hostFigures").mockRejectedValueOnce(new Error("no answer"));
+  renameSync(state, moved);
+  const { text } = await got(`${server.url}metrics`);
+  const cluster = await served.get("/cluster");
+  renameSync(moved, state);
+  expect(text).toContain('raftwork_disk_bytes{part="journal"}');
+  expect(text).not.toMatch(/^raftwork_(disk_bytes\{part="state"|raft_commit_index)/m);
+  expect(cluster.body).toMatchObject({ members: [{ diskBytes: null, isLeader: true }] });
 });

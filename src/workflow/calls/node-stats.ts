@@ -3,7 +3,7 @@
  * a node of a version that does not know the question refuses it.
  */
 import { readdir, stat } from "node:fs/promises";
-import { join, relative, sep } from "node:path";
+import { join } from "node:path";
 import { raftwork } from "../../gen/raftwork.js";
 import { decodePayload, encodePayload } from "../../model/payload-codec.ts";
 import { decodeWith, flag } from "../../model/wire.ts";
@@ -19,7 +19,7 @@ export interface NodeStats {
   readonly commitIndex: number | null;
   /** Memory of its process, in bytes; null of a version that does not say it. */
   readonly memoryBytes: number | null;
-  /** Bytes of its data directory; null when it has none. */
+  /** Bytes of its data directory; null when it has none, or cannot read it. */
   readonly diskBytes: number | null;
   /** When the node was opened, in ms since 1970 by its own clock. */
   readonly openedAt: number;
@@ -47,9 +47,11 @@ export function isStatsQuestion(encoded: Uint8Array): boolean {
 /** The stats of this node. */
 export async function ownStats(source: NodeStatsSource): Promise<NodeStats> {
   const { dataDir, ...known } = source;
-  const sizes = dataDir === undefined ? null : Object.values(await diskSizes(dataDir));
-  const diskBytes = sizes?.reduce((sum, size) => sum + size, 0) ?? null;
-  const memoryBytes = process.memoryUsage.rss();
+  const sizes = dataDir === undefined ? [null] : Object.values(await diskSizes(dataDir));
+  const diskBytes = sizes.reduce((sum, size) =>
+    sum === null || size === null ? null : sum + size,
+  );
+  const memoryBytes = residentBytes();
   return { version: ownVersion(), ...known, memoryBytes, diskBytes };
 }
 
@@ -79,20 +81,32 @@ export function decodeStats(encoded: Uint8Array): NodeStats | null {
   };
 }
 
-/** Bytes of the parts of a data directory: the log, the state, and what is beside them. */
+/**
+ * Returns the bytes of the log, of the state, and of the files beside them; null for a part that
+ * cannot be read. Other folders, such as `lost+found`, do not belong to the node.
+ */
 export async function diskSizes(
   dataDir: string,
-): Promise<Readonly<Record<"journal" | "state" | "other", number>>> {
-  const sizes = { journal: 0, state: 0, other: 0 };
-  const entries = await readdir(dataDir, { recursive: true, withFileTypes: true });
-  const counted = entries.map(async (entry) => {
-    if (!entry.isFile()) return;
-    const path = join(entry.parentPath, entry.name);
-    // Files come and go while they are counted.
-    const found = await stat(path).catch(() => null);
-    const [top = ""] = relative(dataDir, path).split(sep);
-    sizes[top === "journal" ? top : top === "db" ? "state" : "other"] += found?.size ?? 0;
-  });
-  await Promise.all(counted);
-  return sizes;
+): Promise<Readonly<Record<"journal" | "state" | "other", number | null>>> {
+  const folders = [join(dataDir, "journal"), join(dataDir, "db"), dataDir];
+  const [journal = null, state = null, other = null] = await Promise.all(folders.map(bytesIn));
+  return { journal, state, other };
+}
+
+/** Bytes of the files in a folder, without its subfolders. */
+async function bytesIn(folder: string): Promise<number | null> {
+  const names = await readdir(folder).catch(() => null);
+  if (names === null) return null;
+  // Files come and go while they are counted.
+  const found = await Promise.all(names.map((name) => stat(join(folder, name)).catch(() => null)));
+  return found.reduce((sum, file) => sum + (file?.isFile() === true ? file.size : 0), 0);
+}
+
+/** Returns null if the system refuses: on Linux this opens a file. */
+function residentBytes(): number | null {
+  try {
+    return process.memoryUsage.rss();
+  } catch {
+    return null;
+  }
 }
