@@ -69,7 +69,8 @@ export async function apiDocument(routes: readonly Route[]): Promise<ApiDocument
   return {
     openapi: "3.1.0",
     info: { title: "Raftwork", version: ownVersion() },
-    servers: [{ url: "/" }],
+    // Relative to this document, so it is right below `basePath` and behind a proxy with a prefix.
+    servers: [{ url: "../.." }],
     security: [{ token: [] }, {}],
     paths,
     components: {
@@ -99,15 +100,25 @@ function operationOf(route: Route, schemaOf: SchemaOf): object {
     status,
     schema === null ? { description: "Done" } : answerOf(schema, schemaOf),
   ]);
+  const { idempotencyKey: description } = route;
+  const key = { name: "idempotency-key", in: "header", description, schema: { type: "string" } };
   return {
+    operationId: operationIdOf(route),
     summary,
     description: role === null ? "For everybody." : `Needs role ${role}.`,
-    parameters: [...parts, ...query, VALUES],
+    parameters: [...parts, ...query, VALUES, ...(description === undefined ? [] : [key])],
     ...(body === undefined
       ? {}
       : { requestBody: { content: { "application/json": { schema: schemaOf(body, "input") } } } }),
     responses: { ...(Object.fromEntries(responses) as object), default: PROBLEM },
   };
+}
+
+/** `GET /runs/{id}/history` is `getRunsByIdHistory`. Generated clients name their methods after it. */
+function operationIdOf({ method, path }: Route): string {
+  const words = path.replaceAll("{", "by/").match(/[a-z\d]+/gi) ?? [];
+  const capitalized = words.map((word) => word.charAt(0).toUpperCase() + word.slice(1));
+  return method.toLowerCase() + capitalized.join("");
 }
 
 function answerOf(schema: v.GenericSchema, schemaOf: SchemaOf): object {

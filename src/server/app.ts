@@ -74,9 +74,14 @@ export class ServerApp {
       getPath: (request) => pathBelow(basePath, request.url),
     });
     this.#hono = hono;
+    const methodsByPath = new Map<string, string[]>(
+      [...PROBES, "/"].map((path) => [path, ["GET"]]),
+    );
+    if (options.page === null) methodsByPath.delete("/");
     for (const route of options.routes) {
       const path = `${API_PATH}${route.path.replaceAll(/\{(\w+)\}/g, ":$1")}`;
       hono.on(route.method, path, ({ req, env }) => this.#serve(route, req.raw, env));
+      methodsByPath.set(path, [...(methodsByPath.get(path) ?? []), route.method]);
     }
     hono.get("/live", () => oneWord(options.health.isLive, ["alive", "failed"]));
     hono.get("/ready", async () =>
@@ -92,6 +97,13 @@ export class ServerApp {
       if (!options.areMetricsOpen) await options.access.allow(req.raw, env, "metrics");
       return options.metrics.answer();
     });
+    for (const [path, methods] of methodsByPath) {
+      hono.all(path, async ({ req }, next) =>
+        methods.includes(req.method === "HEAD" ? "GET" : req.method)
+          ? next()
+          : wrongMethod(req.method, methods),
+      );
+    }
     hono.all(`${API_PATH}/*`, ({ req }) => {
       const found = `${req.method} ${req.path}`;
       throw new RequestRefusedError({ status: 404, expected: "a path of the API", found });
@@ -200,8 +212,8 @@ export class ServerApp {
     const { originalUrl = request.url } = (incoming ?? {}) as { readonly originalUrl?: string };
     const { pathname } = new URL(originalUrl, request.url);
     // No redirect to the address with a slash at its end: Next.js sends that one back here.
-    if (name === "" && !pathname.endsWith("/")) return page.fromAbove(pathname, request);
-    return page.answer(name, request);
+    if (name === "" && !pathname.endsWith("/")) return page.fromAbove(pathname);
+    return page.answer(name, request.headers.get("if-none-match"));
   }
 }
 
@@ -209,6 +221,15 @@ export class ServerApp {
 function routeBeside(path: string): string {
   if (PROBES.has(path)) return `GET ${path}`;
   return path.startsWith(`${API_PATH}/`) ? "none" : "page";
+}
+
+/** The 405 for a path that exists with other methods. */
+function wrongMethod(found: string, methods: readonly string[]): Response {
+  const allow = methods.flatMap((method) => (method === "GET" ? [method, "HEAD"] : [method]));
+  const expected = `the method ${allow.join(" or ")}`;
+  const response = problemResponse(new RequestRefusedError({ status: 405, expected, found }));
+  response.headers.set("allow", allow.join(", "));
+  return response;
 }
 
 /** What a probe gets: the status says all, the word is for people. */

@@ -6,6 +6,7 @@
 import type { RunWatcher } from "../workflow/calls/run-watchers.ts";
 import type { ChangesEvent } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
+import { HEARTBEAT_MS, STREAMING_HEADERS } from "./streaming.ts";
 
 /** Time between two events, in ms. */
 const PERIOD_MS = 200;
@@ -13,8 +14,6 @@ const PERIOD_MS = 200;
 const RUNS_MAX = 100;
 /** A reader that is behind by so many bytes is cut off, and comes back. */
 const BEHIND_BYTES_MAX = 256 * 1024;
-/** A comment follows after so much silence, in ms, so that proxies keep the stream. */
-const SILENCE_MS = 15_000;
 
 interface Reader {
   /** The one run of which it wants to hear; null for all. */
@@ -64,11 +63,7 @@ export class ChangeFeed {
       new ByteLengthQueuingStrategy({ highWaterMark: BEHIND_BYTES_MAX }),
     );
     signal.addEventListener("abort", leave, { once: true });
-    const headers = {
-      "content-type": "text/event-stream",
-      "cache-control": "no-store",
-      "x-accel-buffering": "no",
-    };
+    const headers = { "content-type": "text/event-stream", ...STREAMING_HEADERS };
     return new Response(stream, { headers });
   }
 
@@ -145,7 +140,7 @@ export class ChangeFeed {
       const own = workflowId === null ? runs : runs.filter((id) => id === workflowId);
       if (own.length > 0 || change.more || change.cluster) {
         this.#send(reader, { ...change, runs: own });
-      } else if (Date.now() - toldAt >= SILENCE_MS) this.#write(reader, ":\n\n");
+      } else if (Date.now() - toldAt >= HEARTBEAT_MS) this.#write(reader, ":\n\n");
     }
   }
 

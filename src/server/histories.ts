@@ -6,6 +6,7 @@ import type { RunEvent } from "../model/history-event.ts";
 import type { HistoryAnswer, HistoryEventAnswer, RunRow, ShapePiece } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 import { attemptOf } from "./step-attempts.ts";
+import { jsonLinesResponse } from "./streaming.ts";
 import { shownValue, type ValueView } from "./values.ts";
 
 /** Which events a page has. */
@@ -24,7 +25,7 @@ export interface HistoryLines extends Pick<HistoryPage, "target" | "from" | "las
   readonly limit: number | undefined;
   /** Waits for those to come. */
   readonly follow: boolean;
-  readonly signal: AbortSignal;
+  readonly request: Request;
 }
 
 /** Pieces of a shape. */
@@ -55,28 +56,14 @@ export async function historyPage(node: ServedNode, page: HistoryPage): Promise<
 
 /** Events as JSON, one a line; with `follow` until the run has ended. @throws {WorkflowNotFoundError} */
 export async function eventLines(node: ServedNode, lines: HistoryLines): Promise<Response> {
-  const { last, follow, view, signal: abortSignal } = lines;
+  const { last, limit, follow, view, request } = lines;
   // A run that is not there is told by the status, which goes out before the first line.
   const { workflowId, runNumber, historyLength } = await node.find(lines.target);
   const from = lines.from ?? (last === undefined ? 0 : Math.max(0, historyLength - last));
-  const end = from + (lines.limit ?? Number.POSITIVE_INFINITY);
   const run = node.runtime.getRun(workflowId, { runNumber });
-  const events = run.history({ from, follow, abortSignal })[Symbol.asyncIterator]();
-  const encoder = new TextEncoder();
-  const stream = new ReadableStream<Uint8Array>({
-    pull: async (controller) => {
-      const next = await events.next();
-      if (next.done === true || next.value.index >= end) {
-        controller.close();
-        await events.return?.();
-      } else
-        controller.enqueue(encoder.encode(`${JSON.stringify(eventAnswer(next.value, view))}\n`));
-    },
-    cancel: async () => {
-      await events.return?.();
-    },
-  });
-  return new Response(stream, { headers: { "content-type": "application/x-ndjson" } });
+  const events = run.history({ from, follow, abortSignal: request.signal });
+  const answerOf = (event: HistoryEvent): HistoryEventAnswer => eventAnswer(event, view);
+  return jsonLinesResponse(request, events, { limit, answerOf });
 }
 
 /** When the steps of a run worked. Of a long history its end. */

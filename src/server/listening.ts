@@ -14,6 +14,12 @@ export type Answering = (request: Request, env: RequestBindings) => Promise<Resp
 const PORTS_TRIED = 10;
 /** Time that open requests get to end, in ms. */
 const GRACE_MS = 2000;
+/**
+ * Idle connections stay open for longer than the 60 s of most load balancers. Otherwise a balancer
+ * may send a request on a connection that is being closed, and answers 502. `headersTimeout` is the
+ * same limit for a connection that has had no request yet.
+ */
+const TIMEOUTS = { keepAliveTimeout: 75_000, headersTimeout: 76_000 };
 
 /** An open port. */
 export class Listening {
@@ -37,6 +43,7 @@ export class Listening {
           overrideGlobalObjects: false,
           createServer: createTlsServer,
           serverOptions: {
+            ...TIMEOUTS,
             cert: asPem(tls.cert),
             key: asPem(tls.key),
             ca: asPem(tls.ca),
@@ -45,7 +52,12 @@ export class Listening {
             rejectUnauthorized: tls.clients === "required",
           },
         })
-      : createAdaptorServer({ fetch, overrideGlobalObjects: false, createServer });
+      : createAdaptorServer({
+          fetch,
+          overrideGlobalObjects: false,
+          createServer,
+          serverOptions: TIMEOUTS,
+        });
     // The runtime keeps the process alive; a server alone has nothing to do.
     server.on("connection", (socket: Socket) => {
       socket.unref();

@@ -33,10 +33,10 @@ export class PageFiles {
   #files: ReadonlyMap<string, PageFile> | null = null;
 
   /** The answer for a path below the page's own, such as `page.js`; "" is the page itself. */
-  answer(name: string, request: Request): Response {
+  answer(name: string, ifNoneMatch: string | null): Response {
     this.#files ??= readFiles();
     const file = this.#files.get(name === "" ? "index.html" : name);
-    if (file !== undefined) return fileResponse(file, request);
+    if (file !== undefined) return fileResponse(file, ifNoneMatch);
     const isMissing = this.#files.size === 0;
     const text = isMissing
       ? "This copy of Raftwork was built without its page: run `npm run build`. The API is at api/v1.\n"
@@ -46,8 +46,8 @@ export class PageFiles {
   }
 
   /** The page itself for a path without a slash at its end, above which its other files would be looked for. */
-  async fromAbove(path: string, request: Request): Promise<Response> {
-    const { status, headers, body } = this.answer("", request);
+  async fromAbove(path: string): Promise<Response> {
+    const { status, headers, body } = this.answer("", null);
     headers.delete("etag");
     const folder = `./${path.slice(path.lastIndexOf("/") + 1)}/`;
     const text = (await new Response(body).text()).replaceAll(/(?<= (?:href|src)=")/g, folder);
@@ -55,9 +55,11 @@ export class PageFiles {
   }
 }
 
-function fileResponse({ bytes, type, etag }: PageFile, request: Request): Response {
+function fileResponse({ bytes, type, etag }: PageFile, ifNoneMatch: string | null): Response {
   const headers = { "content-type": type, "cache-control": "no-cache", etag };
-  const isKnown = request.headers.get("if-none-match") === etag;
+  // Weak comparison (RFC 9110, 13.1.2): a proxy that compresses turns the tag into `W/"…"`.
+  const tags = ifNoneMatch?.split(",").map((tag) => tag.trim().replace(/^W\//, "")) ?? [];
+  const isKnown = tags.includes(etag) || tags.includes("*");
   return isKnown ? new Response(null, { status: 304, headers }) : new Response(bytes, { headers });
 }
 

@@ -61,6 +61,8 @@ export interface TypedRoute<Query extends QueryEntries, Body, Answer> {
   readonly role: Role | null;
   /** One line for the document. */
   readonly summary: string;
+  /** Meaning of the header `idempotency-key`, for the document; absent if the route ignores it. */
+  readonly idempotencyKey?: string | undefined;
   readonly query?: Query | undefined;
   readonly body?: v.GenericSchema<unknown, Body> | undefined;
   /** By status; null for an answer without a body. */

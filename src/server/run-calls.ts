@@ -65,6 +65,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs",
     role: "operate",
     summary: "Starts a run, or finds the one that has its workflow id",
+    idempotencyKey: "The workflow id, unless the body has one",
     body: startRun,
     answers: { 200: startedAnswer, 201: startedAnswer },
     handle: async ({ node, body, view, request }) => {
@@ -92,6 +93,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/signals/{name}",
     role: "operate",
     summary: "Sends a signal; the header idempotency-key is its id",
+    idempotencyKey: "Id of the signal: a repeated one is delivered once",
     query,
     body: signalBody,
     answers: { 204: null },
@@ -108,6 +110,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/updates/{name}",
     role: "operate",
     summary: "Sends an update and waits for its answer; the header idempotency-key is its id",
+    idempotencyKey: "Id of the update: a repeated one gets the first answer",
     query,
     body: messageBody,
     answers: { 200: messageAnswer },

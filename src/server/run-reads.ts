@@ -19,6 +19,7 @@ import { flag, statuses, text, texts, time, whole } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { countRows, listRows, runRow } from "./run-lists.ts";
 import type { ServedNode } from "./served-node.ts";
+import { acceptsLines } from "./streaming.ts";
 import { shownValue, shownValues, type ValueView } from "./values.ts";
 
 /** Events of one answer. */
@@ -118,7 +119,7 @@ export const runReads: readonly Route[] = [
       const { node, query, view, request } = call;
       const { from, last, limit = EVENTS_DEFAULT, follow } = query;
       const target = targetOf(call);
-      const areLines = request.headers.get("accept")?.includes("application/x-ndjson") === true;
+      const areLines = acceptsLines(request);
       if (from !== undefined && last !== undefined) {
         refuse("last", "absent beside from", `${last}`);
       }
@@ -126,8 +127,7 @@ export const runReads: readonly Route[] = [
         refuse("follow", "false without accept: application/x-ndjson", "true");
       }
       if (areLines) {
-        const { signal } = request;
-        return eventLines(node, { target, from, last, limit: query.limit, follow, view, signal });
+        return eventLines(node, { target, from, last, limit: query.limit, follow, view, request });
       }
       return { status: 200, body: await historyPage(node, { target, from, last, limit, view }) };
     },

@@ -115,14 +115,15 @@ export async function serve(
   return { url, fetch, handler, close, [Symbol.asyncDispose]: close };
 }
 
-/** A framework may have read the body already. Then it is given back as text. */
+/** If a framework has read the body already, stores it where Hono looks for it: in `rawBody`, as a Buffer. */
 function withBody(
   incoming: IncomingMessage & { readonly body?: unknown; rawBody?: unknown },
 ): IncomingMessage {
   const { body, readableEnded, rawBody } = incoming;
-  if (readableEnded && body !== undefined && rawBody === undefined) {
-    incoming.rawBody = Buffer.from(typeof body === "string" ? body : JSON.stringify(body));
-  }
+  if (!readableEnded || rawBody instanceof Buffer) return incoming;
+  const raw = [rawBody, body].find((one) => typeof one === "string" || one instanceof Uint8Array);
+  if (raw !== undefined) incoming.rawBody = Buffer.from(raw);
+  else if (body !== undefined) incoming.rawBody = Buffer.from(JSON.stringify(body));
   return incoming;
 }
 

@@ -6,6 +6,7 @@ import { flag, whole } from "./query-schemas.ts";
 import { type Route, route } from "./route.ts";
 import { targetOf } from "./run-reads.ts";
 import type { StreamPartAnswer } from "./stream-answers.ts";
+import { acceptsLines, jsonLinesResponse } from "./streaming.ts";
 import { shownValue, type ValueView } from "./values.ts";
 
 /** Parts of one answer. */
@@ -30,7 +31,7 @@ export const streamReads: readonly Route[] = [
     handle: async (call) => {
       const { node, path, query, request, view } = call;
       const { from = 0, limit, follow } = query;
-      const areLines = request.headers.get("accept")?.includes("application/x-ndjson") === true;
+      const areLines = acceptsLines(request);
       if (follow && !areLines) {
         const expected = "false without accept: application/x-ndjson";
         throw new InvalidArgumentError({ field: "follow in the query", expected, found: "true" });
@@ -40,10 +41,12 @@ export const streamReads: readonly Route[] = [
       const run = node.runtime.getRun(workflowId, { runNumber });
       const abortSignal = request.signal;
       const parts = run.stream(path["name"] ?? "", { from, follow, abortSignal });
-      if (areLines) return lines(firstOf(parts, limit), view);
+      const answerOf = (part: StreamPart): StreamPartAnswer => partAnswer(part, view);
+      if (areLines) return jsonLinesResponse(request, parts, { limit, answerOf });
       const page: StreamPartAnswer[] = [];
-      for await (const part of firstOf(parts, limit ?? PARTS_DEFAULT)) {
-        page.push(partAnswer(part, view));
+      for await (const part of parts) {
+        page.push(answerOf(part));
+        if (page.length === (limit ?? PARTS_DEFAULT)) break;
       }
       const isLast = status !== "running" && page.length < (limit ?? PARTS_DEFAULT);
       const next = isLast ? null : from + page.length;
@@ -53,34 +56,6 @@ export const streamReads: readonly Route[] = [
     },
   }),
 ];
-
-async function* firstOf<T>(
-  parts: AsyncIterable<T>,
-  limit: number | undefined,
-): AsyncGenerator<T, void, undefined> {
-  let left = limit ?? Number.POSITIVE_INFINITY;
-  for await (const part of parts) {
-    yield part;
-    left -= 1;
-    if (left === 0) return;
-  }
-}
-
-/** Parts as JSON, one a line, as they come. */
-function lines(parts: AsyncGenerator<StreamPart, void, undefined>, view: ValueView): Response {
-  const encoder = new TextEncoder();
-  const body = new ReadableStream<Uint8Array>({
-    pull: async (controller) => {
-      const next = await parts.next();
-      if (next.done === true) controller.close();
-      else controller.enqueue(encoder.encode(`${JSON.stringify(partAnswer(next.value, view))}\n`));
-    },
-    cancel: async () => {
-      await parts.return();
-    },
-  });
-  return new Response(body, { headers: { "content-type": "application/x-ndjson" } });
-}
 
 function partAnswer(part: StreamPart, view: ValueView): StreamPartAnswer {
   const { type, offset, step } = part;

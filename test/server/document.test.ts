@@ -20,3 +20,20 @@ test("it is valid OpenAPI 3.1 and has every route", async () => {
   const known = ROUTES.map(({ method, path }) => `${method} /api/v1${path}`);
   expect(documented.toSorted()).toEqual(known.toSorted());
 });
+
+test("operations have unique ids, and name the header idempotency-key if they read it", async () => {
+  const { paths } = await apiDocument(ROUTES);
+  const operations = Object.values(paths).flatMap((methods) => Object.values(methods)) as {
+    operationId: string;
+    parameters: { name: string; in: string }[];
+  }[];
+  expect(new Set(operations.map(({ operationId }) => operationId)).size).toBe(ROUTES.length);
+  const withKey = operations.filter(({ parameters }) =>
+    parameters.some((one) => one.name === "idempotency-key" && one.in === "header"),
+  );
+  expect(withKey.map(({ operationId }) => operationId)).toEqual([
+    "postRuns",
+    "postRunsByIdSignalsByName",
+    "postRunsByIdUpdatesByName",
+  ]);
+});

@@ -42,6 +42,21 @@ const frameworks: Record<string, (server: RaftworkServer) => Promise<Application
     app.use("/raftwork", server.handler);
     return opened(createServer(app as RequestListener));
   },
+  "Express behind express.json() that keeps rawBody as text": (server) => {
+    const app = express();
+    const verify = (request: object, _response: object, body: Buffer): void => {
+      Object.assign(request, { rawBody: body.toString() });
+    };
+    app.use(express.json({ verify }));
+    app.use("/raftwork", server.handler);
+    return opened(createServer(app as RequestListener));
+  },
+  "Express behind express.raw()": (server) => {
+    const app = express();
+    app.use(express.raw({ type: "*/*" }));
+    app.use("/raftwork", server.handler);
+    return opened(createServer(app as RequestListener));
+  },
   Fastify: async (server) => {
     const app = fastify();
     await app.register(async (scope) => {
@@ -97,6 +112,12 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
     ]);
     const path = `/api/v1/runs/${encodeURIComponent(workflowId)}/result?wait=50s`;
     expect((await got(url(path))).body["value"]).toEqual({ of: name });
+  });
+
+  test("the OpenAPI document leads tools to the API", async () => {
+    const address = url("/api/v1/openapi.json");
+    const { servers } = (await got<{ servers: { url: string }[] }>(address)).body;
+    expect(new URL(servers[0]?.url ?? "", address).href).toBe(url("/"));
   });
 
   test("the page is there, and so is the stream of changes", async () => {

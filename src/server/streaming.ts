@@ -1,0 +1,63 @@
+/** Responses that stay open, written so that they pass through proxies and compression middleware. */
+
+/** Keeps proxies and middleware from compressing or buffering a response, which would hold its lines back. */
+export const STREAMING_HEADERS: Readonly<Record<string, string>> = {
+  "cache-control": "no-store, no-transform",
+  "x-accel-buffering": "no",
+};
+
+/** Longest silence on a response with heartbeats, in ms. Proxies commonly close one after 60 s. */
+export const HEARTBEAT_MS = 15_000;
+
+const JSON_LINES = "application/x-ndjson";
+/** Not a query parameter: nodes of earlier versions refuse an unknown one, but ignore this. */
+const WANTS_HEARTBEAT = /application\/x-ndjson[^,]*;\s*heartbeat=true/;
+
+/** Returns true if the client asks for JSON lines. */
+export function acceptsLines(request: Request): boolean {
+  return request.headers.get("accept")?.includes(JSON_LINES) === true;
+}
+
+/**
+ * Sends each item as a line of JSON, as fast as the client reads. A client that accepts
+ * `application/x-ndjson; heartbeat=true` gets an empty line after each 15 s without an item.
+ */
+export function jsonLinesResponse<T>(
+  request: Request,
+  items: AsyncIterable<T>,
+  { limit = Number.POSITIVE_INFINITY, answerOf }: JsonLinesOptions<T>,
+): Response {
+  const hasHeartbeat = WANTS_HEARTBEAT.test(request.headers.get("accept") ?? "");
+  const iterator = items[Symbol.asyncIterator]();
+  const encoder = new TextEncoder();
+  let left = limit;
+  const body = new ReadableStream<Uint8Array>({
+    pull: async (controller) => {
+      const beat = (): void => {
+        // The size is 0 once the client has gone, too.
+        if ((controller.desiredSize ?? 0) > 0) controller.enqueue(encoder.encode("\n"));
+      };
+      const timer = hasHeartbeat ? setInterval(beat, HEARTBEAT_MS).unref() : undefined;
+      const next = await iterator.next().finally(() => {
+        clearInterval(timer);
+      });
+      if (next.done !== true) {
+        controller.enqueue(encoder.encode(`${JSON.stringify(answerOf(next.value))}\n`));
+        left -= 1;
+        if (left > 0) return;
+      }
+      controller.close();
+      await iterator.return?.();
+    },
+    cancel: async () => {
+      await iterator.return?.();
+    },
+  });
+  return new Response(body, { headers: { "content-type": JSON_LINES, ...STREAMING_HEADERS } });
+}
+
+interface JsonLinesOptions<T> {
+  /** Number of items after which the response ends; undefined for all. */
+  readonly limit: number | undefined;
+  readonly answerOf: (item: T) => unknown;
+}
