@@ -7,6 +7,7 @@
  * `npm run bench -- --runs 100000 [--json]`
  * `npm run bench -- --queued 100000 [--json]`
  * `npm run bench -- --opening 10000 [--json]`
+ * `npm run bench -- --page 50 [--json]`
  *
  * With --json stdout has one JSON line for each figure and nothing else. Runs as in production (NODE_ENV) unless told otherwise.
  * Three nodes are three processes on this machine. The Raft host is inline unless `--raft-host thread` is given; nodes may poll for the
@@ -27,6 +28,7 @@ import { measureLeaders } from "./leaders.ts";
 import { measureListing } from "./listing.ts";
 import { withNode } from "./node.ts";
 import { measureOpening } from "./opening.ts";
+import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
 import { runSleepers } from "./sleepers.ts";
 import { workloads } from "./workflows.ts";
@@ -41,6 +43,7 @@ const { values } = parseArgs({
     runs: { type: "string" },
     queued: { type: "string" },
     opening: { type: "string" },
+    page: { type: "string" },
     nodes: { type: "string", default: "1" },
     seconds: { type: "string", default: "3" },
     kills: { type: "string", default: "50" },
@@ -79,6 +82,7 @@ const SIZED = [
   { option: "runs", min: 1000, measure: measureListing },
   { option: "queued", min: 2, measure: measureQueued },
   { option: "opening", min: 1, measure: measureOpening },
+  { option: "page", min: 1, measure: measurePage },
 ] as const;
 
 function chosen(): Benchmark {

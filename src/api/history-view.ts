@@ -16,25 +16,40 @@ import type { HistoryEvent, OriginOfFork } from "./description.ts";
 /** The original of each shown event. */
 const originals = new WeakMap<HistoryEvent, RunEvent>();
 
+/** An event whose value may still be encoded. */
+export interface EncodedEvent extends HistoryEvent {
+  /** The value. If `value` is there too, this is its field `result`. */
+  readonly payload?: Uint8Array | undefined;
+}
+
 /** Returns an event as users see it. */
 export function historyEvent(event: RunEvent): HistoryEvent {
-  const { seq, machineTime, command } = event;
-  const { key, value } = shown(command);
+  const { payload, ...view } = encodedEvent(event);
+  if (payload !== undefined) {
+    const result = decodePayload(payload, view.key ?? `value of ${view.type}`);
+    view.value = view.value === undefined ? result : { ...view.value, result };
+  }
+  originals.set(view, event);
+  return view;
+}
+
+/** Returns an event without decoding its payload. */
+export function encodedEvent({ seq, machineTime, command }: RunEvent): EncodedEvent {
+  const { key, value, payload } = shown(command);
   const tookMs = "tookMs" in command ? command.tookMs : undefined;
-  const view: HistoryEvent = {
+  return {
     index: seq,
     time: machineTime,
     type: command.type,
     key,
     value,
+    payload,
     ...(tookMs === undefined ? {} : { startedAt: machineTime - tookMs }),
     ...(isFailure(command) ? { hasFailed: true } : {}),
     ...(command.type === "RunStart" && command.forkedFrom
       ? { forkedFrom: originOfFork(command.forkedFrom) }
       : {}),
   };
-  originals.set(view, event);
-  return view;
 }
 
 /** Where a forked run comes from, as users see it. */
@@ -47,27 +62,27 @@ export function originalOf(view: HistoryEvent): RunEvent | undefined {
   return originals.get(view);
 }
 
-function shown(command: Command): { key: string | null; value: unknown } {
+function shown(command: Command): { key: string | null; value?: unknown; payload?: Uint8Array } {
   switch (command.type) {
     case "RunStart":
-      return { key: null, value: decodePayload(command.input, "input") };
+      return { key: null, payload: command.input };
     case "Checkpoint":
     case "PromiseSettled":
     case "UpdateCompleted":
-      return { key: command.key, value: outcomeValue(command.outcome, command.key) };
+      return { key: command.key, ...outcomeOf(command.outcome) };
     case "StepAttemptFailed":
       return {
         key: command.key,
         value: { attempt: command.attempt, ...failureValue(command.failure) },
       };
     case "Signal":
-      return { key: command.name, value: decodePayload(command.payload, "signal") };
+      return { key: command.name, payload: command.payload };
     case "Update":
-      return { key: command.name, value: decodePayload(command.payload, "update") };
+      return { key: command.name, payload: command.payload };
     case "AttributesSet":
       return { key: command.key, value: changesOf(command) };
     case "RunComplete":
-      return { key: null, value: decodePayload(command.value, "result") };
+      return { key: null, payload: command.value };
     case "RunFail":
       return { key: null, value: failureValue(command.failure) };
     case "Sent":
@@ -76,10 +91,7 @@ function shown(command: Command): { key: string | null; value: unknown } {
         value: { outcome: command.outcome, runNumber: command.runNumber },
       };
     case "ChildEnded":
-      return {
-        key: command.key,
-        value: { status: command.status, ...endOf(command) },
-      };
+      return { key: command.key, ...endOf(command) };
     case "Cancel":
     case "Terminate":
     case "Pause":
@@ -98,10 +110,12 @@ function changesOf({ attributes, removed }: AttributesSet): Record<string, unkno
 }
 
 /** The result of a child, or its error, as that of a step is shown. */
-function endOf({ end }: ChildEnded): { result?: unknown; error?: string } {
+function endOf({ end, status }: ChildEnded): { value: object; payload?: Uint8Array } {
   const last = decodeCommand(end, { group: 0, index: 0 });
-  if (last.type === "RunFail") return failureValue(last.failure);
-  return last.type === "RunComplete" ? { result: decodePayload(last.value, "result") } : {};
+  if (last.type === "RunFail") return { value: { status, ...failureValue(last.failure) } };
+  return last.type === "RunComplete"
+    ? { value: { status }, payload: last.value }
+    : { value: { status } };
 }
 
 function isFailure(command: Command): boolean {
@@ -119,10 +133,10 @@ const TAKEN: ReadonlySet<Sent["outcome"]> = new Set([
   "repeated",
 ] as const);
 
-function outcomeValue(outcome: Outcome, field: string): unknown {
+function outcomeOf(outcome: Outcome): { value?: object; payload?: Uint8Array } {
   return outcome.type === "value"
-    ? decodePayload(outcome.payload, field)
-    : failureValue(outcome.failure);
+    ? { payload: outcome.payload }
+    : { value: failureValue(outcome.failure) };
 }
 
 /** The failure is flat, so that `console.table` shows it well. */

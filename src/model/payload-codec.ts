@@ -73,6 +73,15 @@ export function notesOf(bytes: Uint8Array): readonly string[] {
   }
 }
 
+/** Returns true if the bytes are those of `undefined`. */
+export function isUndefinedPayload(bytes: Uint8Array): boolean {
+  return (
+    bytes.length === 1 + UNDEFINED_TEXT.length &&
+    bytes[0] === FORMAT_RICH &&
+    decoder.decode(bytes.subarray(1)) === UNDEFINED_TEXT
+  );
+}
+
 /** A payload, and the value that its bytes give back: nothing that cannot be decoded is to reach the log. */
 export interface CheckedPayload {
   readonly payload: Uint8Array;

@@ -27,6 +27,7 @@ import type { StreamAnswer } from "./stream-answers.ts";
 /** Any JSON. */
 export const value: v.GenericSchema<Value> = v.custom<Value>(() => true);
 const values = v.record(v.string(), value);
+const preview = v.object({ text: v.string(), bytes: v.number() });
 const nullableText = v.nullable(v.string());
 const nullableNumber = v.nullable(v.number());
 const texts = v.array(v.string());
@@ -114,6 +115,7 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   queue: nullableText,
   blockedBy: nullableText,
   variables: values,
+  variablePreviews: v.optional(v.record(v.string(), preview)),
   attributes: values,
   memo: values,
   areValuesHidden: v.boolean(),
@@ -128,6 +130,7 @@ const historyEvent: v.GenericSchema<HistoryEventAnswer> = v.object({
   type: v.string(),
   key: nullableText,
   value: v.optional(value),
+  preview: v.optional(preview),
   startedAt: v.optional(v.number()),
   hasFailed: v.optional(v.literal(true)),
 });

@@ -38,6 +38,14 @@ export interface ExactValue {
   readonly meta?: Value | undefined;
 }
 
+/** Stands for a value that is longer than `valueBytesMax` of the request. */
+export interface ValuePreview {
+  /** The beginning of the value as plain JSON text, about `valueBytesMax` bytes of it. */
+  readonly text: string;
+  /** Size of the whole value as it is stored. */
+  readonly bytes: number;
+}
+
 /** What every answer on runs has. */
 export interface AsOf {
   /** The last log entry that the node had applied. A larger one is a later state. */
@@ -152,6 +160,11 @@ export interface RunAnswer extends RunRow {
   readonly blockedBy: string | null;
   /** Replicated variables by name; empty when values are hidden. */
   readonly variables: Readonly<Record<string, Value>>;
+  /**
+   * Only with `?valueBytesMax=`: the variables that are left out of `variables`, because they are
+   * longer or the answer has 256 KiB of values already.
+   */
+  readonly variablePreviews?: Readonly<Record<string, ValuePreview>> | undefined;
   readonly attributes: Readonly<Record<string, Value>>;
   readonly memo: Readonly<Record<string, Value>>;
   /** True when the caller may not see values: variables, attributes and memo are empty. */
@@ -186,6 +199,8 @@ export interface HistoryEventAnswer {
    * with `attempt`, its number. Absent when there is none or values are hidden.
    */
   readonly value?: Value | undefined;
+  /** Replaces a `value` that is longer than `valueBytesMax`. Errors and attributes are always whole. */
+  readonly preview?: ValuePreview | undefined;
   /** When the attempt began that this event ends; absent when that is not known. */
   readonly startedAt?: number | undefined;
   /** True when `value` is an error that was thrown, not a value that looks like one. */
@@ -195,7 +210,8 @@ export interface HistoryEventAnswer {
 /**
  * `GET /runs/{id}/history?run=&from=0&limit=500`, or `?last=500` for the end. With
  * `accept: application/x-ndjson` each line is one event, and `?follow=true` waits for further ones
- * until the run has ended.
+ * until the run has ended. With `?valueBytesMax=` longer values are previews, and a page may have
+ * fewer events than asked for: it ends after 256 KiB of values or 1 MiB of stored history.
  */
 export interface HistoryAnswer {
   readonly asOf: AsOf;

@@ -1,13 +1,22 @@
 /** Histories: pages of events, events as lines, and the shape of a run in a list. */
 import type { HistoryEvent } from "../api/description.ts";
-import { historyEvent } from "../api/history-view.ts";
+import { type EncodedEvent, encodedEvent, originalOf } from "../api/history-view.ts";
 import type { RunTarget } from "../api/service.ts";
+import { WorkflowNotFoundError } from "../errors/index.ts";
 import type { RunEvent } from "../model/history-event.ts";
+import { decodePayload } from "../model/payload-codec.ts";
+import { invariant } from "../util/assert.ts";
 import type { HistoryAnswer, HistoryEventAnswer, RunRow, ShapePiece } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 import { attemptOf } from "./step-attempts.ts";
 import { jsonLinesResponse } from "./streaming.ts";
-import { shownValue, type ValueView } from "./values.ts";
+import {
+  ANSWER_VALUE_BYTES,
+  previewOf,
+  shownPayload,
+  shownValue,
+  type ValueView,
+} from "./values.ts";
 
 /** Which events a page has. */
 export interface HistoryPage {
@@ -16,11 +25,13 @@ export interface HistoryPage {
   /** Events at the end, if `from` is not given. */
   readonly last: number | undefined;
   readonly limit: number;
+  /** Longer values are sent as previews; undefined for no limit on values or on the page. */
+  readonly valueBytesMax: number | undefined;
   readonly view: ValueView;
 }
 
 /** Events as they come. */
-export interface HistoryLines extends Pick<HistoryPage, "target" | "from" | "last" | "view"> {
+export interface HistoryLines extends Omit<HistoryPage, "limit"> {
   /** Undefined for all. */
   readonly limit: number | undefined;
   /** Waits for those to come. */
@@ -32,17 +43,30 @@ export interface HistoryLines extends Pick<HistoryPage, "target" | "from" | "las
 const PIECES_MAX = 24;
 /** Events at the end of a history that its shape is made of. */
 const SHAPE_EVENTS = 500;
+/** The attempts of a history of more bytes are cached: values are stored with their events, so reading them is expensive. */
+const CACHED_FROM_BYTES = 256 * 1024;
+/** Runs in that cache. */
+const CACHED_RUNS_MAX = 500;
 
 /** One page of events. @throws {WorkflowNotFoundError} */
 export async function historyPage(node: ServedNode, page: HistoryPage): Promise<HistoryAnswer> {
-  const { view } = page;
+  const { view, valueBytesMax } = page;
   const found = await node.find(page.target);
   const { workflowId, runNumber, historyLength } = found;
   const isTail = page.from === undefined && page.last !== undefined;
   const from = isTail ? Math.max(0, historyLength - (page.last ?? 0)) : (page.from ?? 0);
   const limit = isTail ? (page.last ?? 0) : page.limit;
-  const read = await node.events(found, from);
-  const events = read.slice(0, limit).map((event) => eventAnswer(historyEvent(event), view));
+  const events: HistoryEventAnswer[] = [];
+  let bytes = 0;
+  for await (const read of node.events(found, from, Math.min(from + limit, historyLength))) {
+    for (const event of read) {
+      if (bytes >= ANSWER_VALUE_BYTES) break;
+      const answer = eventAnswer(event, page);
+      events.push(answer);
+      if (valueBytesMax !== undefined) bytes += Buffer.byteLength(JSON.stringify(answer));
+    }
+    if (valueBytesMax !== undefined) break;
+  }
   const next = (events.at(-1)?.index ?? historyLength) + 1;
   return {
     asOf: node.asOf(),
@@ -56,30 +80,82 @@ export async function historyPage(node: ServedNode, page: HistoryPage): Promise<
 
 /** Events as JSON, one a line; with `follow` until the run has ended. @throws {WorkflowNotFoundError} */
 export async function eventLines(node: ServedNode, lines: HistoryLines): Promise<Response> {
-  const { last, limit, follow, view, request } = lines;
+  const { last, limit, follow, request } = lines;
   // A run that is not there is told by the status, which goes out before the first line.
   const { workflowId, runNumber, historyLength } = await node.find(lines.target);
   const from = lines.from ?? (last === undefined ? 0 : Math.max(0, historyLength - last));
   const run = node.runtime.getRun(workflowId, { runNumber });
   const events = run.history({ from, follow, abortSignal: request.signal });
-  const answerOf = (event: HistoryEvent): HistoryEventAnswer => eventAnswer(event, view);
+  const answerOf = (event: HistoryEvent): HistoryEventAnswer => {
+    const original = originalOf(event);
+    invariant(original !== undefined, "history() yields no copies of events");
+    return eventAnswer(original, lines);
+  };
   return jsonLinesResponse(request, events, { limit, answerOf });
 }
 
-/** When the steps of a run worked. Of a long history its end. */
-export async function shapeOf(
-  node: ServedNode,
-  { workflowId, runNumber, historyLength }: RunRow,
-): Promise<readonly ShapePiece[]> {
-  const from = Math.max(0, historyLength - SHAPE_EVENTS);
-  return piecesOf(await node.events({ workflowId, runNumber }, from));
+/** An attempt of a step, and the index of the event that ended it. */
+interface Attempt extends ShapePiece {
+  readonly seq: number;
+}
+
+/** The attempts among the last events before `historyLength`. */
+interface ReadAttempts {
+  readonly historyLength: number;
+  readonly attempts: readonly Attempt[];
+}
+
+/** Makes the shapes of listed runs: when their steps worked, of a long history its end. No value is decoded or kept. */
+export class RunShapes {
+  readonly #node: ServedNode;
+  /** Least recently used first. */
+  readonly #cache = new Map<string, ReadAttempts>();
+  /** Large histories are read one at a time, across all requests. */
+  #reading: Promise<unknown> = Promise.resolve();
+
+  constructor(node: ServedNode) {
+    this.#node = node;
+  }
+
+  /** Returns the shape of a run. */
+  async of(row: RunRow): Promise<readonly ShapePiece[]> {
+    if (row.historyBytes < CACHED_FROM_BYTES) return piecesOf(await this.#read(row, undefined));
+    // With the time: run numbers start again when all runs of an id have been removed.
+    const key = `${row.startedAt} ${row.runNumber} ${row.workflowId}`;
+    const reading = this.#reading.then(async () => {
+      const { historyLength } = row;
+      const attempts = await this.#read(row, this.#cache.get(key));
+      this.#cache.delete(key);
+      this.#cache.set(key, { historyLength, attempts });
+      const [oldest = key] = this.#cache.keys();
+      if (this.#cache.size > CACHED_RUNS_MAX) this.#cache.delete(oldest);
+      return attempts;
+    });
+    this.#reading = reading.catch(() => {});
+    return piecesOf(await reading);
+  }
+
+  /** Reads only the events after those that are `known`. */
+  async #read(row: RunRow, known: ReadAttempts | undefined): Promise<readonly Attempt[]> {
+    const end = row.historyLength;
+    const first = Math.max(0, end - SHAPE_EVENTS);
+    const attempts = known?.attempts.filter(({ seq }) => seq >= first && seq < end) ?? [];
+    const from = Math.max(first, known?.historyLength ?? 0);
+    try {
+      for await (const events of this.#node.events(row, from, end)) {
+        attempts.push(...events.flatMap(attemptIn));
+      }
+    } catch (error) {
+      // The run has been removed since it was listed, which must not fail the list.
+      if (!(error instanceof WorkflowNotFoundError)) throw error;
+    }
+    return attempts;
+  }
 }
 
 /** Cut where nothing worked for longest, so that the pieces are at most 24. */
-export function piecesOf(events: readonly RunEvent[]): readonly ShapePiece[] {
-  const attempts = events
-    .flatMap(pieceOf)
-    .toSorted((one, other) => one.startedAt - other.startedAt);
+function piecesOf(unsorted: readonly ShapePiece[]): readonly ShapePiece[] {
+  const attempts = unsorted.toSorted((one, other) => one.startedAt - other.startedAt);
   const gaps: { readonly at: number; readonly gapMs: number }[] = [];
   let end = Number.NEGATIVE_INFINITY;
   for (const [at, { startedAt, endedAt, hasFailed }] of attempts.entries()) {
@@ -102,23 +178,44 @@ export function piecesOf(events: readonly RunEvent[]): readonly ShapePiece[] {
   });
 }
 
-function pieceOf(event: RunEvent): ShapePiece[] {
+function attemptIn(event: RunEvent): Attempt[] {
   const attempt = attemptOf(event);
   if (attempt === null) return [];
-  const { machineTime: endedAt } = event;
-  return [{ startedAt: endedAt - attempt.tookMs, endedAt, hasFailed: attempt.failure !== null }];
+  const { seq, machineTime: endedAt } = event;
+  return [
+    { seq, startedAt: endedAt - attempt.tookMs, endedAt, hasFailed: attempt.failure !== null },
+  ];
 }
 
-function eventAnswer(event: HistoryEvent, view: ValueView): HistoryEventAnswer {
+type ValueLimits = Pick<HistoryPage, "view" | "valueBytesMax">;
+
+function eventAnswer(stored: RunEvent, limits: ValueLimits): HistoryEventAnswer {
+  const event = encodedEvent(stored);
   const { index, time, type, key, startedAt, hasFailed } = event;
-  const value = shownValue(event.value, view);
+  const { value, preview } = valueOf(event, limits);
   return {
     index,
     time,
     type,
     key,
     ...(value === undefined ? {} : { value }),
+    ...(preview === undefined ? {} : { preview }),
     ...(startedAt === undefined ? {} : { startedAt }),
     ...(hasFailed === undefined ? {} : { hasFailed }),
   };
+}
+
+function valueOf(
+  { value, payload }: EncodedEvent,
+  { view, valueBytesMax = Infinity }: ValueLimits,
+): Pick<HistoryEventAnswer, "value" | "preview"> {
+  if (payload === undefined) return { value: shownValue(value, view) };
+  const preview = previewOf(payload, valueBytesMax, view);
+  if (value === undefined) return preview ? { preview } : { value: shownPayload(payload, view) };
+  // The end of a child: its status, and the payload as `result`.
+  if (preview === undefined) {
+    return { value: shownValue({ ...value, result: decodePayload(payload, "result") }, view) };
+  }
+  const text = `${JSON.stringify(value).slice(0, -1)},"result":${preview.text}`;
+  return { preview: { ...preview, text } };
 }

@@ -9,7 +9,7 @@ import { standingOf } from "../view/standing.ts";
 import type { RunGlance } from "../workflow/calls/run-reader.ts";
 import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer } from "./answers.ts";
 import { attributesIn } from "./attribute-terms.ts";
-import { shapeOf } from "./histories.ts";
+import type { RunShapes } from "./histories.ts";
 import type { ServedNode } from "./served-node.ts";
 
 /** Which runs are meant. */
@@ -43,7 +43,11 @@ export interface CountsRequest extends Selection {
 const PENDING_MAX = 8;
 
 /** One page of rows. @throws {InvalidArgumentError} for a cursor of another list. */
-export async function listRows(node: ServedNode, request: RowsRequest): Promise<RunsAnswer> {
+export async function listRows(
+  node: ServedNode,
+  request: RowsRequest,
+  shapes: RunShapes,
+): Promise<RunsAnswer> {
   const { limit, cursor } = request;
   const query = listRequest(filterOf(request), { limit, cursor });
   const { group } = node.core;
@@ -53,7 +57,11 @@ export async function listRows(node: ServedNode, request: RowsRequest): Promise<
     const glance = group.reader.glance(run);
     return glance === null ? [] : [runRow(glance, asOf.time)];
   });
-  const runs = request.shape ? await Promise.all(rows.map((row) => withShape(node, row))) : rows;
+  const withShape = async (row: RunRow): Promise<RunRow> => ({
+    ...row,
+    shape: await shapes.of(row),
+  });
+  const runs = request.shape ? await Promise.all(rows.map(withShape)) : rows;
   // Lists leave them out.
   const schedules = [...group.workflowsInUse()].filter(({ name }) => name === SCHEDULE_WORKFLOW);
   const running = schedules.reduce((count, { runs: own }) => count - own, group.activeRuns);
@@ -112,8 +120,4 @@ export function runRow(glance: RunGlance, now: number): RunRow {
     standing: standingOf(glance, now).text,
     pendingOperations: worstFirst.slice(0, PENDING_MAX),
   };
-}
-
-async function withShape(node: ServedNode, row: RunRow): Promise<RunRow> {
-  return { ...row, shape: await shapeOf(node, row) };
 }

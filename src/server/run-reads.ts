@@ -1,4 +1,5 @@
 /** Routes that read runs: list, description, history, result. */
+import type { JsonObject } from "../api/description.ts";
 import { InvalidArgumentError, WaitTimeoutError } from "../errors/index.ts";
 import type { Failure } from "../model/command.ts";
 import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/limits.ts";
@@ -20,7 +21,7 @@ import { type Route, type RouteCall, route } from "./route.ts";
 import { countRows, listRows, runRow } from "./run-lists.ts";
 import type { ServedNode } from "./served-node.ts";
 import { acceptsLines } from "./streaming.ts";
-import { shownValue, shownValues, type ValueView } from "./values.ts";
+import { shownPayload, shownPayloads, shownValues, type ValueView } from "./values.ts";
 
 /** Events of one answer. */
 const EVENTS_MAX = 1000;
@@ -30,6 +31,7 @@ const WAIT_MS_MAX = 5 * 60_000;
 
 const runNumber = whole({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const index = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
+const byteCount = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
 /** Which runs are meant. */
 const selection = {
@@ -72,7 +74,7 @@ export const runReads: readonly Route[] = [
       const { node, query, request } = call;
       checkSight(call, query.attribute !== undefined);
       const limit = query.limit ?? LIST_RUNS_DEFAULT;
-      const body = await listRows(node, { ...query, limit });
+      const body = await listRows(node, { ...query, limit }, call.figures.shapes);
       const isCsv = request.headers.get("accept")?.includes("text/csv") === true;
       return isCsv ? csvResponse(body) : { status: 200, body };
     },
@@ -98,7 +100,7 @@ export const runReads: readonly Route[] = [
     path: "/runs/{id}",
     role: "read",
     summary: "Describes a run: the newest of its workflow id, or another one by its number",
-    query: { run: runNumber },
+    query: { run: runNumber, valueBytesMax: byteCount },
     answers: { 200: runAnswer },
     handle: async (call) => ({ status: 200, body: await describe(call.node, call) }),
   }),
@@ -113,12 +115,13 @@ export const runReads: readonly Route[] = [
       last: whole({ min: 1, max: EVENTS_MAX }),
       limit: whole({ min: 1, max: EVENTS_MAX }),
       follow: flag,
+      valueBytesMax: byteCount,
     },
     answers: { 200: historyAnswer },
     handle: async (call) => {
       const { node, query, view, request } = call;
-      const { from, last, limit = EVENTS_DEFAULT, follow } = query;
-      const target = targetOf(call);
+      const { from, last, limit = EVENTS_DEFAULT, follow, valueBytesMax } = query;
+      const wanted = { target: targetOf(call), from, last, valueBytesMax, view };
       const areLines = acceptsLines(request);
       if (from !== undefined && last !== undefined) {
         refuse("last", "absent beside from", `${last}`);
@@ -127,9 +130,9 @@ export const runReads: readonly Route[] = [
         refuse("follow", "false without accept: application/x-ndjson", "true");
       }
       if (areLines) {
-        return eventLines(node, { target, from, last, limit: query.limit, follow, view, request });
+        return eventLines(node, { ...wanted, limit: query.limit, follow, request });
       }
-      return { status: 200, body: await historyPage(node, { target, from, last, limit, view }) };
+      return { status: 200, body: await historyPage(node, { ...wanted, limit }) };
     },
   }),
   route({
@@ -160,26 +163,31 @@ function checkSight(
   throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
 }
 
-type Asked = RouteCall<{ run?: number | undefined; wait?: string | undefined }, unknown>;
+type Asked = RouteCall<
+  { run?: number | undefined; wait?: string | undefined; valueBytesMax?: number | undefined },
+  unknown
+>;
 
 async function describe(node: ServedNode, call: Asked): Promise<RunAnswer> {
   const { view } = call;
-  const { workflowId, runNumber: number } = targetOf(call);
-  const options = number === null ? undefined : { runNumber: number };
-  const described = await node.runtime.getRun(workflowId, options).describe();
-  const { queue, blockedBy, variables, attributes, memo, ...others } = described;
-  const { forkedFrom, forkedTo, ...summary } = others;
-  const { pendingOperations, leaderNodeId } = summary;
+  const { valueBytesMax } = call.query;
+  const described = await node.describe(targetOf(call));
+  const { summary, pendingOperations, queue, blockedBy, forkedFrom, forkedTo } = described;
+  const { leaderNodeId } = summary;
+  const { values, previews } = shownPayloads(described.variables, valueBytesMax, view);
+  const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
+    payload === null ? {} : shownValues(decodePayload(payload, field) as JsonObject, view);
   const asOf = node.asOf();
   return {
-    ...runRow(summary, asOf.time),
+    ...runRow({ ...summary, pendingOperations }, asOf.time),
     asOf,
     pendingOperations,
     queue,
     blockedBy,
-    variables: shownValues(variables, view),
-    attributes: shownValues(attributes, view),
-    memo: shownValues(memo, view),
+    variables: values,
+    ...(valueBytesMax === undefined ? {} : { variablePreviews: previews }),
+    attributes: objectOf(described.attributes, "attributes"),
+    memo: objectOf(described.memo, "memo"),
     areValuesHidden: view.areHidden,
     leaderNodeId,
     forkedFrom,
@@ -220,7 +228,7 @@ async function resultOf(node: ServedNode, call: Asked): Promise<ResultAnswer> {
 }
 
 function resultValue(payload: Uint8Array, view: ValueView): Pick<ResultAnswer, "value"> {
-  const value = shownValue(decodePayload(payload, "result"), view);
+  const value = shownPayload(payload, view);
   return value === undefined ? {} : { value };
 }
 

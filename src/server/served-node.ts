@@ -1,8 +1,9 @@
 /** ServedNode is the node that the server shows: the runtime, and what only its inside can tell. */
 import type { RunSummary } from "../api/description.ts";
-import type { CallBounds, RunTarget } from "../api/service.ts";
+import type { CallBounds, DescribedRun, RunTarget } from "../api/service.ts";
 import { WorkflowNotFoundError } from "../errors/index.ts";
 import type { RunEvent } from "../model/history-event.ts";
+import { assertWellFormed } from "../model/names.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import type { WorkflowRuntime } from "../runtime/workflow-runtime.ts";
@@ -47,9 +48,24 @@ export class ServedNode {
     return found;
   }
 
-  /** Events of a run from `from` on, at most 1,000. */
-  async events(run: RunName, from: number): Promise<readonly RunEvent[]> {
+  /** Describes a run without decoding its values. @throws {WorkflowNotFoundError} @throws {NoQuorumError} */
+  describe(target: RunTarget): Promise<DescribedRun> {
+    assertWellFormed(target.workflowId, "workflowId");
+    return this.core.group.calls.describe(target, { ...this.bounds(), isLocal: false });
+  }
+
+  /** Yields the events of a run from `from` up to `end`, in pages of at most 1,000 events or about 1 MiB. */
+  async *events(
+    { workflowId, runNumber }: RunName,
+    from: number,
+    end: number,
+  ): AsyncGenerator<readonly RunEvent[], void, undefined> {
     const { calls } = this.core.group;
-    return (await calls.events(run, { from, wait: false }, this.bounds())).events;
+    for (let next = from; next < end; ) {
+      const request = { from: next, wait: false };
+      const { events } = await calls.events({ workflowId, runNumber }, request, this.bounds());
+      yield events.filter(({ seq }) => seq < end);
+      next = (events.at(-1)?.seq ?? end) + 1;
+    }
   }
 }

@@ -2,8 +2,8 @@
  * Values on their way between workflows and JSON. People get plain JSON; with `?values=exact` they
  * get what superjson makes of a value, and give it back in the same form.
  */
-import { decodePayload, encodePayload } from "../model/payload-codec.ts";
-import type { ExactValue, Value } from "./answers.ts";
+import { decodePayload, encodePayload, isUndefinedPayload } from "../model/payload-codec.ts";
+import type { ExactValue, Value, ValuePreview } from "./answers.ts";
 
 /** How a caller wants values, and whether they may see them. */
 export interface ValueView {
@@ -13,14 +13,79 @@ export interface ValueView {
 
 /** First byte of a payload that superjson has written. */
 const FORMAT_RICH = 1;
+/** The text of such a payload starts with this, and then has the value as plain JSON. */
+const RICH_PREFIX = '{"json":';
+/** Bytes of values after which an answer with `valueBytesMax` takes no more. */
+export const ANSWER_VALUE_BYTES: number = 256 * 1024;
 const decoder = new TextDecoder();
 
 /** A value in JSON; undefined when there is none to show. */
 export function shownValue(value: unknown, view: ValueView): Value | undefined {
   if (view.areHidden || value === undefined) return undefined;
-  const { json, meta } = exactOf(value);
+  return shownPayload(encodePayload(value, { field: "value", limitBytes: Infinity }), view);
+}
+
+/** The same for an encoded value. Its bytes are JSON already, so it is not rebuilt and encoded again. */
+export function shownPayload(payload: Uint8Array, view: ValueView): Value | undefined {
+  if (view.areHidden || isUndefinedPayload(payload)) return undefined;
+  const written = JSON.parse(decoder.decode(payload.subarray(1))) as Value;
+  const { json, meta } =
+    payload[0] === FORMAT_RICH
+      ? (written as unknown as ExactValue)
+      : { json: written, meta: undefined };
   if (!view.isExact) return json;
   return meta === undefined ? { json } : { json, meta };
+}
+
+/** Returns the preview of a value of more than `bytesMax` without parsing it; undefined for a shorter or hidden one. */
+export function previewOf(
+  payload: Uint8Array,
+  bytesMax: number,
+  view: ValueView,
+): ValuePreview | undefined {
+  const bytes = payload.length - 1;
+  if (bytes <= bytesMax || view.areHidden || isUndefinedPayload(payload)) return undefined;
+  const isRich = payload[0] === FORMAT_RICH;
+  const from = isRich ? 1 + RICH_PREFIX.length : 1;
+  // As a stream, so that a character that is cut in half is left out.
+  const text = new TextDecoder().decode(payload.subarray(from, from + bytesMax), { stream: true });
+  return { text: isRich ? firstValueIn(text) : text, bytes };
+}
+
+/** Cuts JSON text at the end of its first value, if that is within the text: the types follow it. */
+function firstValueIn(text: string): string {
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < text.length; at += 1) {
+    const character = text[at];
+    if (character === "\\") at += 1;
+    else if (character === '"') isInString = !isInString;
+    else if (isInString) continue;
+    else if (character === "{" || character === "[") depth += 1;
+    else if (character === "}" || character === "]") depth -= 1;
+    else if (character === "," && depth === 0) return text.slice(0, at);
+  }
+  return text;
+}
+
+/** Returns encoded values by name. With `bytesMax`, long ones and those that do not fit the answer are previews. */
+export function shownPayloads(
+  payloads: ReadonlyMap<string, Uint8Array>,
+  bytesMax: number | undefined,
+  view: ValueView,
+): { readonly values: Record<string, Value>; readonly previews: Record<string, ValuePreview> } {
+  const values: [string, Value][] = [];
+  const previews: [string, ValuePreview][] = [];
+  let bytes = 0;
+  for (const [name, payload] of payloads) {
+    const limit = bytesMax === undefined ? Infinity : bytes < ANSWER_VALUE_BYTES ? bytesMax : 0;
+    bytes += Math.min(payload.length, limit);
+    const preview = previewOf(payload, limit, view);
+    const value = preview === undefined ? shownPayload(payload, view) : undefined;
+    if (preview !== undefined) previews.push([name, preview]);
+    if (value !== undefined) values.push([name, value]);
+  }
+  return { values: Object.fromEntries(values), previews: Object.fromEntries(previews) };
 }
 
 /** All values of an object; none when they are hidden. */
@@ -44,10 +109,4 @@ export function givenValue(value: Value | undefined, field: string, isExact: boo
   if (!isExact || value === undefined) return value;
   const text = Buffer.from(JSON.stringify(value));
   return decodePayload(Buffer.concat([Buffer.of(FORMAT_RICH), text]), field);
-}
-
-function exactOf(value: unknown): ExactValue {
-  const bytes = encodePayload(value, { field: "value", limitBytes: Number.POSITIVE_INFINITY });
-  const written = JSON.parse(decoder.decode(bytes.subarray(1))) as unknown;
-  return bytes[0] === FORMAT_RICH ? (written as ExactValue) : { json: written as Value };
 }

@@ -32,6 +32,9 @@ export function eventText(event: ShownEvent): string {
   if (type === "UpdateCompleted")
     return `update ${name} ${event.hasFailed ? "failed" : "answered"}`;
   if (type !== "Checkpoint") return `${plain} ${name}`;
+  if (operation.kind === "var" && event.preview !== undefined) {
+    return `${name} = ${event.preview.text.slice(0, VALUE_CHARACTERS_MAX)}…`;
+  }
   if (operation.kind === "var") return `${name} = ${valueText(value, VALUE_CHARACTERS_MAX)}`;
   if (operation.kind === "patch") return `changed code: ${name}`;
   return `${name} ${event.hasFailed ? "failed" : "done"}`;

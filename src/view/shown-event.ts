@@ -4,6 +4,8 @@ import type { HistoryEvent } from "../api/description.ts";
 /** What of an event is drawn and named. Over HTTP a value that there is not is missing. */
 export interface ShownEvent extends Omit<HistoryEvent, "value"> {
   readonly value?: unknown;
+  /** The beginning of a long value as JSON text, in place of `value`. */
+  readonly preview?: { readonly text: string } | undefined;
 }
 
 /** The error of an event that has one; null for all others. */

@@ -13,7 +13,7 @@ import { exactly, jsonField, textField } from "../parts/fields.ts";
 import { allows, type Change } from "./allowed.ts";
 import { CHANGE_WORDS } from "./change-words.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
-import { events, refresh } from "./open-run.ts";
+import { readWholeEvents, refresh } from "./open-run.ts";
 import { workflows } from "./run-list.ts";
 
 type Asked = "signal" | "pause" | "cancel" | "terminate" | "rerun" | "fork" | null;
@@ -40,6 +40,11 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
     } catch (error) {
       problem.value = errorText(error);
     }
+  };
+  const downloadHistory = (): void => {
+    download(run).catch((error: unknown) => {
+      problem.value = errorText(error);
+    });
   };
   const copyCommand = async (): Promise<void> => {
     try {
@@ -84,7 +89,7 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
         {may("pause") && <MenuItem text="Pause" onClick={ask("pause")} />}
         {may("terminate") && <MenuItem text="Terminate" onClick={ask("terminate")} />}
         <MenuItem text="Copy command for a terminal" onClick={() => void copyCommand()} />
-        <MenuItem text="Download history" onClick={() => download(run)} />
+        <MenuItem text="Download history" onClick={downloadHistory} />
       </More>
       {copied.value && (
         <p class="hint" role="status">
@@ -286,8 +291,9 @@ function commandOf({ workflowId, runNumber }: RunAnswer): string {
   return `npx raftwork describe --run ${runNumber} --url ${quoted(url)} -- ${quoted(workflowId)}`;
 }
 
-function download({ workflowId, runNumber }: RunAnswer): void {
-  const text = JSON.stringify({ workflowId, runNumber, events: events.value }, null, 2);
+async function download({ workflowId, runNumber }: RunAnswer): Promise<void> {
+  const events = await readWholeEvents({ workflowId, runNumber }, 0);
+  const text = JSON.stringify({ workflowId, runNumber, events }, null, 2);
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob([text], { type: "application/json" }));
   link.download = `${workflowId.replaceAll(/[^\w.-]+/g, "_")}-history.json`;

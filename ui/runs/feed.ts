@@ -92,7 +92,7 @@ export class Feed {
       .filter((row) => ids.has(row.workflowId));
     await Promise.all(
       behind.slice(0, SINGLES_MAX).map(async ({ workflowId, runNumber, shape }) => {
-        const row = await read<RunRow>(runPath(workflowId), { run: runNumber });
+        const row = await read<RunRow>(runPath(workflowId), { run: runNumber, valueBytesMax: 0 });
         const key = rowKey(row);
         const changed = { ...row, shape };
         this.rows.value = this.rows.peek().map((one) => (rowKey(one) === key ? changed : one));

@@ -12,6 +12,8 @@ import { onChanges } from "../app/live.ts";
 
 /** Events of one answer. */
 const PAGE = 1000;
+/** Longer values come as previews, and whole when they are opened. */
+const VALUE_BYTES_MAX = 1024;
 /** A longer history is drawn once a second while the run goes on. */
 const QUICK_EVENTS_MAX = 1000;
 
@@ -64,6 +66,26 @@ export function watchRun(): () => void {
   };
 }
 
+/** Reads the events of a run from `from` up to `end` with their whole values, in answers of bounded size. */
+export async function readWholeEvents(
+  { workflowId, runNumber }: Pick<RunAnswer, "workflowId" | "runNumber">,
+  from: number,
+  end = Number.POSITIVE_INFINITY,
+): Promise<HistoryEventAnswer[]> {
+  const all: HistoryEventAnswer[] = [];
+  for (let next: number | null = from; next !== null && next < end; ) {
+    const answer: HistoryAnswer = await read(runPath(workflowId, "/history"), {
+      run: runNumber,
+      from: next,
+      limit: Math.min(PAGE, end - next),
+      valueBytesMax: Number.MAX_SAFE_INTEGER,
+    });
+    all.push(...answer.events);
+    ({ next } = answer);
+  }
+  return all;
+}
+
 let isAsking = false;
 let isAskedAgain = false;
 
@@ -83,13 +105,14 @@ async function ask(own: number): Promise<void> {
   const { run: workflowId, number } = address.peek();
   if (workflowId === null) return;
   try {
-    const described = await read<RunAnswer>(runPath(workflowId), { run: number });
+    const described = await read<RunAnswer>(runPath(workflowId), { run: number, valueBytesMax: 0 });
     const { runNumber } = described;
     // Its id may have been started again.
     let known = run.peek()?.runNumber === runNumber ? events.peek() : [];
     const path = runPath(workflowId, "/history");
     for (let from: number | null = known.length; from !== null; ) {
-      const answer: HistoryAnswer = await read(path, { run: runNumber, from, limit: PAGE });
+      const page = { run: runNumber, from, limit: PAGE, valueBytesMax: VALUE_BYTES_MAX };
+      const answer: HistoryAnswer = await read(path, page);
       if (own !== turn) {
         isAskedAgain = true;
         return;

@@ -1,12 +1,14 @@
 /** What the chosen event brought; without one, how the run ended, or what it was given. */
 import { useSignal } from "@preact/signals";
-import type { HistoryEventAnswer } from "../../src/server/answers.ts";
+import { useEffect, useMemo } from "preact/hooks";
+import type { HistoryEventAnswer, RunAnswer } from "../../src/server/answers.ts";
 import { eventText } from "../../src/view/event-text.ts";
 import { errorOfEvent } from "../../src/view/shown-event.ts";
+import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { prettyText } from "../parts/pretty-text.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
-import { chosen, events, run } from "./open-run.ts";
+import { chosen, events, readWholeEvents, run } from "./open-run.ts";
 
 /** Characters that are shown before one asks for all. */
 const CHARACTERS_SHOWN = 20_000;
@@ -15,33 +17,70 @@ const ENDS: Readonly<Record<string, string>> = { RunComplete: "Result", RunFail:
 
 /** Shows one value. */
 export function ValueView() {
-  const isAll = useSignal(false);
+  const open = run.value;
   const last = events.value.at(-1);
   const end = last !== undefined && last.type in ENDS ? last : undefined;
   const event = chosen.value ?? end ?? events.value[0];
-  if (event === undefined) return <section class="value" />;
-  const text = textOf(event);
-  const isLong = text.length > CHARACTERS_SHOWN && !isAll.value;
+  if (open === null || event === undefined) return <section class="value" />;
   return (
     <section class="value" aria-labelledby="value">
       <header>
         <h2 id="value">{titleOf(event)}</h2>
         {chosen.value !== null && <ForkHere event={chosen.value} />}
       </header>
+      <Value key={`${event.index} ${open.runNumber} ${open.workflowId}`} of={open} event={event} />
+    </section>
+  );
+}
+
+/** Shows a value, or its beginning. One that came as a preview is loaded when it is short, or on request. */
+function Value({ of, event }: { readonly of: RunAnswer; readonly event: HistoryEventAnswer }) {
+  const isAll = useSignal(false);
+  const loaded = useSignal<HistoryEventAnswer | undefined>(undefined);
+  const problem = useSignal<string | null>(null);
+  const { workflowId, runNumber } = of;
+  const { index } = event;
+  const shown = loaded.value ?? event;
+  const { preview } = shown;
+  const isWanted = preview !== undefined && (isAll.value || preview.bytes <= CHARACTERS_SHOWN);
+  const isLoading = isWanted && problem.value === null;
+  useEffect(() => {
+    if (!isLoading) return;
+    readWholeEvents({ workflowId, runNumber }, index, index + 1).then(
+      ([whole]) => {
+        loaded.value = whole;
+      },
+      (error: unknown) => {
+        problem.value = errorText(error);
+      },
+    );
+  }, [isLoading, workflowId, runNumber, index, loaded, problem]);
+  const text = useMemo(() => textOf(shown), [shown]);
+  const isCut = text.length > CHARACTERS_SHOWN && !isAll.value;
+  return (
+    <>
       {/* It scrolls when it is long, so keys must reach it. */}
-      <pre tabIndex={0}>{isLong ? text.slice(0, CHARACTERS_SHOWN) : text}</pre>
-      {isLong && (
+      <pre tabIndex={0} aria-busy={isLoading}>
+        {isCut ? text.slice(0, CHARACTERS_SHOWN) : text}
+      </pre>
+      {problem.value !== null && (
+        <p class="problem" role="alert">
+          {problem}
+        </p>
+      )}
+      {(isCut || (preview !== undefined && !isLoading)) && (
         <button
           type="button"
           class="plain"
           onClick={() => {
             isAll.value = true;
+            problem.value = null;
           }}
         >
-          Show all {Math.round(text.length / 1000)} KB
+          Show all {Math.round((preview?.bytes ?? text.length) / 1000)} KB
         </button>
       )}
-    </section>
+    </>
   );
 }
 
@@ -80,7 +119,8 @@ function titleOf(event: HistoryEventAnswer): string {
 }
 
 function textOf(event: HistoryEventAnswer): string {
-  const { value } = event;
+  const { value, preview } = event;
+  if (preview !== undefined) return `${preview.text}…`;
   const error = errorOfEvent(event);
   if (error !== null) return error;
   if (value !== undefined) return prettyText(value);

@@ -1,8 +1,9 @@
 /** The replicated variables, as they are or as they were at the moment that is shown. */
+import type { HistoryEventAnswer, ValuePreview } from "../../src/server/answers.ts";
 import { bandAt } from "../../src/view/variables.ts";
 import { lengthText, valueText } from "../../src/view/words.ts";
 import { follow, go, linkTo } from "../app/address.ts";
-import { chosen, run, timeline } from "./open-run.ts";
+import { chosen, events, run, timeline } from "./open-run.ts";
 
 const CHARACTERS_MAX = 300;
 
@@ -12,7 +13,8 @@ export function VariablesView() {
   const startedAt = run.value?.startedAt ?? 0;
   const rows = (timeline.value?.variables ?? []).flatMap((variable) => {
     const band = bandAt(variable, moment?.index ?? Number.POSITIVE_INFINITY);
-    return band === undefined ? [] : [{ name: variable.name, value: band.value }];
+    if (band === undefined) return [];
+    return [{ name: variable.name, value: band.value, event: events.value[band.index] }];
   });
   return (
     <section class="variables" aria-labelledby="variables">
@@ -54,14 +56,24 @@ function Given({ title, values, isSearchable }: GivenProps) {
 }
 
 interface ValuesProps extends Pick<GivenProps, "isSearchable"> {
-  readonly rows: readonly { readonly name: string; readonly value: unknown }[];
+  readonly rows: readonly {
+    readonly name: string;
+    readonly value: unknown;
+    /** The event that set a variable. */
+    readonly event?: HistoryEventAnswer | undefined;
+  }[];
 }
 
 function Values({ rows, isSearchable }: ValuesProps) {
   return (
     <dl>
-      {rows.map(({ name, value }) => {
-        const text = valueText(value, CHARACTERS_MAX);
+      {rows.map(({ name, value, event }) => {
+        const text =
+          event?.preview === undefined ? (
+            valueText(value, CHARACTERS_MAX)
+          ) : (
+            <LongValue preview={event.preview} index={event.index} />
+          );
         const isPlain = ["string", "number", "boolean"].includes(typeof value);
         const alike = { q: `${name}=${String(value)}`, show: "all" } as const;
         return (
@@ -80,5 +92,17 @@ function Values({ rows, isSearchable }: ValuesProps) {
         );
       })}
     </dl>
+  );
+}
+
+/** Shows the beginning of a long value, and its size as a link to the event that set it. */
+function LongValue({ preview, index }: { readonly preview: ValuePreview; readonly index: number }) {
+  return (
+    <>
+      {preview.text.slice(0, CHARACTERS_MAX)}…{" "}
+      <a href={linkTo({ at: index })} onClick={follow({ at: index })}>
+        {Math.round(preview.bytes / 1000)} KB
+      </a>
+    </>
   );
 }

@@ -50,6 +50,8 @@ export interface RunReaderOptions {
 const ENDED: RunInspection = { waitingFor: null, standstill: null, keys: [] };
 /** Events of one answer. */
 const EVENTS_MAX = 1000;
+/** An answer ends with the event that reaches this size, so that a large history is never in memory at once. */
+const EVENTS_BYTES = 1024 * 1024;
 /** Rows of one scan when runs are counted. */
 const COUNTED_ROWS = 1000;
 
@@ -132,7 +134,8 @@ export class RunReader {
   async events(run: RunView, from: number): Promise<EventsAnswer> {
     const { runNumber, runId, endSeq } = run;
     const events: RunEvent[] = [];
-    for await (const page of this.#eventsOf(run, Math.max(from, run.firstSeq), EVENTS_MAX)) {
+    const limits = { limit: EVENTS_MAX, bytes: EVENTS_BYTES };
+    for await (const page of this.#eventsOf(run, Math.max(from, run.firstSeq), limits)) {
       events.push(...page);
     }
     const next = (events.at(-1)?.seq ?? from - 1) + 1;
@@ -294,17 +297,29 @@ export class RunReader {
     return { machineTime, reason: command.reason === "" ? null : command.reason };
   }
 
-  async *#eventsOf(run: RunView, from: number, limit?: number): AsyncGenerator<RunEvent[]> {
+  async *#eventsOf(
+    run: RunView,
+    from: number,
+    { limit, bytes = Infinity }: { readonly limit?: number; readonly bytes?: number } = {},
+  ): AsyncGenerator<RunEvent[]> {
     const { group, host } = this.#options;
     const range = historyOf(run, { from, through: run.historyLength - 1 });
+    let bytesLeft = bytes;
     for await (const page of host.overlay.scan(range, { limit })) {
-      yield page.flatMap((row) =>
+      const rows: StateRow[] = [];
+      for (const row of page) {
+        if (bytesLeft <= 0) break;
+        rows.push(row);
+        bytesLeft -= row.value.length;
+      }
+      yield rows.flatMap((row) =>
         readRow(host.overlay, row, ({ key, value }) => {
           const { seq } = parseHistoryKey(key);
           const events = decodeRunEvents(seq, value, { group, index: seq });
           return events.filter((event) => event.seq >= from);
         }),
       );
+      if (bytesLeft <= 0) return;
     }
   }
 

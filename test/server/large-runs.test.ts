@@ -1,0 +1,139 @@
+/** Goal: a large run is read in answers of bounded size, and nothing of it is lost. Method: a real node, asked by HTTP. */
+import { defineWorkflow, signal } from "raftwork";
+import type { HistoryAnswer, HistoryEventAnswer, RunAnswer, RunsAnswer } from "raftwork/server";
+import * as v from "valibot";
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { encodePayload, encodeWithNotes } from "../../src/model/payload-codec.ts";
+import { insideOf } from "../../src/runtime/workflow-runtime.ts";
+import { historyAnswer, runAnswer } from "../../src/server/answer-schemas.ts";
+import { previewOf, shownPayloads } from "../../src/server/values.ts";
+import { openServed, type Served } from "./support/served.ts";
+
+const LONG = "x".repeat(600_000);
+const PREVIEW = { text: '"xxxxxxxxx', bytes: 600_002 };
+const VISIBLE = { isExact: false, areHidden: false };
+const LIMITS = { field: "value", limitBytes: Number.POSITIVE_INFINITY };
+
+const child = defineWorkflow({ name: "child", version: 1 }, async () => LONG);
+const large = defineWorkflow({ name: "large", version: 1 }, async (ctx) => {
+  for (let step = 0; step < 4; step += 1) await ctx.step("load", () => LONG);
+  await ctx.replicatedVar("long", LONG);
+  await ctx.replicatedVar("short", 1);
+  await ctx.runChild(child);
+});
+const growing = defineWorkflow(
+  { name: "growing", version: 1, signals: { go: signal() } },
+  async (ctx) => {
+    await ctx.step("load", () => LONG);
+    await ctx.waitForSignal("go");
+    const retry = { maximumAttempts: 1 };
+    await ctx.step("fail", () => Promise.reject(new Error("no luck")), { retry }).catch(() => {});
+  },
+);
+
+let served: Served;
+beforeAll(async () => {
+  served = await openServed([large, child, growing]);
+  await served.runtime.runWorkflow(large, undefined, { workflowId: "large" });
+});
+afterAll(() => served[Symbol.asyncDispose]());
+
+async function pagesOf(query: string): Promise<(readonly HistoryEventAnswer[])[]> {
+  const pages: (readonly HistoryEventAnswer[])[] = [];
+  for (let from: number | null = 0; from !== null; ) {
+    const { body } = await served.get(`/runs/large/history?from=${from}&${query}`);
+    const page: HistoryAnswer = v.parse(historyAnswer, body);
+    pages.push(page.events);
+    from = page.next;
+  }
+  return pages;
+}
+
+test("without valueBytesMax a page has all events, whole", async () => {
+  const [events = [], ...others] = await pagesOf("");
+  expect(others).toEqual([]);
+  expect(events.filter(({ value }) => value === LONG)).toHaveLength(5);
+  expect(events.at(-2)?.value).toEqual({ status: "completed", result: LONG });
+});
+
+test("values above valueBytesMax are replaced by their beginning and size", async () => {
+  const events = (await pagesOf("valueBytesMax=10")).flat();
+  expect(events.map(({ index }) => index)).toEqual([...events.keys()]);
+  expect(events.map(({ value, preview }) => preview ?? value)).toEqual([
+    undefined,
+    ...Array.from({ length: 5 }, () => PREVIEW),
+    1,
+    { outcome: "started", runNumber: 1 },
+    { ...PREVIEW, text: `{"status":"completed","result":${PREVIEW.text}` },
+    undefined,
+  ]);
+  expect(JSON.stringify(events).length).toBeLessThan(2000);
+  const accept = "application/x-ndjson";
+  const { text } = await served.get("/runs/large/history?valueBytesMax=10", { accept });
+  expect(text).toBe(events.map((event) => `${JSON.stringify(event)}\n`).join(""));
+});
+
+test("with valueBytesMax a page ends after a large value, and the pages add up to the history", async () => {
+  const pages = await pagesOf("valueBytesMax=1000000");
+  for (const page of pages) expect(JSON.stringify(page).length).toBeLessThan(LONG.length + 2000);
+  expect(pages.flat()).toEqual((await pagesOf("")).flat());
+});
+
+test("long variables are previews in the description of a run", async () => {
+  const { body } = await served.get<RunAnswer>("/runs/large?valueBytesMax=10");
+  const { variables, variablePreviews } = v.parse(runAnswer, body);
+  expect([variables, variablePreviews]).toEqual([{ short: 1 }, { long: PREVIEW }]);
+  expect((await served.get("/runs/large")).body["variables"]).toEqual({ long: LONG, short: 1 });
+});
+
+test("variables that do not fit the answer have their size only", () => {
+  const payload = encodePayload(LONG, LIMITS);
+  const payloads = new Map(Object.entries({ first: payload, second: payload }));
+  expect(shownPayloads(payloads, 1_000_000, VISIBLE)).toEqual({
+    values: { first: LONG },
+    previews: { second: { ...PREVIEW, text: "" } },
+  });
+});
+
+test("a preview reveals nothing of hidden values", () => {
+  expect(
+    previewOf(encodePayload(LONG, LIMITS), 10, { ...VISIBLE, areHidden: true }),
+  ).toBeUndefined();
+});
+
+test.each([
+  { value: "abc", bytesMax: 5, text: undefined },
+  { value: "abc", bytesMax: 4, text: '"abc' },
+  { value: "a€", bytesMax: 4, text: '"a' },
+  { value: undefined, bytesMax: 0, text: undefined },
+  { value: { at: new Date(0) }, bytesMax: 11, text: '{"at":"1970' },
+  { value: ['",', 1n], bytesMax: 30, text: '["\\",","1"]' },
+  { value: 1, notes: [LONG], bytesMax: 30, text: "1" },
+])("the preview of $value in $bytesMax bytes is $text", ({ value, notes = [], bytesMax, text }) => {
+  expect(previewOf(encodeWithNotes(value, notes, LIMITS), bytesMax, VISIBLE)?.text).toBe(text);
+});
+
+test("the shape of a large run is read once, and then only what is new", async () => {
+  const run = await served.runtime.startWorkflow(growing);
+  for await (const { index } of run.history({ follow: true })) if (index === 1) break;
+  const { reader } = insideOf(served.runtime)?.core.group ?? expect.unreachable();
+  const reads = vi.spyOn(reader, "events");
+  onTestFinished(() => reads.mockRestore());
+  const failures = async (): Promise<boolean[] | undefined> => {
+    const { body } = await served.get<RunsAnswer>("/runs?workflow=growing&shape=true");
+    return body.runs[0]?.shape?.map(({ hasFailed }) => hasFailed);
+  };
+  expect([await failures(), await failures()]).toEqual([[false], [false]]);
+  await run.signal("go");
+  await run.waitForCompletion();
+  expect(await failures()).toEqual([false, true]);
+  expect(reads.mock.calls.map(([, from]) => from)).toEqual([0, 2]);
+});
+
+test("the node reads a history a megabyte at a time", async () => {
+  const { calls } = insideOf(served.runtime)?.core.group ?? expect.unreachable();
+  const bounds = { timeoutMs: 60_000, abortSignal: undefined };
+  const target = { workflowId: "large", runNumber: 1 };
+  const { events, isLast } = await calls.events(target, { from: 0, wait: false }, bounds);
+  expect([events.map(({ seq }) => seq), isLast]).toEqual([[0, 1, 2], false]);
+});
