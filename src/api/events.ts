@@ -5,8 +5,12 @@ export interface RunEnd {
   readonly workflowId: string;
   readonly runNumber: number;
   readonly workflowName: string;
-  /** From its start to its end, in ms. */
+  /** From the start call to its end, in ms: `waitMs` plus `executionMs`. */
   readonly durationMs: number;
+  /** Time in a start delay, a debounce or a queue before it started executing, in ms. */
+  readonly waitMs: number;
+  /** Time from then to its end, in ms, with its sleeps and waits for signals. 0 if it never started executing. */
+  readonly executionMs: number;
 }
 
 /**

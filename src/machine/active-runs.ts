@@ -47,11 +47,15 @@ interface CountedWorkflow extends WorkflowInUse {
 const CANCEL_REQUESTED = 2 ** 29;
 /** The same of its pause. */
 const PAUSED = 2 ** 28;
+/** In memory only: it started executing without a wait. */
+const STARTED_AT_ONCE = 2 ** 27;
 
 /** Seqs of the pauses of runs that are paused. Few are, so that the others need no field for it. */
 const pauseSeqs = new WeakMap<MachineRun, number>();
 /** The newest forks of active runs that have some: fewer still. */
 const forks = new WeakMap<MachineRun, RunName>();
+/** When runs that had to wait started executing. */
+const executionStarts = new WeakMap<MachineRun, number>();
 
 /** An active run. */
 export class MachineRun implements ActiveRun, TailOwner {
@@ -139,8 +143,18 @@ export class MachineRun implements ActiveRun, TailOwner {
     forks.set(this, to);
   }
 
+  get executingSince(): number | undefined {
+    return (this.#bits & STARTED_AT_ONCE) === 0 ? executionStarts.get(this) : this.startedAt;
+  }
+
+  /** Notes that the run waits for no start delay, debounce or queue from this time on. */
+  startsExecuting(machineTime: number): void {
+    if (machineTime === this.startedAt) this.#bits |= STARTED_AT_ONCE;
+    else executionStarts.set(this, machineTime);
+  }
+
   get flags(): number {
-    return this.#bits & ~(CANCEL_REQUESTED | PAUSED);
+    return this.#bits & ~(CANCEL_REQUESTED | PAUSED | STARTED_AT_ONCE);
   }
 
   /** Whether something is true of it. */

@@ -52,6 +52,8 @@ export interface ActiveRun extends HistorySize {
   readonly workflowVersion: number;
   /** Machine time in ms. */
   readonly startedAt: number;
+  /** Machine time at which its wait to start ended; undefined while it waits, and if it ended before the state was loaded. */
+  readonly executingSince?: number | undefined;
   /** Seq of its newest history event. */
   readonly lastSeq: number;
   /** A Cancel is in its history. */

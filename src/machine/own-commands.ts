@@ -8,6 +8,7 @@ import {
   type RunParked,
   type RunRef,
   type RunStart,
+  START_KEY,
   type StepAttemptStarted,
   TIMEOUT_KEY,
   type TimerFired,
@@ -139,6 +140,7 @@ function fireTimer(
     return APPLIED;
   }
   appendEvent(run, entry, changes);
+  if (key === START_KEY) run.startsExecuting(changes.machineTime);
   if (settles) keepSettled(run, key, changes);
   else removePending(run, key, changes);
   return APPLIED;

@@ -60,6 +60,7 @@ function admit(run: MachineRun, place: Place, changes: BatchChanges): void {
   const event: Admit = { type: "Admit", queue: place.queue, runs: [], windowMs: 0 };
   appendEvent(run, entryOf(event, machineTime), changes);
   removePending(run, START_KEY, changes);
+  run.startsExecuting(machineTime);
   putPlace(run, { key: PLACE_KEY, deadline: null, place }, changes);
   const runTimeoutMs = runTimeoutOf(run, changes);
   if (runTimeoutMs === 0) return;

@@ -136,7 +136,7 @@ function setRunTimers(run: MachineRun, command: RunStart, changes: BatchChanges)
   }
   if (isLater) {
     setTimer(run, { key: START_KEY, due: { deadlineMs: calledAt }, debounceKey }, changes);
-  }
+  } else run.startsExecuting(machineTime);
   if (runTimeoutMs === 0) return;
   const deadlineMs = deadlineAfter(calledAt, runTimeoutMs);
   setTimer(run, { key: TIMEOUT_KEY, due: { deadlineMs } }, changes);

@@ -29,6 +29,14 @@ export const EVENT_NAMES: readonly (keyof RuntimeEvents)[] = [
   "fatal",
 ];
 
+const END_EVENTS = [
+  "workflowCompleted",
+  "workflowFailed",
+  "workflowCancelled",
+  "workflowTerminated",
+  "workflowTimedOut",
+] as const;
+
 /** Whom to tell: the listeners, and the host for what it has to know first. */
 export interface NodeListenerOptions {
   readonly events: EventHub<RuntimeEvents>;
@@ -38,6 +46,7 @@ export interface NodeListenerOptions {
 /** The listener of a node's group. What costs something to make is made for somebody who listens. */
 export function nodeListener({ events, host }: NodeListenerOptions): GroupListener {
   const tellMembers = memberEvents(events);
+  const hasListener = (name: keyof RuntimeEvents): boolean => events.has(name);
   let leader: string | null = null;
   return {
     runStarted: ({ workflowId, runNumber, workflowName }) => {
@@ -51,8 +60,8 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
       const error = errorOf(failure);
       events.emit("stepFailed", { workflowId, runNumber, workflowName, key, error, retryDelayMs });
     },
-    runEnded: (ended) => {
-      tellEnd(events, ended);
+    runEnded: (ended, reader) => {
+      if (END_EVENTS.some(hasListener)) tellEnd(events, ended, reader.waitMsAtEnd(ended));
     },
     runBlocked: ({ workflowId, runNumber }, error) => {
       events.emit("runBlocked", { workflowId, runNumber, error });
@@ -88,15 +97,16 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
   };
 }
 
-function tellEnd(events: EventHub<RuntimeEvents>, { run, status, event }: RunEndedEffect): void {
+function tellEnd(
+  events: EventHub<RuntimeEvents>,
+  { run, status, event }: RunEndedEffect,
+  waitMs: number,
+): void {
   const { workflowId, runNumber, workflowName } = run;
   const { command, machineTime } = event;
-  const ended = {
-    workflowId,
-    runNumber,
-    workflowName,
-    durationMs: Math.max(0, machineTime - run.startedAt),
-  };
+  const durationMs = Math.max(0, machineTime - run.startedAt);
+  const executionMs = durationMs - waitMs;
+  const ended = { workflowId, runNumber, workflowName, durationMs, waitMs, executionMs };
   if (status === "completed") events.emit("workflowCompleted", ended);
   if (status === "timedOut") events.emit("workflowTimedOut", ended);
   if (status === "terminated") {

@@ -113,6 +113,8 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   ...rowEntries,
   asOf,
   queue: nullableText,
+  waitMs: v.number(),
+  executionMs: v.number(),
   blockedBy: nullableText,
   variables: values,
   variablePreviews: v.optional(v.record(v.string(), preview)),
@@ -171,6 +173,8 @@ export const resultAnswer: v.GenericSchema<ResultAnswer> = v.object({
   areValuesHidden: v.boolean(),
 });
 
+const percentiles = v.object({ medianMs: nullableNumber, highMs: nullableNumber });
+
 /** `GET /workflows`. */
 export const workflowsAnswer: v.GenericSchema<WorkflowsAnswer> = v.object({
   asOf,
@@ -188,6 +192,8 @@ export const workflowsAnswer: v.GenericSchema<WorkflowsAnswer> = v.object({
             failed: v.number(),
             medianMs: nullableNumber,
             highMs: nullableNumber,
+            waitMs: percentiles,
+            executionMs: percentiles,
           }),
           messages: v.nullable(v.object({ signals: texts, queries: texts, updates: texts })),
         }),

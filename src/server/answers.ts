@@ -156,6 +156,10 @@ export interface RunAnswer extends RunRow {
   readonly pendingOperations: readonly PendingOperationAnswer[];
   /** Queue in which it waits for its turn, or has its place; null when it has none. */
   readonly queue: string | null;
+  /** Time in a start delay, a debounce or a queue before it started executing; up to `asOf.time` if it still waits. */
+  readonly waitMs: number;
+  /** Time from then to its end, or to `asOf.time`. */
+  readonly executionMs: number;
   /** Why the run cannot go on on this node; null when it can. */
   readonly blockedBy: string | null;
   /** Replicated variables by name; empty when values are hidden. */

@@ -10,6 +10,16 @@ export interface RunFigures {
   readonly medianMs: number | null;
   /** The same for 95 of 100. */
   readonly highMs: number | null;
+  /** Time of these runs in a start delay, a debounce or a queue. */
+  readonly waitMs: Percentiles;
+  /** Time from the end of that wait to the end of the run. */
+  readonly executionMs: Percentiles;
+}
+
+/** The median and the 95th percentile of a time; null when there are no runs. */
+export interface Percentiles {
+  readonly medianMs: number | null;
+  readonly highMs: number | null;
 }
 
 /** How attempts of a step have gone. */

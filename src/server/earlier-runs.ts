@@ -59,7 +59,7 @@ export class EarlierRuns {
       }
       bytes += readBytes;
       oldest = Math.min(oldest, found.startedAt);
-      this.#figures.runEnded({ ...found, closedAt });
+      this.#figures.runEnded({ ...found, closedAt, waitMs: reader.waitMs(run, closedAt) });
       for (const attempt of attempts) this.#figures.attemptEnded(found.workflowName, attempt);
     }
     this.#figures.reachesBackTo(nextCursor === null && bytes < BYTES_MAX ? startedAfter : oldest);

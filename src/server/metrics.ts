@@ -34,7 +34,7 @@ export class Metrics {
     const { group, events } = node.core;
     this.#node = node;
     this.#given = given;
-    this.#counts = new RunCounts(() => group.leads);
+    this.#counts = new RunCounts(group);
     const undo = [
       group.watchers.add(this.#counts),
       events.on("leaderChanged", () => {
@@ -117,7 +117,15 @@ export class Metrics {
         counts.attempts(),
       ),
       histogram("run_duration_seconds", "From start to end of a run", (name) =>
-        counts.runSeconds(name),
+        counts.runSeconds(name, "took"),
+      ),
+      histogram("run_wait_seconds", "Time of a run in a start delay, debounce or queue", (name) =>
+        counts.runSeconds(name, "waited"),
+      ),
+      histogram(
+        "run_execution_seconds",
+        "From the end of that wait to the end of the run",
+        (name) => counts.runSeconds(name, "executed"),
       ),
       histogram("step_duration_seconds", "How long attempts of steps took", (name) =>
         counts.stepSeconds(name),

@@ -9,6 +9,7 @@ import type { ActiveRun, RunEndedEffect } from "../machine/effects.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { Distribution } from "../util/distribution.ts";
 import type { RunWatcher } from "../workflow/calls/run-watchers.ts";
+import type { WorkflowGroup } from "../workflow/group.ts";
 import { bounded } from "./bounded-map.ts";
 import { histogramOf, type Sample } from "./samples.ts";
 import { attemptOf } from "./step-attempts.ts";
@@ -34,26 +35,27 @@ interface WorkflowCounts {
   started: number;
   readonly ended: Map<string, number>;
   readonly took: Distribution;
+  readonly waited: Distribution;
+  readonly executed: Distribution;
   readonly steps: Map<string, StepCounts>;
   mismatches: number;
 }
 
 /** The counts of one node. */
 export class RunCounts implements RunWatcher {
-  readonly #leads: () => boolean;
+  readonly #group: Pick<WorkflowGroup, "leads" | "reader">;
   readonly #workflows = new Map<string, WorkflowCounts>();
 
-  /** `leads` says whether this node leads now. */
-  constructor(leads: () => boolean) {
-    this.#leads = leads;
+  constructor(group: Pick<WorkflowGroup, "leads" | "reader">) {
+    this.#group = group;
   }
 
   runStarted({ workflowName }: ActiveRun): void {
-    if (this.#leads()) this.#of(workflowName).started += 1;
+    if (this.#group.leads) this.#of(workflowName).started += 1;
   }
 
   eventAppended({ workflowName }: ActiveRun, event: RunEvent): void {
-    if (!this.#leads()) return;
+    if (!this.#group.leads) return;
     const attempt = attemptOf(event);
     if (attempt === null) return;
     const { failure, tookMs } = attempt;
@@ -66,11 +68,16 @@ export class RunCounts implements RunWatcher {
     step.took.add(tookMs);
   }
 
-  runEnded({ run, status, event }: RunEndedEffect): void {
-    if (!this.#leads()) return;
-    const { ended, took } = this.#of(run.workflowName);
+  runEnded(effect: RunEndedEffect): void {
+    if (!this.#group.leads) return;
+    const { run, status, event } = effect;
+    const { ended, took, waited, executed } = this.#of(run.workflowName);
     ended.set(status, (ended.get(status) ?? 0) + 1);
-    took.add(Math.max(0, event.machineTime - run.startedAt));
+    const durationMs = Math.max(0, event.machineTime - run.startedAt);
+    const waitMs = this.#group.reader.waitMsAtEnd(effect);
+    took.add(durationMs);
+    waited.add(waitMs);
+    executed.add(durationMs - waitMs);
   }
 
   /** Each node computes by itself, so each counts its own. */
@@ -90,9 +97,9 @@ export class RunCounts implements RunWatcher {
     );
   }
 
-  /** From start to end, as a histogram with this name. */
-  runSeconds(name: string): Sample[] {
-    return this.#each(({ took }, workflow) => histogramOf(name, took.spread(), { workflow }));
+  /** Times of ended runs, as a histogram with this name. */
+  runSeconds(name: string, time: "took" | "waited" | "executed"): Sample[] {
+    return this.#each((counts, workflow) => histogramOf(name, counts[time].spread(), { workflow }));
   }
 
   /** Attempts of steps, by how they ended. */
@@ -117,6 +124,8 @@ export class RunCounts implements RunWatcher {
       started: 0,
       ended: new Map(),
       took: new Distribution(RUN_SECONDS),
+      waited: new Distribution(RUN_SECONDS),
+      executed: new Distribution(RUN_SECONDS),
       steps: new Map(),
       mismatches: 0,
     }));

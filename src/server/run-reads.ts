@@ -178,11 +178,14 @@ async function describe(node: ServedNode, call: Asked): Promise<RunAnswer> {
   const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
     payload === null ? {} : shownValues(decodePayload(payload, field) as JsonObject, view);
   const asOf = node.asOf();
+  const waitMs = node.core.group.reader.waitMs(summary, asOf.time);
   return {
     ...runRow({ ...summary, pendingOperations }, asOf.time),
     asOf,
     pendingOperations,
     queue,
+    waitMs,
+    executionMs: Math.max(0, (summary.closedAt ?? asOf.time) - summary.startedAt - waitMs),
     blockedBy,
     variables: values,
     ...(valueBytesMax === undefined ? {} : { variablePreviews: previews }),

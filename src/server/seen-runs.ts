@@ -16,9 +16,11 @@ export class SeenRuns implements RunWatcher {
   readonly figures: WorkflowFigures;
   /** How long commits took of late. */
   readonly lengths: CommitLengths;
+  readonly #reader: WorkflowGroup["reader"];
   #committed = 0;
 
-  constructor(group: Pick<WorkflowGroup, "leads" | "machineTimeNow">) {
+  constructor(group: Pick<WorkflowGroup, "leads" | "machineTimeNow" | "reader">) {
+    this.#reader = group.reader;
     const now = (): number => group.machineTimeNow();
     this.figures = new WorkflowFigures(now());
     this.lengths = new CommitLengths({ leads: () => group.leads, now });
@@ -40,10 +42,12 @@ export class SeenRuns implements RunWatcher {
     if (attempt !== null) this.figures.attemptEnded(workflowName, attempt);
   }
 
-  runEnded({ run, status, event }: RunEndedEffect): void {
+  runEnded(ended: RunEndedEffect): void {
+    const { run, status, event } = ended;
     this.#committed += 1;
     const { workflowName, workflowVersion, startedAt } = run;
     const closedAt = event.machineTime;
-    this.figures.runEnded({ workflowName, workflowVersion, status, startedAt, closedAt });
+    const waitMs = this.#reader.waitMsAtEnd(ended);
+    this.figures.runEnded({ workflowName, workflowVersion, status, startedAt, closedAt, waitMs });
   }
 }

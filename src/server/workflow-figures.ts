@@ -6,7 +6,7 @@
  */
 
 import { bounded } from "./bounded-map.ts";
-import type { RunFigures, StepFigures } from "./cluster-answers.ts";
+import type { Percentiles, RunFigures, StepFigures } from "./cluster-answers.ts";
 import type { StepAttempt } from "./step-attempts.ts";
 
 const HALF_MS = 12 * 60 * 60_000;
@@ -22,6 +22,8 @@ export interface EndedRun {
   readonly status: string;
   readonly startedAt: number;
   readonly closedAt: number;
+  /** Time before it started executing. */
+  readonly waitMs: number;
 }
 
 interface VersionTally {
@@ -29,6 +31,8 @@ interface VersionTally {
   failed: number;
   /** Completed runs, in ms; the newest replace the oldest. */
   readonly lengths: number[];
+  /** Their waits, at the same positions. */
+  readonly waits: number[];
 }
 
 interface StepTally {
@@ -79,16 +83,18 @@ export class WorkflowFigures {
   }
 
   /** A run has ended. */
-  runEnded({ workflowName, workflowVersion, status, startedAt, closedAt }: EndedRun): void {
+  runEnded({ workflowName, workflowVersion, status, startedAt, closedAt, waitMs }: EndedRun): void {
     this.upTo(closedAt);
     const { versions } = this.#of(workflowName);
     const tally = bounded(versions, `${workflowVersion}`, () => ({
       completed: 0,
       failed: 0,
       lengths: [],
+      waits: [],
     }));
     if (status === "completed") {
       tally.lengths[tally.completed % LENGTHS_MAX] = Math.max(0, closedAt - startedAt);
+      tally.waits[tally.completed % LENGTHS_MAX] = waitMs;
       tally.completed += 1;
     } else if (status === "failed" || status === "timedOut") tally.failed += 1;
   }
@@ -107,14 +113,15 @@ export class WorkflowFigures {
       const tally = versions.get(`${workflowVersion}`);
       return tally === undefined ? [] : [tally];
     });
-    const lengths = found.flatMap((tally) => tally.lengths).sort((one, other) => one - other);
-    const at = (share: number): number | null =>
-      lengths[Math.ceil(lengths.length * share) - 1] ?? null;
+    const lengths = found.flatMap((tally) => tally.lengths);
+    const waits = found.flatMap((tally) => tally.waits);
+    const executions = lengths.map((length, at) => length - (waits[at] ?? 0));
     return {
       completed: found.reduce((sum, { completed }) => sum + completed, 0),
       failed: found.reduce((sum, { failed }) => sum + failed, 0),
-      medianMs: at(0.5),
-      highMs: at(0.95),
+      ...percentilesOf(lengths),
+      waitMs: percentilesOf(waits),
+      executionMs: percentilesOf(executions),
     };
   }
 
@@ -143,6 +150,12 @@ export class WorkflowFigures {
   #halves(workflowName: string): WorkflowTally[] {
     return [this.#older, this.#newer].flatMap((half) => half.get(workflowName) ?? []);
   }
+}
+
+function percentilesOf(times: readonly number[]): Percentiles {
+  const sorted = times.toSorted((one, other) => one - other);
+  const at = (share: number): number | null => sorted[Math.ceil(sorted.length * share) - 1] ?? null;
+  return { medianMs: at(0.5), highMs: at(0.95) };
 }
 
 function noAttempts(): StepTally {

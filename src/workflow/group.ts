@@ -7,7 +7,7 @@ import type { AnyWorkflow } from "../api/definition.ts";
 import type { RunSummary } from "../api/description.ts";
 import type { InnerClient } from "../api/start-request.ts";
 import type { WorkflowInUse } from "../machine/active-runs.ts";
-import type { MemberResult } from "../machine/effects.ts";
+import type { MemberResult, RunEndedEffect } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
 import { encodeCommand, type MemberChange } from "../model/command.ts";
 import type { CommandLevels } from "../model/command-levels.ts";
@@ -47,7 +47,9 @@ import { StateHost, type StateListener } from "./residence/state-host.ts";
 import { loadState } from "./residence/state-loader.ts";
 
 /** What a group tells of. Called after the state is true; must not throw. */
-export interface GroupListener extends Omit<EngineListener, "eventAppended" | keyof HeardInside> {
+export interface GroupListener
+  extends Omit<EngineListener, "eventAppended" | "runEnded" | keyof HeardInside> {
+  runEnded(ended: RunEndedEffect, reader: Pick<RunReader, "waitMsAtEnd">): void;
   /** A snapshot has taken the place of what was committed after `since`, in ms of machine time. */
   eventsMissed(since: number): void;
   /** 0 and null when nobody leads that this node knows of. */
@@ -164,8 +166,9 @@ export class WorkflowGroup {
     const times = new GroupTimes();
     const proposals = makeProposals(options, { machine, times });
     const watchers = new RunWatchers();
-    const heard = { ...listener, ...heardInside(() => ({ chores, calls })) };
-    const told: EngineListener & GroupListener = watchers.before(heard);
+    const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, reader);
+    const heard = { ...listener, runEnded, ...heardInside(() => ({ chores, calls })) };
+    const told: EngineListener & Pick<GroupListener, "eventsMissed"> = watchers.before(heard);
     const engine: WorkflowEngine = new WorkflowEngine({
       ...options,
       guard: options.guard ?? noGuard,
@@ -191,7 +194,7 @@ export class WorkflowGroup {
         listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
       },
     });
-    const reader = new RunReader({
+    const reader: RunReader = new RunReader({
       group: log.group,
       host,
       insight: engine.insight,

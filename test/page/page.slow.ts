@@ -6,10 +6,11 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
-import { WorkflowRuntime } from "raftwork";
+import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type RaftworkServer, serve } from "../../src/server/index.ts";
 import { newToken } from "../../src/server/tokens.ts";
+import { openServed } from "../server/support/served.ts";
 import { openBrowser, openPage } from "./browser.ts";
 import { depot, openShop, orderOf, place, shopWorkflows } from "./shop.ts";
 
@@ -291,3 +292,38 @@ interface Found {
     readonly nodes: readonly { readonly target: readonly string[] }[];
   }[];
 }
+
+test("a long value is shown by its beginning and size, and whole on request", async () => {
+  const [medium, long] = [`${"m".repeat(5000)}end`, `${"x".repeat(900_000)}end`];
+  const report = defineWorkflow({ name: "report", version: 1 }, async (ctx) => {
+    await ctx.replicatedVar("draft", medium);
+    return long;
+  });
+  await using served = await openServed([report]);
+  await served.runtime.runWorkflow(report, undefined, { workflowId: "r", startDelay: 20 });
+  const { page, complaints } = await openPage(browser, `${served.server.url}?run=r`);
+  await page.getByText(/\(wait .+, execution .+\)/).waitFor();
+  const value = page.locator(".value pre");
+  const showAll = page.getByRole("button", { name: "Show all 900 KB" });
+  await showAll.waitFor();
+  expect(await value.textContent()).toBe(`"${"x".repeat(1023)}…`);
+  await showAll.click();
+  await value.filter({ hasText: "xend" }).waitFor();
+  expect((await value.textContent()) === JSON.stringify(long)).toBe(true);
+
+  // A value that is short enough to show is loaded without a click.
+  await page.locator(".variables").getByRole("link", { name: "5 KB" }).click();
+  await value.filter({ hasText: "mend" }).waitFor();
+  await page
+    .locator(".history")
+    .getByText(/^draft = "m+…$/)
+    .waitFor();
+
+  await page.getByRole("button", { name: "More actions" }).click();
+  const downloading = page.waitForEvent("download");
+  await page.getByRole("button", { name: "Download history" }).click();
+  const saved = readFileSync(await (await downloading).path(), "utf8");
+  expect([saved.includes(medium), saved.includes(long)]).toEqual([true, true]);
+  expect(complaints).toEqual([]);
+  await page.context().close();
+});

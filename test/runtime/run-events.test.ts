@@ -1,7 +1,9 @@
 /** Goal: each end of a run and each failed attempt is told, once, with what a listener needs. Method: the real runtime, virtual time. */
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import type { RuntimeEvents } from "../../src/api/events.ts";
+import type { RunEnd, RuntimeEvents } from "../../src/api/events.ts";
+import { defineQueue } from "../../src/api/queue.ts";
+import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
 const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx, ms: number) =>
@@ -89,3 +91,78 @@ test("each failed attempt is told, and whether another one follows", async () =>
   ]);
   await within(world, runtime.close());
 });
+
+const queued = defineWorkflow(
+  { name: "queued", version: 1, queue: defineQueue({ name: "single", concurrency: 1 }) },
+  async (ctx, ms: number) => ctx.sleep(ms),
+);
+
+describe.each([{ isRestarted: false }, { isRestarted: true }])(
+  "wait and execution time (node restarted: $isRestarted)",
+  ({ isRestarted }) => {
+    /** Calls `start`, lets 25 s pass, and returns the wait and execution of each run that ends after that, in seconds. */
+    async function timesOf(
+      start: (runtime: WorkflowRuntime) => Promise<unknown>,
+      then: (runtime: WorkflowRuntime) => Promise<unknown> = async () => {},
+    ): Promise<number[][]> {
+      const world = makeWorld();
+      const options = { workflows: [sleeper, queued] };
+      let runtime = await openNode(world, options);
+      await within(world, start(runtime));
+      const pass = (ms: number) =>
+        within(world, new Promise<void>((resolve) => world.scheduler.setTimeout(resolve, ms)));
+      await pass(25_000);
+      if (isRestarted) {
+        await within(world, runtime.close());
+        runtime = await openNode(world, options);
+      }
+      const ends: RunEnd[] = [];
+      runtime.events.on("workflowCompleted", (end) => ends.push(end));
+      runtime.events.on("workflowTerminated", (end) => ends.push(end));
+      await within(world, then(runtime));
+      await pass(200_000);
+      await within(world, runtime.close());
+      for (const end of ends) expect(end.waitMs + end.executionMs).toBe(end.durationMs);
+      return ends.map((end) =>
+        [end.waitMs, end.executionMs].map((ms) => Math.round(ms / 5000) * 5),
+      );
+    }
+
+    test.each([
+      { options: {}, times: [0, 60] },
+      { options: { startDelay: 10_000 }, times: [10, 60] },
+      { options: { startDelay: 50_000 }, times: [50, 60] },
+      { options: { workflowId: "d", debounce: { wait: 10_000 } }, times: [10, 60] },
+    ])("a start with $options has $times", async ({ options, times }) => {
+      expect(await timesOf((one) => one.startWorkflow(sleeper, 60_000, options))).toEqual([times]);
+    });
+
+    test("time in a queue is wait", async () => {
+      const times = await timesOf(async (runtime) => {
+        for (const ms of [10_000, 60_000, 5000]) await runtime.startWorkflow(queued, ms);
+      });
+      expect(times).toEqual([
+        [10, 60],
+        [70, 5],
+      ]);
+    });
+
+    test("a run that never started executing has only waited", async () => {
+      const times = await timesOf(
+        (runtime) => runtime.startWorkflow(sleeper, 1, { workflowId: "w", startDelay: "1h" }),
+        (runtime) => runtime.getRun("w").terminate(),
+      );
+      expect(times).toEqual([[25, 0]]);
+    });
+
+    test("a fork does not inherit the wait of its source", async () => {
+      const times = await timesOf(async (runtime) => {
+        const source = await runtime.startWorkflow(sleeper, 60_000, { startDelay: 10_000 });
+        for await (const { index } of source.history({ follow: true })) if (index === 1) break;
+        await source.terminate();
+        await source.fork();
+      });
+      expect(times).toEqual([[0, 60]]);
+    });
+  },
+);

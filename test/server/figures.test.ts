@@ -1,6 +1,6 @@
 /** Goal: the page is told how workflows and the cluster have gone, in bounded memory. Method: figures by the dice against a plain list; a real node whose server opens late; three nodes of which one is dead. */
 import { defineWorkflow } from "raftwork";
-import type { FiguresAnswer, WorkflowsAnswer } from "raftwork/server";
+import type { FiguresAnswer, RunAnswer, WorkflowsAnswer } from "raftwork/server";
 import { serve } from "raftwork/server";
 import * as v from "valibot";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -35,6 +35,7 @@ function ended(status: string, lengthMs: number, closedAt: number) {
     status,
     startedAt: closedAt - lengthMs,
     closedAt,
+    waitMs: Math.floor(lengthMs / 10),
   };
 }
 
@@ -44,7 +45,14 @@ test("runs are counted by how they ended, and half of them were as quick as the 
   for (const status of ["failed", "timedOut", "cancelled"]) {
     figures.runEnded(ended(status, 5000, 1000));
   }
-  const expected = { completed: 100, failed: 2, medianMs: 50, highMs: 95 };
+  const expected = {
+    completed: 100,
+    failed: 2,
+    medianMs: 50,
+    highMs: 95,
+    waitMs: { medianMs: 5, highMs: 9 },
+    executionMs: { medianMs: 45, highMs: 86 },
+  };
   expect(figures.runsOf("order", 2)).toEqual(expected);
   expect(figures.runsOf("order", 1)).toMatchObject({ completed: 0, medianMs: null });
 });
@@ -73,6 +81,28 @@ test("a server knows the runs that ended before it opened, once", async () => {
     const { body } = await got<WorkflowsAnswer>(`${late.url}api/v1/workflows`);
     expect(body.workflows[0]?.versions[0]?.ended.completed).toBe(3);
     expect(body.workflows[0]?.steps).toMatchObject([{ name: "greet", attempts: 3 }]);
+  }
+});
+
+test("the run, the figures and the metrics have the same wait and execution time", async () => {
+  await using served = await openServed([hello]);
+  const { runtime, server } = served;
+  const end = runtime.events.once("workflowCompleted");
+  await runtime.runWorkflow(hello, undefined, { workflowId: "h", startDelay: 20 });
+  const { waitMs, executionMs } = await end;
+  expect(waitMs).toBeGreaterThanOrEqual(20);
+  expect((await served.get<RunAnswer>("/runs/h")).body).toMatchObject({ waitMs, executionMs });
+  const { text } = await got(`${server.url}metrics`);
+  expect(text).toContain(`run_wait_seconds_sum{workflow="hello"} ${waitMs / 1000}\n`);
+  expect(text).toContain(`run_execution_seconds_sum{workflow="hello"} ${executionMs / 1000}\n`);
+  // A server that opens after the end of the run reads it from its history.
+  await using late = await serve(runtime, { port: 0 });
+  for (const { url } of [server, late]) {
+    const { body } = await got<WorkflowsAnswer>(`${url}api/v1/workflows`);
+    expect(body.workflows[0]?.versions[0]?.ended).toMatchObject({
+      waitMs: { medianMs: waitMs },
+      executionMs: { medianMs: executionMs },
+    });
   }
 });
 

@@ -93,7 +93,7 @@ test("a sum over three nodes counts each run once, whoever leads", async () => {
   const cluster = await TestCluster.open({ nodes, seed: 7, workflows: [charge] });
   const counts = nodes.map((nodeId) => {
     const { group } = cluster.core(nodeId);
-    const counted = new RunCounts(() => group.leads);
+    const counted = new RunCounts(group);
     group.watchers.add(counted);
     return counted;
   });

@@ -163,7 +163,14 @@ test("workflows are listed with nodes, runs, messages and how they went", async 
         {
           version: 3,
           activeRuns: 2,
-          ended: { completed: 1, failed: 1, medianMs: figure, highMs: figure },
+          ended: {
+            completed: 1,
+            failed: 1,
+            medianMs: figure,
+            highMs: figure,
+            waitMs: { medianMs: 0, highMs: 0 },
+            executionMs: { medianMs: figure, highMs: figure },
+          },
           nodeIds: [served.runtime.nodeId],
           messages: { signals: ["go"], queries: ["stage"], updates: [] },
         },

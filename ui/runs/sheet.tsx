@@ -127,8 +127,17 @@ function Fork({ text, workflowId, runNumber }: ForkProps) {
   );
 }
 
-function Duration({ run: { closedAt, startedAt } }: { readonly run: RunAnswer }) {
-  return <>for {lengthText((closedAt ?? now.value) - startedAt)}</>;
+function Duration({ run: open }: { readonly run: RunAnswer }) {
+  const { closedAt, startedAt, waitMs, executionMs } = open;
+  const durationMs = (closedAt ?? now.value) - startedAt;
+  const isWaiting = open.pendingOperations.some(({ key }) => key === "$start");
+  const executed = lengthText(closedAt === null ? Math.max(0, durationMs - waitMs) : executionMs);
+  return (
+    <>
+      for {lengthText(durationMs)}
+      {waitMs > 0 && !isWaiting && ` (wait ${lengthText(waitMs)}, execution ${executed})`}
+    </>
+  );
 }
 
 /** The sentence, and below it the error behind it. */

@@ -1,6 +1,6 @@
 /** One workflow: how its runs go, where their time goes, and which nodes have it. */
 import { useSignal } from "@preact/signals";
-import type { StepFigures, WorkflowAnswer } from "../../src/server/cluster-answers.ts";
+import type { Percentiles, StepFigures, WorkflowAnswer } from "../../src/server/cluster-answers.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { follow, linkTo } from "../app/address.ts";
 import { now } from "../app/clock.ts";
@@ -89,6 +89,14 @@ function Versions({ workflow: { versions } }: Pick<WorkflowProps, "workflow">) {
             <th>
               <abbr title="95 of 100 of the newest completed runs took no longer">95 %</abbr>
             </th>
+            <th>
+              <abbr title="Median and 95 % of the time in a start delay, debounce or queue">
+                Wait
+              </abbr>
+            </th>
+            <th>
+              <abbr title="Median and 95 % of the time after that wait">Execution</abbr>
+            </th>
             <th>Nodes</th>
           </tr>
         </thead>
@@ -103,6 +111,8 @@ function Versions({ workflow: { versions } }: Pick<WorkflowProps, "workflow">) {
               </td>
               <td>{ended.medianMs === null ? "–" : lengthText(ended.medianMs)}</td>
               <td>{ended.highMs === null ? "–" : lengthText(ended.highMs)}</td>
+              <td>{percentilesText(ended.waitMs)}</td>
+              <td>{percentilesText(ended.executionMs)}</td>
               <td>{nodeIds.length === 0 ? "none" : nodeIds.join(", ")}</td>
             </tr>
           ))}
@@ -110,6 +120,11 @@ function Versions({ workflow: { versions } }: Pick<WorkflowProps, "workflow">) {
       </table>
     </div>
   );
+}
+
+function percentilesText({ medianMs, highMs }: Percentiles): string {
+  if (medianMs === null || highMs === null) return "–";
+  return `${lengthText(medianMs)} / ${lengthText(highMs)}`;
 }
 
 /** A bar for each step: its part of the time that all of them took together. */

@@ -7,10 +7,11 @@ import { originOfFork } from "../../api/history-view.ts";
 import type { DescribedRun, EventsAnswer, ListAnswer } from "../../api/service.ts";
 import { WorkflowNotFoundError } from "../../errors/index.ts";
 import { attributesOf } from "../../machine/attributes.ts";
-import type { ActiveRun } from "../../machine/effects.ts";
+import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { waitingPlace } from "../../machine/places.ts";
-import { type Command, PLACE_KEY, type Place } from "../../model/command.ts";
+import { waitMsOf } from "../../machine/wait-time.ts";
+import { type Command, PLACE_KEY, type Place, START_KEY } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { parseOperationKey } from "../../model/operation-key.ts";
 import { decodePayload, encodePayload } from "../../model/payload-codec.ts";
@@ -78,6 +79,22 @@ export class RunReader {
     );
     invariant(event !== undefined, () => `run ${runNumber} of ${workflowId} has no last event`);
     return event;
+  }
+
+  /** Returns how long a run that has just ended waited before it started executing, in ms. */
+  waitMsAtEnd({ run, event }: RunEndedEffect): number {
+    return waitMsOf(run, event, this.#options.host.overlay);
+  }
+
+  /** The same for any run, up to `now` if it still waits; 0 if it has been removed. */
+  waitMs({ workflowId, runNumber }: RunName, now: number): number {
+    const { machine, overlay } = this.#options.host;
+    const run = machine.findRun(workflowId, runNumber);
+    if (run === undefined) return 0;
+    const active = run.status === "running" ? machine.activeRun(workflowId) : undefined;
+    if (active?.pending(START_KEY) !== undefined) return Math.max(0, now - run.startedAt);
+    const last = { seq: run.historyLength - 1, machineTime: run.closedAt ?? now };
+    return waitMsOf(active ?? run, last, overlay);
   }
 
   /** Everything that can be told of a run. @throws {WorkflowNotFoundError} when it has been forgotten meanwhile. */

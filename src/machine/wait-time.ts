@@ -1,0 +1,65 @@
+/**
+ * The time for which a run waited before it started executing: a start delay, a debounce, or a queue.
+ *
+ * The state has no field for it. A node that applied the start of execution has it in memory. After a restart or a snapshot, and for
+ * ended runs, it is read from the first events of the history.
+ */
+import { type Command, START_KEY } from "../model/command.ts";
+import type { RunEvent } from "../model/history-event.ts";
+import { decodeRunEvent, decodeRunEvents } from "../model/run-record.ts";
+import { historyKey, type RunName } from "../model/state-keys.ts";
+import { type RowSource, readValue } from "../model/state-rows.ts";
+import { beginning } from "./debounces.ts";
+import type { ActiveRun } from "./effects.ts";
+
+type Run = RunName & Pick<ActiveRun, "startedAt" | "flags" | "executingSince">;
+
+/** Returns the wait in ms. If the run was still waiting at `last`, its last event or the present, that is all the time until then. */
+export function waitMsOf(
+  run: Run,
+  last: Pick<RunEvent, "seq" | "machineTime">,
+  state: RowSource,
+): number {
+  const since = run.executingSince ?? readExecutingSince(run, last.seq, state) ?? last.machineTime;
+  return Math.max(0, since - run.startedAt);
+}
+
+/** Returns null if the run never started executing. */
+function readExecutingSince(run: Run, lastSeq: number, state: RowSource): number | null {
+  const eventAt = eventsOf(run, lastSeq, state);
+  const start = eventAt(0)?.command;
+  // Without its first event the history is being removed, and the wait is unknown.
+  if (start?.type !== "RunStart") return run.startedAt;
+  const { place, forkedFrom } = start;
+  const isDelayed = forkedFrom === undefined && beginning(start, 0, 0) > 0;
+  if (place === undefined && !isDelayed) return run.startedAt;
+  // The copied events of a fork have the wait of another run.
+  for (let seq = (forkedFrom?.copiedThrough ?? 0) + 1; seq <= lastSeq; seq += 1) {
+    const event = eventAt(seq);
+    if (event !== undefined && endsWait(event.command)) return event.machineTime;
+  }
+  return null;
+}
+
+function endsWait(command: Command): boolean {
+  return command.type === "Admit" || (command.type === "TimerFired" && command.key === START_KEY);
+}
+
+/** Reads events by seq, also those of a packed history, which is one row at `lastSeq`. */
+function eventsOf(
+  run: RunName,
+  lastSeq: number,
+  state: RowSource,
+): (seq: number) => RunEvent | undefined {
+  let packed: readonly RunEvent[] | undefined;
+  const read = <T>(seq: number, decode: Decode<T>): T | undefined =>
+    readValue(state, historyKey(run, seq), (row) => decode(seq, row, { group: 0, index: seq }));
+  return (seq) => {
+    const own = packed === undefined && seq < lastSeq ? read(seq, decodeRunEvent) : undefined;
+    if (own !== undefined) return own;
+    packed ??= read(lastSeq, decodeRunEvents);
+    return packed?.find((event) => event.seq === seq);
+  };
+}
+
+type Decode<T> = (...row: Parameters<typeof decodeRunEvent>) => T;
