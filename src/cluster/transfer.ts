@@ -40,13 +40,21 @@ export interface TransferSurroundings extends TransferParts {
 
 /** Whoever is asked, asks again after so long when nobody led, in ms. */
 const AGAIN_MS = 50;
+/**
+ * How long the leader waits for a successor to be ready, in ms. A healthy follower looks unresponsive for one round trip after each
+ * election and each quorum check.
+ */
+const SUCCESSOR_WAIT_MS = 500;
 const NOBODY = "no other voter answers and has caught up";
 
 /** Hands leadership over if this node has it: steps in flight get their time first. */
 export async function takeTransfer(
-  { nodeId: to, drainMs }: TransferRequest,
-  { nodeId, group, replica, scheduler }: TransferParts,
+  request: TransferRequest,
+  parts: TransferParts,
+  deadline: number = parts.scheduler.now() + SUCCESSOR_WAIT_MS,
 ): Promise<TransferAnswer> {
+  const { nodeId: to, drainMs } = request;
+  const { nodeId, group, replica, scheduler } = parts;
   const status = replica.status();
   if (!group.leads || status?.role !== "leader") return { outcome: "again" };
   if (to === nodeId) return { outcome: "leads", nodeId };
@@ -55,8 +63,11 @@ export async function takeTransfer(
   if (to !== "" && wanted === undefined) return { outcome: "notFound" };
   const successor = wanted?.replicaId ?? successorOf(status, (one) => canLead(one, status));
   const reason = successor === null ? NOBODY : whyNot(successor, status);
-  if (successor === null || reason !== null)
-    return { outcome: "refused", reason: reason ?? NOBODY };
+  if (successor === null || reason !== null) {
+    if (scheduler.now() >= deadline) return { outcome: "refused", reason: reason ?? NOBODY };
+    await new Promise<void>((resolve) => scheduler.setTimeout(resolve, AGAIN_MS));
+    return takeTransfer(request, parts, deadline);
+  }
   await group.drain(drainMs);
   try {
     await handOver({ replica, scheduler, successor });

@@ -46,6 +46,16 @@ test("without a name another node than the leader leads", async () => {
   await at.until(() => at.leader === after);
 });
 
+test("a healthy node is not refused because a new leader has not heard from it yet", async () => {
+  const at = await open();
+  at.network.setFaults({ delayMinMs: 1, delayMaxMs: 30 });
+  for (let round = 1; round <= 12; round += 1) {
+    const to = nodes[round % nodes.length] ?? "";
+    const { cluster: leader } = at.node(await at.waitForLeader());
+    expect(await at.wait(leader.transfer({ to }))).toBe(to);
+  }
+});
+
 test("a step under way on the leader ends before", async () => {
   const at = await open();
   const run = await at.wait(at.node("amber").startWorkflow("slow", undefined));
