@@ -1,8 +1,8 @@
 /**
  * DnsDiscovery asks name servers where the nodes are: SRV records name hosts and ports, A and AAAA records the hosts alone.
  *
- * A name that begins with "_" is asked for as SRV. The others are looked up as the system does it, with /etc/hosts and search
- * domains; SRV names get the search domains of /etc/resolv.conf here, because Node's resolver leaves them out.
+ * A name that begins with "_" is queried as SRV. Other names are looked up by the system, with /etc/hosts and search domains.
+ * Node's resolver applies no search domains to SRV names, so this module does, in the order of resolv.conf(5).
  */
 import { lookup, Resolver } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
@@ -30,14 +30,19 @@ const RESOLV_CONF = "/etc/resolv.conf";
 /** Nodes by the answers of name servers. */
 export class DnsDiscovery implements Discovery {
   readonly #options: DnsDiscoveryOptions;
+  readonly #readResolvConf: () => Promise<string>;
   readonly #resolver: Resolver;
   readonly #list = new CandidateList();
   #timer: TimerHandle | null = null;
   #isStopped = false;
   #hasWarned = false;
 
-  constructor(options: DnsDiscoveryOptions) {
+  constructor(
+    options: DnsDiscoveryOptions,
+    readResolvConf: () => Promise<string> = readSystemConf,
+  ) {
     this.#options = options;
+    this.#readResolvConf = readResolvConf;
     this.#resolver = new Resolver({ timeout: ANSWER_MS, tries: 2 });
     if (options.servers.length > 0) this.#resolver.setServers(options.servers);
   }
@@ -83,11 +88,11 @@ export class DnsDiscovery implements Discovery {
     return name.startsWith("_") ? this.#services(name) : this.#hosts(name);
   }
 
-  /** Nodes by SRV records, under the name as it is and then with each search domain. */
+  /** Returns the SRV records of the first name in the search order that has any. */
   async #services(name: string): Promise<readonly Candidate[]> {
-    const suffixes = name.endsWith(".") ? [] : await searchDomains();
     let failure: unknown;
-    for (const full of [name, ...suffixes.map((suffix) => `${name}.${suffix}`)]) {
+    for (const full of searchOrder(name, await this.#readResolvConf())) {
+      if (this.#isStopped) break;
       try {
         const records = await this.#resolver.resolveSrv(full);
         return records.map((record) => ({
@@ -120,10 +125,20 @@ export class DnsDiscovery implements Discovery {
   }
 }
 
-/** Search domains of the system; none where there is no such file. */
-async function searchDomains(): Promise<string[]> {
-  const text = await readFile(RESOLV_CONF, "utf8").catch(() => "");
-  const lines = text.split("\n").map((line) => line.trim().split(/\s+/));
-  // The last of several lines counts, as resolv.conf(5) says.
-  return lines.findLast(([word]) => word === "search" || word === "domain")?.slice(1) ?? [];
+/** Empty on a system without the file. */
+function readSystemConf(): Promise<string> {
+  return readFile(RESOLV_CONF, "utf8").catch(() => "");
+}
+
+/** Names to query, in order. A name with fewer dots than `ndots` is tried with the search domains first. */
+function searchOrder(name: string, resolvConf: string): string[] {
+  if (name.endsWith(".")) return [name];
+  const lines = resolvConf.split("\n").map((line) => line.trim().split(/\s+/));
+  // Of several settings the last one counts.
+  const domains = lines.findLast(([word]) => word === "search" || word === "domain")?.slice(1);
+  const options = lines.filter(([word]) => word === "options").flat();
+  const ndots = options.findLast((word) => /^ndots:\d+$/.test(word))?.slice("ndots:".length);
+  const searched = (domains ?? []).filter((one) => one !== ".").map((one) => `${name}.${one}`);
+  const dots = name.split(".").length - 1;
+  return dots < Number(ndots ?? 1) ? [...searched, name] : [name, ...searched];
 }

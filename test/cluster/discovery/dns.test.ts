@@ -4,10 +4,12 @@ import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import packet from "dns-packet";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { DnsDiscovery } from "../../../src/cluster/discovery/dns.ts";
 import { checkDiscovery, type DnsDiscoveryChoice } from "../../../src/cluster/discovery/options.ts";
 import type { Discovery } from "../../../src/cluster/discovery/source.ts";
+import { systemScheduler } from "../../../src/util/scheduler.ts";
 import { type LogLine, recordingLogger } from "../../support/recording-logger.ts";
-import { EVENTUALLY } from "../../support/waiting.ts";
+import { EVENTUALLY, HANG_MS } from "../../support/waiting.ts";
 
 const lines: LogLine[] = [];
 const log = recordingLogger(lines);
@@ -16,14 +18,17 @@ type Records = Record<string, ReadonlyArray<{ type: string; data: unknown }>>;
 
 let server: Socket;
 let records: Records = {};
+let queried: string[] = [];
 let discovery: Discovery | null = null;
 
 beforeEach(async () => {
   records = {};
+  queried = [];
   lines.length = 0;
   server = createSocket("udp4", (message, from) => {
     const { id, questions = [] } = packet.decode(message);
     const [question] = questions;
+    queried.push(question?.name ?? "");
     const known = records[question?.name ?? ""] ?? [];
     const answers = known
       .filter(({ type }) => type === question?.type)
@@ -65,6 +70,28 @@ test("SRV records name hosts and ports", async () => {
     "raftwork-0.raftwork.shop.svc.cluster.local:7400",
     "raftwork-1.raftwork.shop.svc.cluster.local:7401",
   ]);
+});
+
+test.each([
+  { name: "_raft._tcp.raftwork", options: "options ndots:5", order: [".shop.test", ".test", ""] },
+  { name: "_raft._tcp.raftwork", options: "options ndots:2", order: ["", ".shop.test", ".test"] },
+  { name: "_raft._tcp.raftwork", options: "# ndots:5", order: ["", ".shop.test", ".test"] },
+  { name: "_raft._tcp.raftwork.", options: "options ndots:5", order: [""] },
+])("$name with $options is searched in the order of the system", async (one) => {
+  const servers = [`127.0.0.1:${server.address().port}`];
+  discovery = new DnsDiscovery(
+    {
+      name: one.name,
+      port: null,
+      refreshMs: HANG_MS,
+      servers,
+      scheduler: systemScheduler,
+      logger: log,
+    },
+    async () => `search shop.test test\n${one.options}\n`,
+  );
+  await discovery.start({ nodeId: "amber", address: "127.0.0.1:1" });
+  expect([...new Set(queried)]).toEqual(one.order.map((suffix) => `_raft._tcp.raftwork${suffix}`));
 });
 
 test("A and AAAA records name hosts, and the option the port; changes are heard of", async () => {
