@@ -14,6 +14,33 @@ spec:
     - name: raft
       port: 7400
 ---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: raftwork
+---
+# Only discovery of type "kubernetes" needs this Role and its binding.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: raftwork-discovery
+rules:
+  - apiGroups: [discovery.k8s.io]
+    resources: [endpointslices]
+    verbs: [list, watch]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: raftwork-discovery
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: raftwork-discovery
+subjects:
+  - kind: ServiceAccount
+    name: raftwork
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -41,7 +68,10 @@ spec:
     spec:
       # Above what `close` gives steps in flight (10 s), and the hand-over to another node.
       terminationGracePeriodSeconds: 40
+      serviceAccountName: raftwork
+      # Together with the container's securityContext, this meets the Pod Security Standard "restricted".
       securityContext:
+        seccompProfile: { type: RuntimeDefault }
         runAsNonRoot: true
         runAsUser: 1000
         # The volume belongs to root otherwise.
@@ -55,6 +85,9 @@ spec:
       containers:
         - name: node
           image: registry.example/orders:1
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           # tini or `shareProcessNamespace` where steps start processes of their own; raftwork handles SIGTERM itself.
           env:
             - name: RAFTWORK_NODE_ID
