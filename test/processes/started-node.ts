@@ -15,6 +15,8 @@ const root = fileURLToPath(new URL("../..", import.meta.url));
 export interface Installed {
   readonly command: string;
   readonly module: string;
+  /** A command that runs the node in a namespace, such as `ip netns exec NAME`. */
+  readonly within?: readonly string[];
 }
 
 /** The built package of this checkout. */
@@ -27,6 +29,7 @@ export const built: Installed = {
 export class StartedNodes {
   readonly #processes: ChildProcess[] = [];
   readonly #logs = new Map<string, Readable>();
+  readonly #logTexts = new Map<string, string>();
   readonly #directory: string;
 
   private constructor(directory: string) {
@@ -44,7 +47,9 @@ export class StartedNodes {
     environment: Record<string, string>,
     installed = built,
   ): Promise<string> {
-    const child = spawn(process.execPath, [installed.command, "start", installed.module], {
+    const { within = [], command, module } = installed;
+    const [program, ...args] = [...within, process.execPath, command, "start", module];
+    const child = spawn(program, args, {
       cwd: this.#directory,
       stdio: ["ignore", "pipe", "pipe"],
       env: {
@@ -57,6 +62,9 @@ export class StartedNodes {
     });
     this.#processes.push(child);
     this.#logs.set(nodeId, child.stderr);
+    child.stderr.on("data", (data: Buffer) => {
+      this.#logTexts.set(nodeId, this.logOf(nodeId) + data.toString());
+    });
     child.stderr.pipe(process.stderr, { end: false });
     const voters = new Promise<string>((resolve, reject) => {
       let text = "";
@@ -72,6 +80,16 @@ export class StartedNodes {
     // Who waits hears of it; a test that failed elsewhere ends the node without anybody who waits.
     voters.catch(() => undefined);
     return voters;
+  }
+
+  /** Everything that a node has logged so far. */
+  logOf(nodeId: string): string {
+    return this.#logTexts.get(nodeId) ?? "";
+  }
+
+  /** True if none of the processes has ended. */
+  get areAllAlive(): boolean {
+    return this.#processes.every((one) => one.exitCode === null && one.signalCode === null);
   }
 
   /** Waits until the log of a node has a text. */
