@@ -49,6 +49,8 @@ export interface FormationOptions {
   /** Highest level of commands that this node knows. */
   readonly commandLevel: number;
   readonly book: AddressBook;
+  /** Called before each attempt but the first. */
+  readonly onRetry?: (() => void) | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly abortSignal: AbortSignal;
@@ -76,9 +78,11 @@ export async function findCluster(options: FormationOptions): Promise<void> {
   let warnAt = scheduler.now() + WARN_AFTER_MS;
   while (!(await formation.attempt())) {
     await pause(options);
+    options.onRetry?.();
     if (scheduler.now() < warnAt) continue;
     warnAt = scheduler.now() + WARN_AGAIN_MS;
-    const asked = [...join, ...initialNodes.map(({ address }) => address)];
+    const discovered = options.candidates?.addresses() ?? [];
+    const asked = [...join, ...initialNodes.map(({ address }) => address), ...discovered];
     const answers = Object.fromEntries(formation.answers);
     const text = "the node still waits for its cluster";
     logger.warn({ asked, founds: join.length === 0, answers }, text);

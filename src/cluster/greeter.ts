@@ -12,6 +12,7 @@ import { MissingMembers } from "./missing-members.ts";
 
 /** What this node says of itself. It says it anew when others go by something that it said before. */
 export interface SelfStatement extends KnownNode {
+  address: string;
   saidAt: number;
 }
 
@@ -83,6 +84,14 @@ export class Greeter {
   /** Whether a node is connected. */
   sees(nodeId: string): boolean {
     return this.#up.has(nodeId);
+  }
+
+  /** Changes this node's address, and sends it to all other nodes in the next round. */
+  advertise(address: string): void {
+    const { self, book, scheduler } = this.#options;
+    self.address = address;
+    self.saidAt = Math.max(self.saidAt + 1, Math.floor(scheduler.wallMs()));
+    for (const other of book.all()) this.#untold.add(other.nodeId);
   }
 
   /** Asks all nodes, also those that are connected. */

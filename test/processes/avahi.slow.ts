@@ -8,7 +8,7 @@ import { expect, test, vi } from "vitest";
 import { openNetwork } from "../support/namespaces.ts";
 import { built } from "./started-node.ts";
 
-const hasAvahi = ["avahi-browse", "avahi-daemon", "dbus-daemon"].every(
+const hasAvahi = ["avahi-browse", "avahi-resolve", "avahi-daemon", "dbus-daemon"].every(
   (program) => spawnSync(program, ["--version"]).error === undefined,
 );
 const BUS = `<busconfig><type>system</type><listen>unix:path=BUS</listen><auth>EXTERNAL</auth>
@@ -17,7 +17,7 @@ const BUS = `<busconfig><type>system</type><listen>unix:path=BUS</listen><auth>E
 <allow receive_type="method_call"/><allow receive_type="method_return"/><allow receive_type="error"/><allow receive_type="signal"/>
 </policy></busconfig>`;
 
-test("avahi-browse shows a node with its address and its cluster", async () => {
+test("avahi-browse lists a node, and a machine with the node's name keeps that name", async () => {
   const network = hasAvahi ? openNetwork(2) : null;
   if (!hasAvahi) process.stdout.write("this machine has no avahi: it is not asked\n");
   if (network === null) return;
@@ -49,19 +49,25 @@ test("avahi-browse shows a node with its address and its cluster", async () => {
     run(["dbus-daemon", "--nofork", `--config-file=${join(directory, "bus.conf")}`]);
     const env = { PATH: process.env["PATH"] ?? "", DBUS_SYSTEM_BUS_ADDRESS: `unix:path=${bus}` };
     await vi.waitUntil(() => spawnSync("test", ["-S", bus]).status === 0, { timeout: 20_000 });
-    run([...other.within, "avahi-daemon", "--no-drop-root", "--no-rlimits", "--no-chroot"], env);
+    const conf = join(directory, "avahi.conf");
+    await writeFile(conf, "[server]\nhost-name=amber\nuse-ipv6=no\n");
+    // A private /run keeps its socket and pid file apart from those of the machine's own daemon.
+    const daemon = `mount -t tmpfs tmpfs /run && exec avahi-daemon -f "$0" --no-drop-root --no-rlimits --no-chroot`;
+    run([...other.within, "unshare", "--mount", "sh", "-c", daemon, conf], env);
     const [command, ...within] = other.within;
+    const ask = (...args: string[]): string =>
+      spawnSync(command, [...within, ...args], { env, encoding: "utf8", timeout: 10_000 }).stdout;
     const shown = await vi.waitUntil(
-      () => {
-        const args = [...within, "avahi-browse", "-rtp", "_raftwork._tcp"];
-        const { stdout } = spawnSync(command, args, { env, encoding: "utf8", timeout: 10_000 });
-        return stdout.split("\n").find((line) => line.startsWith("="));
-      },
+      () => /^=.*/m.exec(ask("avahi-browse", "--all", "-rtp"))?.[0],
       { timeout: 60_000, interval: 200 },
     );
-    const [, , , name, , , , address, port, text] = shown.split(";");
-    expect([name, address, port]).toEqual(["amber", node.address, "7400"]);
+    const [, , , name, type, , , address, port, text] = shown.split(";");
+    expect(name).toMatch(/^amber-[0-9a-f]{12}$/);
+    expect([type, address, port]).toEqual(["_raftwork._tcp", node.address, "7400"]);
     expect(text).toContain('"cluster=shop"');
+    expect(ask("avahi-resolve", "--address", other.address)).toBe(
+      `${other.address}\tamber.local\n`,
+    );
   } finally {
     for (const child of started) {
       child.kill("SIGKILL");

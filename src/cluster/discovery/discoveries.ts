@@ -6,7 +6,7 @@ import type { DiscoveringNode, Discovery } from "./source.ts";
 
 /** What a node's part in its cluster needs of discovery. */
 export interface CandidateSource {
-  /** Begins to look; called once this node listens. */
+  /** Starts discovery once this node listens. Called again when the node's address changes. */
   begin(self: DiscoveringNode): void;
   /** Addresses at which somebody may be. */
   addresses(): readonly string[];
@@ -40,7 +40,11 @@ export class Discoveries implements CandidateSource {
   readonly #sources: readonly Discovery[];
   readonly #logger: Logger;
   readonly #subscriptions: Array<() => void> = [];
-  #hasBegun = false;
+  /** Sources whose last `peers()` threw. It is called many times a second, and one warning is enough. */
+  readonly #failing = new Set<Discovery>();
+  /** Shared with the sources, which see a new address in it. Null until they are started. */
+  #self: { readonly nodeId: string; address: string } | null = null;
+  #hasEnded = false;
   /** Called when a source knows others than before. */
   onChange: () => void = () => {};
 
@@ -49,10 +53,13 @@ export class Discoveries implements CandidateSource {
     this.#logger = logger;
   }
 
-  begin(self: DiscoveringNode): void {
-    if (this.#hasBegun) return;
-    this.#hasBegun = true;
-    for (const source of this.#sources) void this.#start(source, self);
+  begin({ nodeId, address }: DiscoveringNode): void {
+    if (this.#self !== null) {
+      this.#self.address = address;
+      return;
+    }
+    this.#self = { nodeId, address };
+    for (const source of this.#sources) void this.#start(source, this.#self);
   }
 
   addresses(): readonly string[] {
@@ -61,8 +68,8 @@ export class Discoveries implements CandidateSource {
 
   /** Ends all sources. Idempotent. */
   async end(): Promise<void> {
-    if (!this.#hasBegun) return;
-    this.#hasBegun = false;
+    if (this.#self === null || this.#hasEnded) return;
+    this.#hasEnded = true;
     const stopped = await Promise.allSettled([
       ...this.#subscriptions.splice(0).map(async (unsubscribe) => unsubscribe()),
       ...this.#sources.map(async (source) => source.stop()),
@@ -92,12 +99,16 @@ export class Discoveries implements CandidateSource {
     }
   };
 
-  /** A source of the user's may throw, or name what is no address: whoever dials says so. */
+  /** A user's source may throw. If it returns a malformed address, dialling that reports it. */
   #peersOf(source: Discovery): string[] {
     try {
-      return source.peers().map(({ address }) => address);
+      const addresses = source.peers().map(({ address }) => address);
+      this.#failing.delete(source);
+      return addresses;
     } catch (error) {
-      this.#logger.warn({ err: error }, "a discovery does not say whom it knows");
+      const level = this.#failing.has(source) ? "debug" : "warn";
+      this.#failing.add(source);
+      this.#logger[level]({ err: error }, "a discovery source failed to list its peers");
       return [];
     }
   }

@@ -1,12 +1,16 @@
 /**
- * MdnsDiscovery finds nodes of the same network by multicast DNS (RFC 6762, RFC 6763), and is found by them: each node answers for
- * the service `_raftwork._tcp.local`. avahi-browse and Bonjour browsers show them, too.
+ * MdnsDiscovery finds nodes of the same network by multicast DNS (RFC 6762, RFC 6763), and announces this node as an instance of
+ * the service `_raftwork._tcp.local`. avahi-browse and Bonjour browsers show it too.
  *
- * What comes in packets are words of strangers: only well-formed addresses are taken, and so many at most.
+ * Answers grow linearly with the number of nodes: queries back off and carry the known answers, and a node answers at most once a
+ * second, to all. Packets are untrusted: only well-formed addresses are accepted, and their number is limited.
+ *
+ * Nodes of all releases query the PTR record of the service and read only the TXT record, so those two must stay as they are.
  */
-import { isIPv4 } from "node:net";
+import { createHash } from "node:crypto";
+import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
-import type { MulticastDNS, Options, ResponsePacket } from "multicast-dns";
+import type { MulticastDNS, Options, QueryPacket, ResponsePacket } from "multicast-dns";
 import { parseAddress } from "../../transport/address.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
@@ -14,58 +18,92 @@ import { type Candidate, CandidateList, type DiscoveringNode, type Discovery } f
 
 /** Checked options of an MdnsDiscovery. */
 export interface MdnsDiscoveryOptions {
-  /** Nodes that say another name are passed over. */
+  /** Nodes that announce another cluster name are ignored. */
   readonly cluster: string;
   /** Name of the service, without underscore. */
   readonly service: string;
-  /** IPv4 addresses of the interfaces to look at; empty for all. */
+  /** IPv4 addresses of the interfaces to use; empty for all. */
   readonly interfaces: readonly string[];
-  /** UDP port; 5353 but in tests. */
+  /** UDP port; 5353 except in tests. */
   readonly port: number;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
 
-/** A record of an answer, as far as it is looked at. */
-interface Answer {
+type OpenSocket = (options: Options) => MulticastDNS;
+
+/** The fields of a resource record that are used. */
+interface DnsRecord {
   readonly name: string;
   readonly type: string;
   readonly ttl?: number | undefined;
+  readonly flush?: boolean | undefined;
   readonly data?: unknown;
 }
 
 interface Found extends Candidate {
-  readonly heardAt: number;
+  /** Name of the service instance. */
+  readonly instance: string;
+  readonly expiresAt: number;
+  /** Time of the next query that refreshes the record. */
+  refreshAt: number;
 }
 
-/** Pauses between questions, in ms: short at first, because nodes start together. */
-const ASK_AGAIN_MS: readonly number[] = [250, 500, 1000, 2000, 5000];
-/** How long others may remember an answer, in s; and how long this node does. */
+/** Interval of the timer that sends queries and announcements, in ms. */
+const TICK_MS = 1000;
+/** Interval between checks of the network interfaces, in ms. */
+const INTERFACE_CHECK_MS = 5000;
+/** The pause between queries doubles from one tick up to this, in ms (RFC 6762, 5.2). */
+const QUERY_PAUSE_MAX_MS = 3_600_000;
+/** Lifetime of a record, in s. */
 const TTL_S = 120;
-/** Nodes that are remembered, at most. */
+/** A record is queried again at 80, 85, 90 and 95 % of its lifetime (5.2). */
+const REFRESH_AFTER_MS = 0.8 * TTL_S * 1000;
+const REFRESH_RETRY_MS = 0.05 * TTL_S * 1000;
+/** Minimum time between two answers, in ms (6). */
+const ANSWER_INTERVAL_MS = 1000;
+/** Number of unsolicited answers after a start or a change of network (8.3). */
+const ANNOUNCEMENTS = 2;
+/** Space for known answers in a query, so that it fits into one Ethernet frame. */
+const KNOWN_ANSWERS_BYTES_MAX = 1300;
 const FOUND_MAX = 256;
+/** Browsers query this name to list all service types (RFC 6763, 9). */
+const SERVICE_TYPES = "_services._dns-sd._udp.local";
 
-/** Nodes by multicast. */
+/** Finds nodes by multicast. */
 export class MdnsDiscovery implements Discovery {
   readonly #options: MdnsDiscoveryOptions;
+  readonly #load: () => Promise<OpenSocket>;
+  readonly #type: string;
   readonly #list = new CandidateList();
   readonly #found = new Map<string, Found>();
   /** Sockets by the IPv4 address of their interface. */
   readonly #sockets = new Map<string, MulticastDNS>();
-  #make: ((options: Options) => MulticastDNS) | null = null;
-  #self: DiscoveringNode | null = null;
-  #timer: TimerHandle | null = null;
-  #asked = 0;
+  /** Interfaces whose failure was logged as a warning. */
+  readonly #failed = new Set<string>();
+  #openSocket: OpenSocket | null = null;
+  #self: DiscoveringNode = { nodeId: "", address: "" };
+  /** This node's records, and the address that they were made for. */
+  #own: { readonly address: string; readonly records: readonly DnsRecord[] } | null = null;
+  #tickTimer: TimerHandle | null = null;
+  #answerTimer: TimerHandle | null = null;
+  #checkInterfacesAt = 0;
+  #queryAt = Number.POSITIVE_INFINITY;
+  #queryPauseMs = TICK_MS;
+  #answeredAt = Number.NEGATIVE_INFINITY;
+  #announcementsLeft = 0;
+  #isStopped = false;
 
-  constructor(options: MdnsDiscoveryOptions) {
+  constructor(options: MdnsDiscoveryOptions, load: () => Promise<OpenSocket> = loadLibrary) {
     this.#options = options;
+    this.#load = load;
+    this.#type = `_${options.service}._tcp.local`;
   }
 
   async start(self: DiscoveringNode): Promise<void> {
-    const { default: make } = await import("multicast-dns");
-    this.#make = make;
+    this.#openSocket = await this.#load();
     this.#self = self;
-    this.#ask();
+    if (!this.#isStopped) this.#tick();
   }
 
   peers(): readonly Candidate[] {
@@ -76,17 +114,20 @@ export class MdnsDiscovery implements Discovery {
     return this.#list.subscribe(changed);
   }
 
-  /** Says goodbye, so that others forget this node at once. */
+  /** Sends a goodbye, so that other nodes forget this one at once. */
   async stop(): Promise<void> {
-    if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
+    this.#isStopped = true;
+    for (const timer of [this.#tickTimer, this.#answerTimer]) {
+      if (timer !== null) this.#options.scheduler.clearTimeout(timer);
+    }
     const sockets = [...this.#sockets.values()];
     this.#sockets.clear();
     await Promise.all(
       sockets.map(
         (socket) =>
           new Promise<void>((resolve) => {
-            // Destroyed in the same turn, the packet would be lost.
-            socket.respond({ answers: this.#answers(0) }, () => {
+            // If the socket were destroyed in the same turn, the packet would be lost.
+            socket.respond({ answers: this.#goodbye() }, () => {
               socket.destroy(resolve);
             });
           }),
@@ -94,28 +135,40 @@ export class MdnsDiscovery implements Discovery {
     );
   }
 
-  get #type(): string {
-    return `_${this.#options.service}._tcp.local`;
+  #tick(): void {
+    this.#scheduleTick(TICK_MS);
+    this.#guard(() => {
+      const now = this.#options.scheduler.now();
+      const hasMoved = this.#own?.address !== this.#self.address;
+      if (hasMoved || now >= this.#checkInterfacesAt) {
+        this.#checkInterfacesAt = now + INTERFACE_CHECK_MS;
+        this.#updateSockets();
+      }
+      if (hasMoved) this.#replaceRecords();
+      this.#expire(now);
+      this.#maybeQuery(now);
+      if (this.#announcementsLeft > 0) this.#scheduleAnswer();
+    });
   }
 
-  #ask(): void {
+  #scheduleTick(delayMs: number): void {
     const { scheduler } = this.#options;
-    this.#guard(() => {
-      this.#open();
-      for (const socket of this.#sockets.values()) {
-        socket.query([{ name: this.#type, type: "PTR" }], () => {});
-      }
-      this.#forgetSilent();
-    });
-    const pause = ASK_AGAIN_MS[Math.min(this.#asked, ASK_AGAIN_MS.length - 1)] ?? 0;
-    this.#asked += 1;
-    this.#timer = scheduler.setTimeout(() => {
-      this.#ask();
-    }, pause);
+    if (this.#tickTimer !== null) scheduler.clearTimeout(this.#tickTimer);
+    this.#tickTimer = scheduler.setTimeout(() => {
+      this.#tick();
+    }, delayMs);
+  }
+
+  /** Queries and announces as after a start. */
+  #restart(): void {
+    this.#queryAt = 0;
+    this.#queryPauseMs = TICK_MS;
+    this.#announcementsLeft = ANNOUNCEMENTS;
   }
 
   /** Runs the callback of a timer or socket, where an error would end the process. */
   #guard(callback: () => void): void {
+    if (this.#isStopped) return;
     try {
       callback();
     } catch (error) {
@@ -123,9 +176,9 @@ export class MdnsDiscovery implements Discovery {
     }
   }
 
-  /** One socket for each interface that is there: a single one sends on one of them only, and stays deaf where one comes back. */
-  #open(): void {
-    const { interfaces, logger, port } = this.#options;
+  /** Keeps one socket for each interface: a single socket sends on only one of them, and misses an interface that comes back. */
+  #updateSockets(): void {
+    const { interfaces, port } = this.#options;
     const present = interfaces.length > 0 ? interfaces : ownAddresses();
     for (const [address, socket] of this.#sockets) {
       if (present.includes(address)) continue;
@@ -133,79 +186,194 @@ export class MdnsDiscovery implements Discovery {
       socket.destroy();
     }
     for (const address of present) {
-      if (this.#sockets.has(address) || this.#make === null) continue;
+      if (this.#sockets.has(address) || this.#openSocket === null) continue;
       // A socket that is bound to the interface's address receives no multicast on Linux.
-      const socket = this.#make({ interface: address, bind: "0.0.0.0", port });
+      const socket = this.#openSocket({ interface: address, bind: "0.0.0.0", port });
       this.#sockets.set(address, socket);
-      const failed = (error: Error): void => {
-        if (this.#sockets.get(address) !== socket) return;
-        this.#sockets.delete(address);
-        socket.destroy();
-        logger.warn({ interface: address, err: error }, "no multicast DNS on this interface");
-      };
-      socket.on("error", failed);
-      socket.on("warning", (error) => {
-        logger.debug({ interface: address, err: error }, "multicast DNS");
-      });
-      socket.on("query", ({ questions }) => {
-        this.#guard(() => {
-          const isAsked = questions?.some(({ name }) => name.toLowerCase() === this.#type);
-          if (isAsked === true) socket.respond({ answers: this.#answers(TTL_S) }, () => {});
-        });
-      });
-      socket.on("response", (packet) => {
-        this.#guard(() => this.#heard(packet));
-      });
+      this.#listen(socket, address);
     }
   }
 
-  /** What this node says of itself. */
-  #answers(ttl: number): never[] {
-    const { nodeId, address } = this.#self ?? { nodeId: "", address: "" };
-    const { host, port } = parseAddress(address, "address");
-    // A label of DNS has 63 bytes at most; the whole name is in the text record.
-    const label = labelOf(nodeId);
-    const name = `${label}.${this.#type}`;
-    const target = `${label}.local`;
-    const text = [`cluster=${this.#options.cluster}`, `node=${nodeId}`, `address=${address}`];
-    const own = isIPv4(host) ? [{ name: target, type: "A", ttl, data: host }] : [];
-    return [
-      { name: this.#type, type: "PTR", ttl, data: name },
-      { name, type: "SRV", ttl, data: { port, target, priority: 0, weight: 0 } },
-      { name, type: "TXT", ttl, data: text },
-      ...own,
-    ] as never[];
+  #listen(socket: MulticastDNS, address: string): void {
+    const { logger } = this.#options;
+    const report = (error: Error): void => {
+      const level = this.#failed.has(address) ? "debug" : "warn";
+      this.#failed.add(address);
+      logger[level]({ interface: address, err: error }, "no multicast DNS on this interface");
+    };
+    socket.on("error", (error) => {
+      if (this.#sockets.get(address) !== socket) return;
+      this.#sockets.delete(address);
+      socket.destroy();
+      report(error);
+    });
+    socket.on("warning", (error: NodeJS.ErrnoException) => {
+      if (error.syscall === "addMembership") report(error);
+      else logger.debug({ interface: address, err: error }, "multicast DNS");
+    });
+    // The socket has joined the multicast group.
+    socket.on("networkInterface", () => {
+      if (this.#isStopped) return;
+      this.#failed.delete(address);
+      this.#restart();
+      this.#scheduleTick(0);
+    });
+    socket.on("query", (packet) => {
+      this.#guard(() => this.#handleQuery(packet));
+    });
+    socket.on("response", (packet) => {
+      this.#guard(() => this.#handleResponse(packet));
+    });
   }
 
-  #heard({ answers, additionals }: ResponsePacket): void {
+  #replaceRecords(): void {
+    if (this.#own !== null) {
+      this.#respond(this.#goodbye());
+      this.#restart();
+    }
+    const records = recordsOf(this.#self, this.#options.cluster, this.#type);
+    this.#own = { address: this.#self.address, records };
+  }
+
+  /** This node's records, and the service type, which all nodes share. */
+  #answers(): DnsRecord[] {
+    const serviceType = { name: SERVICE_TYPES, type: "PTR", ttl: TTL_S, data: this.#type };
+    return [...(this.#own?.records ?? []), serviceType];
+  }
+
+  #goodbye(): never[] {
+    return (this.#own?.records ?? []).map((record) => ({ ...record, ttl: 0 })) as never[];
+  }
+
+  #respond(answers: readonly DnsRecord[]): void {
+    for (const socket of this.#sockets.values()) {
+      socket.respond({ answers: answers as never[] }, () => {});
+    }
+  }
+
+  #maybeQuery(now: number): void {
+    const stale = [...this.#found.values()].filter(({ refreshAt }) => refreshAt <= now);
+    for (const found of stale) found.refreshAt = now + REFRESH_RETRY_MS;
+    if (now >= this.#queryAt) {
+      this.#queryAt = now + this.#queryPauseMs;
+      this.#queryPauseMs = Math.min(2 * this.#queryPauseMs, QUERY_PAUSE_MAX_MS);
+    } else if (stale.length === 0) return;
+    const answers = this.#knownAnswers(now) as never[];
+    for (const socket of this.#sockets.values()) {
+      socket.query({ questions: [{ name: this.#type, type: "PTR" }], answers }, () => {});
+    }
+  }
+
+  /** Records with at least half of their lifetime left: their nodes need not answer (7.1). */
+  #knownAnswers(now: number): DnsRecord[] {
+    const known: DnsRecord[] = [];
+    let bytes = 0;
+    for (const { instance, expiresAt } of this.#found.values()) {
+      const ttl = Math.floor((expiresAt - now) / 1000);
+      if (ttl < TTL_S / 2) continue;
+      // A name takes 2 bytes more than its text, and the fixed fields take 10.
+      bytes += Buffer.byteLength(this.#type + instance) + 14;
+      if (bytes > KNOWN_ANSWERS_BYTES_MAX) break;
+      known.push({ name: this.#type, type: "PTR", ttl, data: instance });
+    }
+    return known;
+  }
+
+  #handleQuery({ questions = [], answers = [] }: QueryPacket): void {
+    const isAsked = (own: DnsRecord): boolean =>
+      questions.some(
+        ({ name, type }) => isSameName(name, own.name) && [own.type, "ANY"].includes(type),
+      );
+    // The data of the other record types follow from their names.
+    const isKnown = (own: DnsRecord): boolean =>
+      (answers as DnsRecord[]).some(
+        ({ name, type, ttl = 0, data }) =>
+          type === own.type &&
+          ttl >= TTL_S / 2 &&
+          isSameName(name, own.name) &&
+          (type !== "PTR" || isSameName(String(data), String(own.data))),
+      );
+    if (this.#answers().some((own) => isAsked(own) && !isKnown(own))) this.#scheduleAnswer();
+  }
+
+  /** One answer serves all queries that arrive before it is sent. It waits 20 to 120 ms, so that nodes do not all send at once (6). */
+  #scheduleAnswer(): void {
+    if (this.#answerTimer !== null) return;
+    const { scheduler } = this.#options;
+    const allowedInMs = this.#answeredAt + ANSWER_INTERVAL_MS - scheduler.now();
+    const spreadMs = 20 + (createHash("sha256").update(this.#self.address).digest()[0] ?? 0) / 2.55;
+    this.#answerTimer = scheduler.setTimeout(
+      () => {
+        this.#answerTimer = null;
+        this.#answeredAt = scheduler.now();
+        this.#announcementsLeft = Math.max(0, this.#announcementsLeft - 1);
+        this.#guard(() => this.#respond(this.#answers()));
+      },
+      Math.max(spreadMs, allowedInMs),
+    );
+  }
+
+  #handleResponse({ answers = [], additionals = [] }: ResponsePacket): void {
     const { cluster, scheduler } = this.#options;
-    for (const { name, type, ttl, data } of [
-      ...(answers ?? []),
-      ...(additionals ?? []),
-    ] as Answer[]) {
-      if (type !== "TXT" || !name.toLowerCase().endsWith(`.${this.#type}`)) continue;
+    const suffix = `.${this.#type}`.toLowerCase();
+    for (const { name, type, ttl, data } of [...answers, ...additionals] as DnsRecord[]) {
+      if (type !== "TXT" || !name.toLowerCase().endsWith(suffix)) continue;
       const text = textOf(data);
       const [nodeId, address] = [text.get("node") ?? "", text.get("address") ?? ""];
       if (text.get("cluster") !== cluster || nodeId === "" || !isAddress(address)) continue;
-      if (ttl === 0) this.#found.delete(nodeId);
-      else if (this.#found.has(nodeId) || this.#found.size < FOUND_MAX) {
-        this.#found.set(nodeId, { nodeId, address, heardAt: scheduler.now() });
+      if (ttl === 0) {
+        // The goodbye for an old address may arrive after the announcement of the new one.
+        if (this.#found.get(nodeId)?.address === address) this.#found.delete(nodeId);
+      } else if (this.#found.has(nodeId) || this.#found.size < FOUND_MAX) {
+        const now = scheduler.now();
+        const times = { expiresAt: now + TTL_S * 1000, refreshAt: now + REFRESH_AFTER_MS };
+        this.#found.set(nodeId, { nodeId, address, instance: name, ...times });
       }
     }
-    this.#tell();
+    this.#publish();
   }
 
-  #forgetSilent(): void {
-    const since = this.#options.scheduler.now() - TTL_S * 1000;
-    for (const [nodeId, { heardAt }] of this.#found) {
-      if (heardAt < since) this.#found.delete(nodeId);
+  #expire(now: number): void {
+    const { size } = this.#found;
+    for (const [nodeId, { expiresAt }] of this.#found) {
+      if (expiresAt <= now) this.#found.delete(nodeId);
     }
-    this.#tell();
+    if (this.#found.size < size) this.#publish();
   }
 
-  #tell(): void {
+  #publish(): void {
     this.#list.set([...this.#found.values()].map(({ nodeId, address }) => ({ nodeId, address })));
   }
+}
+
+async function loadLibrary(): Promise<OpenSocket> {
+  return (await import("multicast-dns")).default;
+}
+
+/**
+ * The records of a node. Their names are not probed (RFC 6762, 8.1), so they contain a hash of the data: a machine or a node of
+ * another cluster may be called like this node.
+ */
+function recordsOf(
+  { nodeId, address }: DiscoveringNode,
+  cluster: string,
+  type: string,
+): DnsRecord[] {
+  const { host, port } = parseAddress(address, "address");
+  const text = [`cluster=${cluster}`, `node=${nodeId}`, `address=${address}`];
+  const hash = createHash("sha256").update(JSON.stringify(text)).digest("hex").slice(0, 12);
+  // A label has at most 63 bytes; the whole node id is in the TXT record.
+  const name = `${nodeId.replaceAll(/[^A-Za-z0-9-]+/g, "-").slice(0, 50)}-${hash}.${type}`;
+  const family = isIP(host);
+  const target = family === 0 ? host : `raftwork-${hash}.local`;
+  const unique = { ttl: TTL_S, flush: true };
+  const hostRecord = { name: target, type: family === 4 ? "A" : "AAAA", ...unique, data: host };
+  return [
+    { name: type, type: "PTR", ttl: TTL_S, data: name },
+    { name, type: "SRV", ...unique, data: { port, target, priority: 0, weight: 0 } },
+    { name, type: "TXT", ...unique, data: text },
+    ...(family === 0 ? [] : [hostRecord]),
+  ];
 }
 
 /** One IPv4 address of each interface. */
@@ -216,9 +384,8 @@ function ownAddresses(): string[] {
   });
 }
 
-function labelOf(nodeId: string): string {
-  const plain = nodeId.replaceAll(/[^A-Za-z0-9-]+/g, "-").slice(0, 63);
-  return plain === "" ? "node" : plain;
+function isSameName(one: string, other: string): boolean {
+  return one.toLowerCase() === other.toLowerCase();
 }
 
 function isAddress(address: string): boolean {
@@ -230,7 +397,7 @@ function isAddress(address: string): boolean {
   }
 }
 
-/** The `key=value` pairs of a text record. */
+/** The `key=value` pairs of a TXT record. */
 function textOf(data: unknown): Map<string, string> {
   const parts = Array.isArray(data) ? data : [data];
   return new Map(

@@ -14,6 +14,7 @@ export interface Candidate {
 /** The node that looks, as others reach it. */
 export interface DiscoveringNode {
   readonly nodeId: string;
+  /** The current address. It changes when the node took it from a network interface, and that gets another one. */
   readonly address: string;
 }
 

@@ -1,9 +1,9 @@
 /** Options of a node that takes part in a cluster: what users give, and what it means after it has been checked. */
 import { isIP } from "node:net";
-import { networkInterfaces } from "node:os";
 import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import type { ClusterOptions } from "../../cluster/cluster-node.ts";
 import type { DiscoveryChoice } from "../../cluster/discovery/options.ts";
+import { outerAddresses } from "../../cluster/discovery/own-address.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import {
@@ -130,8 +130,14 @@ export function checkCluster(given: {
   const own = members.initialNodes.find((node) => node.nodeId === nodeId)?.address;
   const isNamed = tls !== undefined && tls.serverName === undefined;
   const told = advertise ?? toldFor({ host, port: Number(port) }, { own, isNamed });
+  const followsInterface = advertise === undefined && (own ?? "") === "" && isUnspecified(host);
   return {
-    options: { ...members, listen: { host, port: Number(port) }, advertise: told },
+    options: {
+      ...members,
+      listen: { host, port: Number(port) },
+      advertise: told,
+      ...(followsInterface ? { followsInterface } : {}),
+    },
     tls,
     openWire,
   };
@@ -170,12 +176,6 @@ function toldFor(
   const isHidden = isLoopback(listening.host) && !isLoopback(host);
   const isCertified = isNamed && isIP(host) === 0 && port === listening.port;
   return isEverywhere || isHidden || isCertified ? own : undefined;
-}
-
-/** IPv4 addresses at which other machines reach this one. A container mostly has one. */
-function outerAddresses(): string[] {
-  const all = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
-  return all.filter((one) => one.family === "IPv4" && !one.internal).map(({ address }) => address);
 }
 
 function checkMembers(

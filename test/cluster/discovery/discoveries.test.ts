@@ -30,6 +30,7 @@ test("an error while a change is handled is logged, and does not reach the sourc
 });
 
 test.each([
+  { name: "peers", broken: { peers: fail } },
   { name: "subscribe", broken: { subscribe: fail } },
   { name: "unsubscribe", broken: { subscribe: () => fail } },
 ])("a source that throws in $name does not affect the others", async ({ broken }) => {
@@ -40,6 +41,10 @@ test.each([
   discoveries.begin(self);
   list.set([{ address: "10.0.0.2:7400" }]);
   expect(discoveries.addresses()).toEqual(["10.0.0.2:7400"]);
+  // A second call adds no warning.
+  discoveries.addresses();
   await discoveries.end();
-  expect(lines).toMatchObject([{ level: "warn", fields: { err: { message: "broken" } } }]);
+  expect(lines.filter(({ level }) => level !== "debug")).toMatchObject([
+    { level: "warn", fields: { err: { message: "broken" } } },
+  ]);
 });
