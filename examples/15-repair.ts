@@ -43,7 +43,9 @@ await before.close();
 // The corrected program is deployed.
 const mended = orderWith((price) => Math.round(Number(price.replace(",", ".")) * 100));
 await using after = await openWith(mended);
-const { done, failures } = await after.forEachRun({ status: "failed" }, (run) => run.fork());
+const { done, failures } = await after.forEachRun({ status: "failed" }, (run) =>
+  run.fork({ queued: true }),
+);
 console.log(`${done} go on, ${failures.length} cannot`);
 
 console.log(`order-1 is charged: ${await after.getRun(mended, "order-1").waitForCompletion()}`);

@@ -23,14 +23,30 @@ export interface ForkOptions extends CallOptions {
   version?: number | undefined;
   /** Whether the new run gets the signals and updates that came behind that place. @defaultValue true */
   keepSignals?: boolean | undefined;
+  /**
+   * Whether the new run waits in the queue of its workflow, with the `queueKey` and `priority` of this
+   * run, and counts against its limits. No effect on a workflow without a queue.
+   *
+   * @defaultValue false: a fork from the middle of a run resumes at once
+   */
+  queued?: boolean | undefined;
 }
 
 /** Returns the options of a fork after checking them. @throws {InvalidArgumentError} */
 export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   const given = optionsObject("fork", options, {
-    known: ["from", "workflowId", "input", "version", "keepSignals", "callTimeout", "abortSignal"],
+    known: [
+      "from",
+      "workflowId",
+      "input",
+      "version",
+      "keepSignals",
+      "queued",
+      "callTimeout",
+      "abortSignal",
+    ],
   });
-  const { from, workflowId, version, keepSignals } = given;
+  const { from, workflowId, version, keepSignals, queued } = given;
   const isIndex = typeof from === "number" && Number.isSafeInteger(from) && from >= 0;
   if (from !== undefined && !isIndex && (typeof from !== "string" || from === "")) {
     throw new InvalidArgumentError({
@@ -41,6 +57,7 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   }
   if (workflowId !== undefined) assertWellFormed(workflowId, "fork.workflowId");
   checkFlag("fork.keepSignals", keepSignals);
+  checkFlag("fork.queued", queued);
   if (version !== undefined) checkVersion(version, "fork.version");
   return given;
 }

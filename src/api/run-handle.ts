@@ -162,8 +162,8 @@ export class RunHandle {
     const workflow = { name, version: given.version ?? version };
     const input = await this.#frame.again(workflow, given.input, bounds);
     const { from = null, workflowId = null, version: workflowVersion = null } = given;
-    const { keepSignals = true } = given;
-    const request = { from, workflowId, workflowVersion, input, keepSignals };
+    const { keepSignals = true, queued = false } = given;
+    const request = { from, workflowId, workflowVersion, input, keepSignals, queued };
     const forked = await service.fork(this.#target, request, bounds);
     return new RunHandle(this.#frame, { ...forked, started: true, workflow, follow: true });
   }

@@ -73,6 +73,8 @@ export interface ForkRequest {
   readonly input: Uint8Array | null;
   /** Whether signals and updates are sent on that came behind that place. */
   readonly keepSignals: boolean;
+  /** Whether the new run waits in the queue of its workflow. */
+  readonly queued: boolean;
 }
 
 /** The run that is meant. A `runNumber` of null stands for the newest run of the workflow id. */

@@ -23,6 +23,7 @@ export interface ForkFlags extends ChangeFlags {
   readonly input?: string | undefined;
   readonly id?: string | undefined;
   readonly signals: boolean;
+  readonly queued?: boolean | undefined;
 }
 
 /** What is said of a run after each. */
@@ -71,6 +72,7 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
     version: versionOf(flags),
     input: await givenJson(flags.input, "--input"),
     keepSignals: signals ? undefined : false,
+    queued: flags.queued,
   };
   await startEach("fork", { workflowIds, body }, flags);
 }

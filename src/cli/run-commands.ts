@@ -247,6 +247,7 @@ function addChanges(raftwork: Command): void {
     .option("--input <json>", "with another input")
     .option("--id <id>", "under this workflow id")
     .option("--no-signals", "without the signals and updates that came behind that place")
+    .option("--queued", "wait in the workflow's queue, within its limits")
     .option("-q, --quiet", "print ids only")
     .action(async (ids: readonly string[], flags: ForkFlags) => {
       const { fork } = await import("./changes.ts");

@@ -2454,6 +2454,9 @@ export namespace raftwork {
         /** RunStart debounceKey. */
         debounceKey: string;
 
+        /** RunStart formerPlace. */
+        formerPlace?: (raftwork.Place.$Properties|null);
+
         /**
          * Encodes the specified RunStart message. Does not implicitly {@link raftwork.RunStart.verify|verify} messages.
          * @param message RunStart message or plain object to encode
@@ -2552,6 +2555,9 @@ export namespace raftwork {
 
             /** RunStart debounceKey */
             debounceKey?: (string|null);
+
+            /** RunStart formerPlace */
+            formerPlace?: (raftwork.Place.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -5334,6 +5340,9 @@ export namespace raftwork {
         /** RunFork kept. */
         kept: raftwork.SeqRange.$Properties[];
 
+        /** RunFork place. */
+        place?: (raftwork.Place.$Properties|null);
+
         /**
          * Encodes the specified RunFork message. Does not implicitly {@link raftwork.RunFork.verify|verify} messages.
          * @param message RunFork message or plain object to encode
@@ -5363,6 +5372,9 @@ export namespace raftwork {
 
             /** RunFork kept */
             kept?: (raftwork.SeqRange.$Properties[]|null);
+
+            /** RunFork place */
+            place?: (raftwork.Place.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -6202,6 +6202,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {Array.<raftwork.Attribute.$Properties>|null} [searchable] RunStart searchable
          * @property {raftwork.ForkOrigin.$Properties|null} [forkedFrom] RunStart forkedFrom
          * @property {string|null} [debounceKey] RunStart debounceKey
+         * @property {raftwork.Place.$Properties|null} [formerPlace] RunStart formerPlace
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -6434,6 +6435,14 @@ export const raftwork = $root.raftwork = (() => {
          */
         RunStart.prototype.debounceKey = "";
 
+        /**
+         * RunStart formerPlace.
+         * @member {raftwork.Place.$Properties|null|undefined} formerPlace
+         * @memberof raftwork.RunStart
+         * @instance
+         */
+        RunStart.prototype.formerPlace = null;
+
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
 
@@ -6510,6 +6519,8 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.ForkOrigin.encode(message.forkedFrom, writer.uint32(/* id 24, wireType 2 =*/194).fork(), _depth + 1).ldelim();
             if (message.debounceKey != null && $Object.hasOwnProperty.call(message, "debounceKey") && message.debounceKey !== "")
                 writer.uint32(/* id 25, wireType 2 =*/202).string(message.debounceKey);
+            if (message.formerPlace != null && $Object.hasOwnProperty.call(message, "formerPlace"))
+                $root.raftwork.Place.encode(message.formerPlace, writer.uint32(/* id 26, wireType 2 =*/210).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -6762,6 +6773,12 @@ export const raftwork = $root.raftwork = (() => {
                             message.debounceKey = value;
                         else
                             delete message.debounceKey;
+                        continue;
+                    }
+                case 26: {
+                        if (wireType !== 2)
+                            break;
+                        message.formerPlace = $root.raftwork.Place.decode(reader, reader.size(), $undefined, _depth + 1, message.formerPlace);
                         continue;
                     }
                 }
@@ -14123,6 +14140,7 @@ export const raftwork = $root.raftwork = (() => {
          * @typedef {Object} raftwork.RunFork.$Properties
          * @property {raftwork.RunStart.$Properties|null} [start] RunFork start
          * @property {Array.<raftwork.SeqRange.$Properties>|null} [kept] RunFork kept
+         * @property {raftwork.Place.$Properties|null} [place] RunFork place
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -14172,6 +14190,14 @@ export const raftwork = $root.raftwork = (() => {
         RunFork.prototype.kept = $util.emptyArray;
 
         /**
+         * RunFork place.
+         * @member {raftwork.Place.$Properties|null|undefined} place
+         * @memberof raftwork.RunFork
+         * @instance
+         */
+        RunFork.prototype.place = null;
+
+        /**
          * Encodes the specified RunFork message. Does not implicitly {@link raftwork.RunFork.verify|verify} messages.
          * @function encode
          * @memberof raftwork.RunFork
@@ -14192,6 +14218,8 @@ export const raftwork = $root.raftwork = (() => {
             if (message.kept != null && message.kept.length)
                 for (let i = 0; i < message.kept.length; ++i)
                     $root.raftwork.SeqRange.encode(message.kept[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
+            if (message.place != null && $Object.hasOwnProperty.call(message, "place"))
+                $root.raftwork.Place.encode(message.place, writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -14248,6 +14276,12 @@ export const raftwork = $root.raftwork = (() => {
                         if (!(message.kept && message.kept.length))
                             message.kept = [];
                         message.kept.push($root.raftwork.SeqRange.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        message.place = $root.raftwork.Place.decode(reader, reader.size(), $undefined, _depth + 1, message.place);
                         continue;
                     }
                 }

@@ -16,6 +16,7 @@ import type { BatchChanges } from "./batch-changes.ts";
 import type { CallOutcome, CallResult, CommandResult } from "./effects.ts";
 import { isSettledPromise, keepSettled } from "./operations.ts";
 import { pause, resume, resumeForCancel } from "./pauses.ts";
+import { admitForCancel } from "./places.ts";
 import {
   forgetRequest,
   holdRequest,
@@ -122,7 +123,8 @@ export function takeCancel(
 ): CallOutcome {
   // Who cancels a run wants it to clean up.
   const hasResumed = resumeForCancel(run, entry, changes);
-  if (run.cancelRequested) return hasResumed ? "done" : "repeated";
+  const isAdmitted = admitForCancel(run, changes);
+  if (run.cancelRequested) return hasResumed || isAdmitted ? "done" : "repeated";
   run.cancelled();
   appendEvent(run, entry, changes);
   putRunRecord(run, changes);

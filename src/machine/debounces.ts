@@ -21,6 +21,8 @@ export function joinWaiting(
   if (run === undefined || waiting === undefined || run.workflowName !== workflowName) return null;
   // It is about to end without having done anything.
   if (run.cancelRequested) return null;
+  // Its copied events depend on its input.
+  if (run.is("queuedFork")) return null;
   const limits = { historyEventsMax, historyBytesMax };
   if (historyStanding(run, limits, commandBytes) === "full") return "historyLimit";
   // Nothing of it has to be in memory for this.

@@ -3,7 +3,7 @@
  *
  * The copied events are as they were, with their times, so that the function comes to the same place by them. Behind them stands a Resume:
  * from there on the attempts and the time of what is pending are counted anew, and a pause is over. Then comes what was sent to the other
- * run later.
+ * run later. A queued fork stops after the copied events until it is admitted.
  */
 import { type Resume, type RunFork, type StepAttemptFailed } from "../model/command.ts";
 import type { HistoryRecord } from "../model/history-record.ts";
@@ -97,11 +97,15 @@ class Fork {
   /** Makes the run. `head` is that of its workflow id before. */
   begin(head: { readonly runNumber: number; readonly runsKept: number }): MachineRun {
     const changes = this.#changes;
-    const { start, kept } = this.#command;
+    const { start, kept, place } = this.#command;
     const { copiedThrough } = start.forkedFrom;
     const copied: Entry[] = [];
     for (let seq = 1; seq <= copiedThrough; seq += 1) copied.push(copyOf(this.#recordOf(seq)));
-    const run = startRun(this.#start(), head, changes);
+    const run = startRun(this.#start(), head, changes, place ?? start.place);
+    if (place !== undefined) {
+      run.becomes("queuedFork");
+      run.parkedThrough = copiedThrough;
+    }
     if (copiedThrough > 0) {
       this.#copy(run, copied);
       recordEvent(run, this.#resume(run), changes);

@@ -32,10 +32,30 @@ export function waitingPlace(run: Pick<ActiveRun, "pending">): Place | undefined
   return run.pending(START_KEY)?.place;
 }
 
-/** True when a run waits for nothing but its place. One that is paused, or is to end, gets none. */
+/** True for a fork that has its copied events and waits in a queue. */
+export function isWaitingFork(run: Pick<ActiveRun, "is" | "pending">): boolean {
+  return run.is("queuedFork") && waitingPlace(run) !== undefined;
+}
+
+/** Seq of the last event that a run's function may consume, while the run is paused or a waiting fork; otherwise null. */
+export function heldAt(run: ActiveRun): number | null {
+  return isWaitingFork(run) ? run.parkedThrough : run.pauseSeq;
+}
+
+/** Admits a waiting fork whatever the limits of its queue: it is cancelled and must clean up. Returns false for any other run. */
+export function admitForCancel(run: MachineRun, changes: BatchChanges): boolean {
+  const place = waitingPlace(run);
+  if (place === undefined || !run.is("queuedFork")) return false;
+  admit(run, place, changes);
+  return true;
+}
+
+/** True when a run waits for nothing but its place. One that is paused, or is to end without starting, gets none. */
 export function mayBegin(run: ActiveRun, machineTime: number): boolean {
   const operation = run.pending(START_KEY);
-  if (operation?.place === undefined || run.pauseSeq !== null || run.cancelRequested) return false;
+  if (operation?.place === undefined || run.pauseSeq !== null) return false;
+  // A fork may have a Cancel among its copied events.
+  if (run.cancelRequested && !run.is("queuedFork")) return false;
   return operation.deadline === null || operation.deadline <= machineTime;
 }
 

@@ -1,7 +1,13 @@
 /**
  * Starts: what becomes of a RunStart, by the policies of start-policy.ts, and the rows of a new run.
  */
-import { type RunStart, START_KEY, type TerminateRun, TIMEOUT_KEY } from "../model/command.ts";
+import {
+  type Place,
+  type RunStart,
+  START_KEY,
+  type TerminateRun,
+  TIMEOUT_KEY,
+} from "../model/command.ts";
 import { encodeHead, type RequestRecord, type WorkflowHead } from "../model/run-record.ts";
 import { headKey, type RunName, statusKey } from "../model/state-keys.ts";
 import { invariant } from "../util/assert.ts";
@@ -75,11 +81,12 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   return startResult({ outcome, runNumber: newest?.runNumber ?? 0 }, newest);
 }
 
-/** Makes a new run. `head` is that of the run before. */
+/** Makes a new run. `head` is that of the run before; `place` is the queue entry that it waits for. */
 export function startRun(
   entry: Entry<RunStart>,
   head: WorkflowHead,
   changes: BatchChanges,
+  place: Place | undefined = entry.command.place,
 ): MachineRun {
   const { workflowId, runId, workflowName, workflowVersion, retentionMs = null } = entry.command;
   const name: RunName = { workflowId, runNumber: head.runNumber + 1 };
@@ -98,7 +105,7 @@ export function startRun(
     cancelRequested: false,
     flags: 0,
     // Until it has its place nothing of it has to be in memory.
-    parkedThrough: entry.command.place === undefined ? null : 0,
+    parkedThrough: place === undefined ? null : 0,
   });
   const { runNumber } = name;
   const { runsKept, chainFrom } = head;
@@ -116,14 +123,19 @@ export function startRun(
   changes.put(statusKey(name, { status: "running", startedAt }), NO_VALUE);
   const event = recordEvent(run, entry, changes);
   changes.effects.push({ type: "runStarted", run, event });
-  setRunTimers(run, entry.command, changes);
+  setRunTimers(run, entry.command, place, changes);
   return run;
 }
 
 /** The time in which a run must end counts from when its function is called. */
-function setRunTimers(run: MachineRun, command: RunStart, changes: BatchChanges): void {
+function setRunTimers(
+  run: MachineRun,
+  command: RunStart,
+  place: Place | undefined,
+  changes: BatchChanges,
+): void {
   const { machineTime } = changes;
-  const { place, runTimeoutMs = 0, forkedFrom, debounceKey } = command;
+  const { runTimeoutMs = 0, forkedFrom, debounceKey } = command;
   // The end of a fork's delay is among the copied events.
   const calledAt =
     forkedFrom === undefined ? beginning(command, machineTime, machineTime) : machineTime;

@@ -55,6 +55,8 @@ export interface RunStart extends RunRef {
   readonly forkedFrom?: ForkOrigin | undefined;
   /** The function is called when an Admit gives the run its place. */
   readonly place?: Place | undefined;
+  /** Queue entry of the run that this one continues or was forked from, for a later queued fork. The run does not wait for it. */
+  readonly formerPlace?: Place | undefined;
   /** The run begins so long after the last start that has found it waiting… */
   readonly debounceMs?: number | undefined;
   /** …and at the latest so long after the first one. */
@@ -84,6 +86,8 @@ export interface RunFork extends Pick<RunStart, "workflowId" | "requestId"> {
   readonly start: RunStart & { readonly forkedFrom: ForkOrigin };
   /** Events behind the copied ones that go on with the run: what was sent to it, and ends of children that were open. */
   readonly kept: readonly SeqRange[];
+  /** The run waits in this queue after the copied events, until an Admit. @defaultValue it resumes at once */
+  readonly place?: Place | undefined;
 }
 
 /** An operation of a run that waits for the end of another one. */

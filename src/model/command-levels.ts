@@ -23,7 +23,7 @@ function inLevel(level: number, numbers: readonly number[]): [number, number][] 
 
 /** Fields that came to a command later, by its number and theirs: the level of each. Only those that apply heeds. */
 export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
-  // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key.
+  // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place.
   [
     1,
     new Map([
@@ -36,6 +36,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [22, 2],
       [23, 2],
       [25, 2],
+      [26, 3],
     ]),
   ],
   // TimerFired: settles.
@@ -71,6 +72,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   [21, new Map([[6, 2]])],
   // Retire: held.
   [23, new Map([[4, 2]])],
+  // RunFork: place.
+  [34, new Map([[3, 3]])],
 ]);
 
 /** What a node knows of levels: this version's, unless a test pretends another one. */
@@ -88,6 +91,12 @@ export const COMMAND_LEVEL: number = Math.max(
 
 /** The level that everybody knows; what members have who do not say. */
 export const FIRST_COMMAND_LEVEL = 1;
+
+/**
+ * Level of `RunStart.formerPlace` and the other fields of a start that are nested in a fork or a continuation. `levelOfCommand` does
+ * not read nested messages, so the proposer must leave them out below this level.
+ */
+export const NESTED_START_LEVEL = 3;
 
 /** Those of this version. */
 export const OWN_COMMAND_LEVELS: CommandLevels = Object.freeze({

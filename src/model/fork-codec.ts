@@ -3,6 +3,7 @@ import { raftwork } from "../gen/raftwork.js";
 import { startFromWire, startToWire } from "./call-codec.ts";
 import type { RunFork } from "./command.ts";
 import { commandForm, type FormsOf } from "./command-form.ts";
+import { placeFromWire, placeToWire } from "./queue-codec.ts";
 import { rangesFromWire } from "./run-codec.ts";
 import { malformed } from "./wire.ts";
 
@@ -10,7 +11,11 @@ import { malformed } from "./wire.ts";
 export const FORK_FORMS: FormsOf<RunFork> = {
   RunFork: commandForm(34, "runFork", {
     message: raftwork.RunFork,
-    toWire: ({ start, kept }: RunFork) => ({ start: startToWire(start), kept: [...kept] }),
+    toWire: ({ start, kept, place }: RunFork) => ({
+      start: startToWire(start),
+      kept: [...kept],
+      place: place === undefined ? null : placeToWire(place),
+    }),
     fromWire: forkFromWire,
   }),
 };
@@ -24,5 +29,6 @@ function forkFromWire(wire: raftwork.RunFork.$Properties): RunFork {
     requestId,
     start: { workflowId, requestId, forkedFrom, ...rest },
     kept: rangesFromWire(wire.kept),
+    ...(wire.place ? { place: placeFromWire(wire.place) } : null),
   };
 }

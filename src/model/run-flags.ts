@@ -14,6 +14,8 @@ export const RUN_FLAGS = {
   holdsRequests: 16,
   /** Its steps have written to streams: there are the rows of stream-keys.ts. */
   hasStreams: 32,
+  /** It was forked into a queue. While `$start` is pending, its function consumes no event after `parkedThrough`. */
+  queuedFork: 64,
 } as const;
 
 /** One of them. */

@@ -331,6 +331,8 @@ export interface ForkRunRequest {
   readonly input?: Value | undefined;
   /** False leaves out the signals and updates that came behind that place. */
   readonly keepSignals?: boolean | undefined;
+  /** True makes the new run wait in the queue of its workflow. */
+  readonly queued?: boolean | undefined;
 }
 
 /** Answer of `POST /runs`, `/runs/{id}/fork` and `/runs/{id}/rerun`: status 201 when it started a run, else 200. */

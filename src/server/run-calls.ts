@@ -52,6 +52,7 @@ const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject({
   version: v.optional(v.number()),
   input: v.optional(value),
   keepSignals: v.optional(v.boolean()),
+  queued: v.optional(v.boolean()),
 });
 
 const query = { run: whole({ min: 1, max: Number.MAX_SAFE_INTEGER }) };

@@ -1,7 +1,10 @@
-/** Goal: a fork is refused while a member does not know what it is. Method: three nodes on virtual time, one of which says that it is of version 0.1.0. */
+/** Goal: no member is sent a fork, or a part of one, that it does not know. Method: three nodes on virtual time, some of which have only the command levels of an older version. */
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
+import { originalOf } from "../../src/api/history-view.ts";
+import { defineQueue } from "../../src/api/queue.ts";
 import {
+  COMMAND_LEVEL,
   COMMAND_LEVELS,
   type CommandLevels,
   FIELD_LEVELS,
@@ -40,4 +43,93 @@ test("a fork is refused on every node while one of them is of version 0.1.0", as
     });
   }
   expect((await at.wait(at.node("n3").listRuns())).runs).toHaveLength(1);
+});
+
+/** Like the release of level 2, it does not know that later fields exist. */
+const LEVEL_2: CommandLevels = {
+  known: 2,
+  byNumber: new Map([...COMMAND_LEVELS].filter(([, level]) => level <= 2)),
+  byField: new Map(
+    Array.from(FIELD_LEVELS, ([number, fields]) => [
+      number,
+      new Map([...fields].filter(([, level]) => level <= 2)),
+    ]),
+  ),
+};
+const REFUSED = { code: "ERR_UPGRADE_IN_PROGRESS" };
+
+type Workflows = NonNullable<Parameters<TestCluster["start"]>[1]>["workflows"];
+
+async function upgrade(at: TestCluster, nodeId: string, workflows: Workflows): Promise<void> {
+  await at.stop(nodeId);
+  await at.wait(at.start(nodeId, { workflows }));
+  const { group } = at.core(nodeId);
+  await at.until(() =>
+    group
+      .members()
+      .members.some((one) => one.nodeId === nodeId && one.commandLevel === COMMAND_LEVEL),
+  );
+  await at.converge();
+}
+
+/** n1 and n2 are of this version, n3 is of level 2. */
+async function halfUpgraded(workflows: Workflows, leader: string): Promise<TestCluster> {
+  const nodes = ["n1", "n2", "n3"];
+  const at = await TestCluster.open({ nodes, seed: 1, workflows, commandLevels: LEVEL_2 });
+  cluster = at;
+  for (const nodeId of ["n1", "n2"]) await upgrade(at, nodeId, workflows);
+  await at.leadBy(leader);
+  return at;
+}
+
+const queue = defineQueue({ name: "q", concurrency: 1 });
+const queued = defineWorkflow({ name: "queued", version: 1, queue }, async (ctx, day: number) => {
+  if (day === 1) return ctx.continueAsNew(2);
+  await ctx.step("first", () => 1);
+  throw new RangeError("no comma");
+});
+
+test.each([
+  { leader: "n1", who: "the caller" },
+  { leader: "n2", who: "another upgraded node" },
+  { leader: "n3", who: "the old node" },
+])(
+  "a queued fork is refused until the upgrade is complete, while $who leads",
+  async ({ leader }) => {
+    const at = await halfUpgraded([queued], leader);
+    const run = await at.wait(at.node("n1").startWorkflow(queued, 2, { workflowId: "a" }));
+    await expect(at.wait(run.waitForCompletion())).rejects.toThrow("no comma");
+    await expect(at.wait(run.fork({ queued: true }))).rejects.toMatchObject(REFUSED);
+    await upgrade(at, "n3", [queued]);
+    const fork = await at.wait(run.fork({ queued: true }));
+    expect(fork.runNumber).toBe(2);
+    await expect(at.wait(fork.waitForCompletion())).rejects.toThrow("no comma");
+  },
+);
+
+/** Fields of the start of a run, as the history has it. */
+async function startFieldsOf(at: TestCluster, runNumber: number): Promise<string[]> {
+  const events = at.node("n1").getRun("a", { runNumber }).history()[Symbol.asyncIterator]();
+  const first = await at.wait(events.next());
+  const start = first.done === true ? undefined : originalOf(first.value)?.command;
+  return Object.entries(start ?? {}).flatMap(([name, value]) => (value === undefined ? [] : name));
+}
+
+test("continuations and forks record their queue only once all members can store it", async () => {
+  const at = await halfUpgraded([queued], "n1");
+  const continueAndFork = async (): Promise<void> => {
+    const options = { workflowId: "a", ifClosed: "startNew" } as const;
+    await expect(at.wait(at.node("n1").runWorkflow(queued, 1, options))).rejects.toThrow();
+    await expect(at.wait(at.node("n1").runWorkflow(queued, 2, options))).rejects.toThrow();
+    const fork = await at.wait(at.node("n1").getRun("a").fork());
+    await expect(at.wait(fork.waitForCompletion())).rejects.toThrow("no comma");
+  };
+  await continueAndFork();
+  await upgrade(at, "n3", [queued]);
+  await continueAndFork();
+  const recorded: number[] = [];
+  for (let runNumber = 1; runNumber <= 8; runNumber += 1) {
+    if ((await startFieldsOf(at, runNumber)).includes("formerPlace")) recorded.push(runNumber);
+  }
+  expect(recorded).toEqual([6, 8]);
 });

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { decodeRunEvents } from "../../src/model/run-record.ts";
 import { historyOf, parseHistoryKey, type RunName } from "../../src/model/state-keys.ts";
 import {
+  admit,
   attemptFailed,
   Bench,
   cancel,
@@ -106,4 +107,32 @@ test("an update that nobody has answered is the fork's; an answer that was given
   expect(requestOf(61)).toMatchObject({ runNumber: 2 });
   const answers = bench.apply(13, updateCompleted(61, { run: 2 }), updateCompleted(60, { run: 2 }));
   expect(answers.results.map(({ type }) => type)).toEqual(["applied", "ignored"]);
+});
+
+const PLACE = { queue: "mail", key: "acme", priority: 1 };
+
+test("a queued fork waits with its copied events, and its timeout counts from its Admit", () => {
+  const bench = new Bench();
+  bench.apply(10, start(), checkpoint("step:a#0"), terminateCall());
+  bench.apply(20, forked({ copiedThrough: 1, place: PLACE, start: { runTimeoutMs: 9 } }));
+  bench.restart();
+  const run = { ...RUN, runNumber: 2 };
+  expect(bench.machine.queues.get("mail")).toMatchObject({ waiting: 1, running: 0 });
+  expect(bench.machine.operation(run, "$timeout")).toBeUndefined();
+  bench.apply(50, admit([{ run: 2 }]));
+  expect(bench.machine.queues.get("mail")).toMatchObject({ waiting: 0, running: 1 });
+  expect(bench.machine.operation(run, "$timeout")).toMatchObject({ deadline: 60 });
+  expect(historyOfRun(bench, run).slice(1)).toEqual(["10 Checkpoint", "20 Resume", "50 Admit"]);
+});
+
+test.each([
+  { name: "an Admit", command: admit([{ run: 2 }]) },
+  { name: "another Cancel", command: cancel({ request: 53 }) },
+])("a queued fork with a copied Cancel waits until $name", ({ command }) => {
+  const bench = new Bench();
+  bench.apply(10, start(), cancel({ request: 51 }), terminateCall({ request: 52 }));
+  bench.apply(20, forked({ copiedThrough: 1, place: PLACE }));
+  expect(bench.machine.queues.get("mail")).toMatchObject({ waiting: 1, running: 0 });
+  bench.apply(30, command);
+  expect(bench.machine.queues.get("mail")).toMatchObject({ waiting: 0, running: 1 });
 });

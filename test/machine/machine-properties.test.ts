@@ -274,6 +274,7 @@ const fork: fc.Arbitrary<Command> = fc
     copiedThrough: fc.nat({ max: 4 }),
     kept: ranges,
     start: fc.constantFrom({}, {}, { runTimeoutMs: 9 }, { startDelayMs: 5 }),
+    place: fc.constantFrom(undefined, ...PLACED.map(({ place }) => place)),
   })
   .chain((one) => fc.constantFrom("a", "a/1", "b").map((workflowId) => ({ workflowId, ...one })))
   .map(forked);

@@ -30,7 +30,7 @@ export const CHANGE_WORDS: Readonly<Record<Change, ChangeWords>> = {
   },
   fork: {
     name: "Go on",
-    text: "A new run begins with the same id, where this one has failed. What had ended before does not run again.",
+    text: "A new run begins with the same id, where this one has failed. What had ended before does not run again. If its workflow has a queue, it waits there for its turn.",
     several: (runs) => `Go on with ${runs}`,
   },
   rerun: {

@@ -120,7 +120,8 @@ function Question({ change, onClose }: QuestionProps) {
   const submit = (form: FormData): Promise<void> => {
     const reason = textField(form, "reason");
     // The list shows how far it is.
-    void changeAll(change, reason === "" ? {} : { reason });
+    if (change === "fork") void changeAll(change, { queued: true });
+    else void changeAll(change, reason === "" ? {} : { reason });
     return Promise.resolve();
   };
   return (

@@ -12,11 +12,13 @@ import type { RunView } from "../../machine/machine.ts";
 import {
   type EarlierDice,
   encodeCommand,
+  type Place,
   type RunFork,
   type RunStart,
   type SeqRange,
   START_KEY,
 } from "../../model/command.ts";
+import { NESTED_START_LEVEL } from "../../model/command-levels.ts";
 import { FORK_EVENTS_MAX, type HistoryLimits } from "../../model/limits.ts";
 import { parseOperationKey } from "../../model/operation-key.ts";
 import { REPLAY_RULES } from "../../model/replay-rules.ts";
@@ -24,6 +26,8 @@ import type { RunName } from "../../model/state-keys.ts";
 import { invariant } from "../../util/assert.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
+import { beginsAtOnce } from "../execution/function-call.ts";
+import type { Registry } from "../execution/registry.ts";
 import type { StateHost } from "../residence/state-host.ts";
 import { foundRun } from "./call-answers.ts";
 import { forkPlace, type NotedEvent, noted } from "./fork-place.ts";
@@ -35,6 +39,7 @@ export interface ForkCallOptions {
   readonly ids: IdSource;
   readonly host: StateHost;
   readonly reader: RunReader;
+  readonly registry: Pick<Registry, "get">;
   readonly historyLimits: HistoryLimits;
   readonly payloadBytesMax: number;
   /** Resolves when everything acknowledged before is applied here. */
@@ -67,16 +72,22 @@ export async function forkRun(
     keepSignals: request.keepSignals,
   });
   const requestId = options.ids.id16();
+  const formerPlace = start.place ?? start.formerPlace;
+  const queueEntry = request.queued ? queueEntryOf(start, request, options) : undefined;
   const command: RunFork = {
     type: "RunFork",
     workflowId,
     requestId,
+    place: place === 1 ? undefined : queueEntry,
     start: {
       ...startAgain(start, request, options),
       ...(place === 1
-        ? newRules(options)
-        : // It has had its turn in a queue, if there is one.
-          { startDelayMs: delayIn(events.slice(0, place), start), place: undefined }),
+        ? { ...newRules(options), place: queueEntry ?? formerPlace, formerPlace: undefined }
+        : {
+            startDelayMs: delayIn(events.slice(0, place), start),
+            place: undefined,
+            formerPlace: queueEntry ?? formerPlace,
+          }),
       workflowId,
       requestId,
       runId: options.ids.id16(),
@@ -93,12 +104,33 @@ export async function forkRun(
   const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
   const left = { ...bounds, timeoutMs };
   const result = await options.propose(left, {
-    encode: () => encodeCommand(command),
+    encode: (knownLevel) => encodeFork(command, knownLevel),
     request: { type: "RunStart", workflowId, requestId },
     name: `fork of ${JSON.stringify(run.workflowId)}`,
     answer: (answer) => answer,
   });
   return { workflowId, runNumber: newRunNumber(result, command, options.host) };
+}
+
+/** Leaves out the fields of the start that an older member would drop from its copy of the history. */
+function encodeFork(command: RunFork, knownLevel: number): Uint8Array {
+  if (knownLevel >= NESTED_START_LEVEL) return encodeCommand(command);
+  return encodeCommand({ ...command, start: { ...command.start, formerPlace: undefined } });
+}
+
+/**
+ * Queue entry of a queued fork: the queue of its definition, with the key and priority of the run. If this node does not have the
+ * definition, or that names no queue, it is the queue of the run. Undefined when there is neither.
+ */
+function queueEntryOf(
+  start: RunStart,
+  { workflowVersion }: ForkRequest,
+  { registry }: ForkCallOptions,
+): Place | undefined {
+  const former = start.place ?? start.formerPlace;
+  const definition = registry.get(start.workflowName, workflowVersion ?? start.workflowVersion);
+  const queue = definition?.queue?.name;
+  return queue === undefined ? former : { key: "", priority: 0, ...former, queue };
 }
 
 /** All events as far as a fork has to know them. */
@@ -192,6 +224,8 @@ function newRules({ historyLimits }: ForkCallOptions): HistoryLimits & { rules: 
 
 /** The function is called where it was called before: by the end of its delay, or by its place in a queue, if that is copied. */
 function delayIn(copied: readonly NotedEvent[], start: RunStart): number | undefined {
+  // An Admit may also be that of a queued fork, whose function had been called before.
+  if (beginsAtOnce(start)) return undefined;
   const isLater = copied.some(({ type, key }) => key === START_KEY || type === "Admit");
   // For how long does not matter any more.
   return isLater ? (start.startDelayMs ?? 1) : undefined;

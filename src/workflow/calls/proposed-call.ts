@@ -16,7 +16,9 @@ import {
 import type { CommandResult } from "../../machine/effects.ts";
 import type { RequestName } from "../../machine/requests.ts";
 import { APPLIED } from "../../machine/results.ts";
+import { COMMAND_LEVEL } from "../../model/command-levels.ts";
 import { errorOf } from "../../model/failure.ts";
+import { levelOfAll } from "../../model/members.ts";
 import type { DropReason, ReplicatedLog } from "../../model/replicated-log.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
@@ -66,6 +68,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #command: Uint8Array;
   /** The level that it is encoded for. */
   #encodedFor: number;
+  /** The state says that all members know its level. */
+  #isLevelChecked = false;
   /** An attempt is under way: at the log here, or at the leader. */
   #isUnderWay = false;
   /** An attempt was lost from sight: it may have happened, or may yet. */
@@ -92,7 +96,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       this.#isUnderWay = true;
       frame.proposals.propose({ command, term, source: "outside", owner: this });
     } else if (leaderReplicaId !== 0 && frame.link !== null) {
-      this.#forward(frame.link, leaderReplicaId);
+      if (this.#mayBeTooNew()) this.#checkLevel();
+      else this.#forward(frame.link, leaderReplicaId);
     } else {
       this.#awaitLeader();
     }
@@ -132,6 +137,31 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#stopWaiting?.();
     this.#forwarding?.abort();
     this.#clearTimer();
+  }
+
+  /** An older leader cannot see that a field is too new: it would propose the command, and ignore the field when it applies it. */
+  #mayBeTooNew(): boolean {
+    const { proposals } = this.#options.frame;
+    if (this.#isLevelChecked || proposals.knownLevel >= COMMAND_LEVEL) return false;
+    return proposals.levelOf(this.#command) > proposals.knownLevel;
+  }
+
+  /** Refuses the call unless all members know its level. This node catches up first: it may have missed the end of the upgrade. */
+  #checkLevel(): void {
+    const { call, frame } = this.#options;
+    frame.host.caughtUp().then(
+      () => {
+        if (call.isOver) return;
+        const { members } = frame.host.machine.members();
+        const knownLevel = members.length > 0 ? levelOfAll(members) : Infinity;
+        this.#isLevelChecked = frame.proposals.levelOf(this.#command) <= knownLevel;
+        if (this.#isLevelChecked) this.begin();
+        else this.#tooNew({ type: "tooNew", knownLevel });
+      },
+      (error: unknown) => {
+        if (!call.isOver) this.#refused(error instanceof Error ? error : this.timedOut());
+      },
+    );
   }
 
   #awaitLeader(): void {

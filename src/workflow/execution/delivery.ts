@@ -77,6 +77,7 @@ export class Delivery {
         return;
       case "Admit":
         this.#executor.consume(event);
+        this.#executor.admitted();
         this.#orBlock(() => {
           this.#call.call();
         });

@@ -11,6 +11,7 @@
  */
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import { heldAt } from "../../machine/places.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { Logger } from "../../util/logger.ts";
 import {
@@ -131,10 +132,10 @@ export class RunExecutor implements TurnTaker {
     return this.#queue.consumedThrough;
   }
 
-  /** True when the run is paused at this place: what comes behind it waits. */
+  /** True when the run is paused at this position, or is a fork that waits there in a queue: later events wait. */
   get isHeld(): boolean {
-    const { pauseSeq } = this.run;
-    return pauseSeq !== null && this.consumedThrough >= pauseSeq;
+    const seq = heldAt(this.run);
+    return seq !== null && this.consumedThrough >= seq;
   }
 
   /** True when updates wait for the run to go on. */
@@ -285,6 +286,14 @@ export class RunExecutor implements TurnTaker {
     this.isPaused = false;
     this.hasResumed = true;
     for (const operation of this.operations.pending()) operation.countAnew(this.#now);
+  }
+
+  /** The run has left its queue. The pending operations of a fork count as called now: no leader has started them. */
+  admitted(): void {
+    for (const operation of this.operations.pending()) {
+      operation.countAnew(this.#now);
+      operation.calledBehind = this.consumedThrough;
+    }
   }
 
   /** The head is consumed. */

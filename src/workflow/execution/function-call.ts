@@ -228,6 +228,7 @@ export class FunctionCall {
   }
 }
 
-function beginsAtOnce({ startDelayMs = 0, debounceMs = 0, place }: RunStart): boolean {
+/** True when the start event itself calls the function. */
+export function beginsAtOnce({ startDelayMs = 0, debounceMs = 0, place }: RunStart): boolean {
   return startDelayMs === 0 && debounceMs === 0 && place === undefined;
 }

@@ -147,8 +147,8 @@ export class Operation {
   readonly scope: Scope;
   readonly work: OperationWork;
   readonly calledAt: number;
-  /** Seq of the event that was consumed last when it was called. */
-  readonly calledBehind: number;
+  /** Seq of the event that was consumed last when it was called, or of the Admit of the queued fork in which it was pending. */
+  calledBehind: number;
   readonly isInner: boolean;
   /** What the caller of the context awaits. */
   readonly promise: Promise<unknown>;

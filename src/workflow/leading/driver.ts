@@ -7,6 +7,7 @@
  */
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
+import { heldAt } from "../../machine/places.ts";
 import type { Command } from "../../model/command.ts";
 import { isPromiseKey } from "../../model/operation-key.ts";
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
@@ -356,8 +357,8 @@ export class Driver implements DriveHost, RunEndsHost {
   }
 
   #due(timer: Timer): void {
-    // The state sets it again when the run goes on.
-    if (timer.run.pauseSeq !== null) return;
+    // The state sets it again when a paused run resumes. A waiting fork retries its steps when it is admitted.
+    if (heldAt(timer.run) !== null) return;
     const slot = this.#slotOf(timer);
     if (slot === undefined) return;
     const { key, attempt } = timer.operation;

@@ -5,7 +5,8 @@
 import { createHash } from "node:crypto";
 import { withValidated } from "../../api/standard-schema.ts";
 import { PayloadTooLargeError } from "../../errors/index.ts";
-import { ID_BYTES, type RunStart } from "../../model/command.ts";
+import { ID_BYTES, PLACE_KEY, type RunStart } from "../../model/command.ts";
+import { NESTED_START_LEVEL } from "../../model/command-levels.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { decodePayload, encodeChecked } from "../../model/payload-codec.ts";
 import { REPLAY_RULES } from "../../model/replay-rules.ts";
@@ -40,12 +41,17 @@ export class NextStarts {
    * @throws {ValidationError} when the input does not fit the schema of the next run's definition, if that is registered here.
    * @throws {PayloadTooLargeError} when the input is too large together with the attributes and the memo.
    */
-  of({ run, runId }: RunSlot, ending: ContinuedEnding): RunStart | Promise<RunStart> {
+  of(
+    { run, runId }: RunSlot,
+    ending: ContinuedEnding,
+    knownLevel: number,
+  ): RunStart | Promise<RunStart> {
     const { registry, payloadBytesMax: limitBytes, historyLimits } = this.#options;
     const { workflowId, workflowName } = run;
     const { workflowVersion, input: given } = ending;
-    const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime } =
+    const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime, formerPlace } =
       this.#startOf(run);
+    const place = run.pending(PLACE_KEY)?.place ?? formerPlace;
     const nextId = idAfter(runId);
     const start = (input: Uint8Array): RunStart => {
       const actualBytes = input.length + (attributes?.length ?? 0) + (memo?.length ?? 0);
@@ -70,6 +76,7 @@ export class NextStarts {
         memo,
         retentionMs,
         scheduledTime,
+        formerPlace: knownLevel >= NESTED_START_LEVEL ? place : undefined,
         // A forked run knows the parent of the run that it is of, which does not wait for it.
         parent: run.is("hasParent") ? parent : undefined,
       };

@@ -76,7 +76,7 @@ export class RunEnds {
     const { term } = this.#host;
     const { workflowId, runId } = ending;
     try {
-      const made = this.#nextStarts.of(slot, ending);
+      const made = this.#nextStarts.of(slot, ending, this.#host.knownLevel);
       const start = made instanceof Promise ? await made : made;
       // It may have taken long.
       if (this.#host.term !== term || slot.executor !== executor) return;

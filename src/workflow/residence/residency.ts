@@ -9,6 +9,7 @@
  * to consume and nothing in flight. So the next event brings it back to where it was.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
+import { heldAt } from "../../machine/places.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { areChildrenAsked } from "../leading/child-cancels.ts";
@@ -153,11 +154,12 @@ export class Residency {
 }
 
 /**
- * True when a run has nothing to do until an event that is past what it had consumed when it left memory, or, while it is paused, until it
- * goes on.
+ * True when a run has nothing to do until an event that is past what it had consumed when it left memory, or, while it is paused or a
+ * fork in a queue, until it resumes.
  */
-export function isParked({ parkedThrough, lastSeq, pauseSeq }: ActiveRun): boolean {
-  return parkedThrough !== null && parkedThrough >= (pauseSeq ?? lastSeq);
+export function isParked(run: ActiveRun): boolean {
+  const { parkedThrough } = run;
+  return parkedThrough !== null && parkedThrough >= (heldAt(run) ?? run.lastSeq);
 }
 
 /** True when the state alone can bring a run back to where it is. `now` is machine time in ms. */

@@ -161,8 +161,12 @@ export class ResidentRuns {
     else if (executor !== null) {
       // Steps of an earlier executor may have ended meanwhile: what their checkpoints settle must not be driven again, so
       // a run that was brought back in this term goes live only when it has consumed everything.
-      const isReplayed = !executor.lead.isLive && slot.hydratedIn === this.#options.driver.term;
-      if (isReplayed && executor.lead.driveFrom !== null) executor.lead.driveFrom = event.seq;
+      const { lead } = executor;
+      if (!lead.isLive && lead.driveFrom !== null) {
+        if (slot.hydratedIn === this.#options.driver.term) lead.driveFrom = event.seq;
+        // A queued fork starts nothing before it has consumed its Admit, and the Cancel that may come with it.
+        else if (event.command.type === "Admit") lead.driveFrom = slot.run.lastSeq;
+      }
       executor.append(event);
     } else {
       // The history that is read has this event too, and what came while the run was paused.

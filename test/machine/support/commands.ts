@@ -9,6 +9,7 @@ import {
   type Command,
   encodeCommand,
   type Failure,
+  type Place,
   type QueueSet,
   type RunComplete,
   type RunStart,
@@ -285,6 +286,7 @@ export function forked(
     readonly copiedThrough?: number;
     readonly kept?: readonly SeqRange[];
     readonly start?: Partial<Omit<RunStart, "type">>;
+    readonly place?: Place | undefined;
   } = {},
 ): Command {
   const { workflowId, run = 2, request = 100 + run, source = {}, kept = [] } = given;
@@ -296,7 +298,7 @@ export function forked(
   if (begins.type !== "RunStart") throw new Error("a start is a start");
   const { workflowId: id_, requestId } = begins;
   const first = { ...begins, forkedFrom };
-  return { type: "RunFork", workflowId: id_, requestId, start: first, kept };
+  return { type: "RunFork", workflowId: id_, requestId, start: first, kept, place: given.place };
 }
 
 export function terminate(given: Run & { reason?: string } = {}): Command {

@@ -51,6 +51,7 @@ export interface NaiveRun {
   /** When it was paused; null while it is not. */
   pausedAt: number | null;
   isExhausted: boolean;
+  isQueuedFork: boolean;
   parkedThrough: number | null;
   pending: NaiveOperation[];
   /** Null once it has been hidden. */
@@ -290,17 +291,17 @@ export class NaiveMachine {
   }
 
   #fork(command: RunFork): string {
-    const { start, kept, workflowId } = command;
+    const { start, workflowId } = command;
     const name = `${workflowId} ${start.requestId.join()}`;
     const first = this.requests.find((one) => one.name === name);
     if (first !== undefined) return first.kind === "RunStart" ? first.answer : "otherRequest";
-    const answer = this.#forkOrNot(start, kept);
+    const answer = this.#forkOrNot(command);
     const request = { name, time: this.time, kind: "RunStart", answer, run: undefined };
     this.requests.push({ ...request, isAnswered: false });
     return answer;
   }
 
-  #forkOrNot(start: RunFork["start"], kept: RunFork["kept"]): string {
+  #forkOrNot({ start, kept, place }: RunFork): string {
     const { copiedThrough, ...from } = start.forkedFrom;
     const source = this.runs.find(
       ({ workflowId, runNumber, runId }) =>
@@ -312,10 +313,12 @@ export class NaiveMachine {
     if (source === undefined || source.firstSeq > 0 || copiedThrough >= events) return "notFound 0";
     const newest = this.#newest(start.workflowId);
     if (newest?.status === "running") return `alreadyRunning ${newest.runNumber}`;
-    const number = this.#newRun(start, `${start.workflowName} ${start.workflowVersion}`);
+    const number = this.#newRun(start, `${start.workflowName} ${start.workflowVersion}`, place);
     this.#chains.delete(start.workflowId);
     const run = this.#newest(start.workflowId);
     if (run === undefined) throw new Error("a run that has begun is there");
+    run.isQueuedFork = place !== undefined;
+    if (run.isQueuedFork) run.parkedThrough = copiedThrough;
     const copied = source.commands.slice(1, copiedThrough + 1);
     if (copiedThrough > 0) {
       run.firstBytes = source.firstBytes;
@@ -439,7 +442,8 @@ export class NaiveMachine {
         if (wasPaused) {
           this.#goOn(run, { type: "Resume", workflowId, runNumber, requestId, reason });
         }
-        if (run.cancelRequested) return answer(wasPaused ? "done" : "repeated");
+        const isAdmitted = run.isQueuedFork && this.#givePlace(run);
+        if (run.cancelRequested) return answer(wasPaused || isAdmitted ? "done" : "repeated");
         run.cancelRequested = true;
         this.#event(run, command);
         return answer("done");
@@ -567,8 +571,8 @@ export class NaiveMachine {
     this.requests.push({ ...request, isAnswered: false });
   }
 
-  #newRun(command: RunStart, definition: string): number {
-    const { workflowId, runTimeoutMs = 0, place, forkedFrom, debounceKey } = command;
+  #newRun(command: RunStart, definition: string, place = command.place): number {
+    const { workflowId, runTimeoutMs = 0, forkedFrom, debounceKey } = command;
     const runNumber = (this.#numbers.get(workflowId) ?? 0) + 1;
     this.#numbers.set(workflowId, runNumber);
     this.isFenced ||= (command.rules ?? 0) > 0;
@@ -590,6 +594,7 @@ export class NaiveMachine {
       closing: false,
       pausedAt: null,
       isExhausted: false,
+      isQueuedFork: false,
       parkedThrough: place === undefined ? null : 0,
       pending: [],
       attributes: new Map(command.searchable?.map(({ name, value }) => [name, value])),
@@ -617,7 +622,7 @@ export class NaiveMachine {
   #join(run: NaiveRun | undefined, command: RunStart): string | null {
     const waiting = run?.pending.find(({ key }) => key === "$start");
     const isMeant = command.debounceMs !== undefined && run?.status === "running";
-    if (!isMeant || waiting === undefined || run.cancelRequested) return null;
+    if (!isMeant || waiting === undefined || run.cancelRequested || run.isQueuedFork) return null;
     if (!run.definition.startsWith(`${command.workflowName} `)) return null;
     const { historyEventsMax = 0, signal } = command;
     if (historyEventsMax > 0 && run.events.length + 1 > historyEventsMax)
@@ -653,24 +658,31 @@ export class NaiveMachine {
           one.runId === runId.join() &&
           one.status === "running" &&
           one.pausedAt === null &&
-          !one.cancelRequested,
+          (!one.cancelRequested || one.isQueuedFork),
       );
       const waiting = run?.pending.find(({ key }) => key === "$start");
       const { place, deadline } = waiting ?? {};
       if (run === undefined || place?.queue !== queue || (deadline ?? 0) > this.time) continue;
-      isAny = true;
-      const [first] = run.commands;
-      this.#event(run, { type: "Admit", queue, runs: [], windowMs: 0 });
-      run.pending = run.pending.filter((one) => one !== waiting);
-      run.pending.push({ ...BLANK, key: "$place", place });
-      const { runTimeoutMs = 0 } = first?.type === "RunStart" ? first : {};
-      const isTimed = run.pending.some(({ key }) => key === "$timeout");
-      if (runTimeoutMs === 0 || isTimed) continue;
-      run.pending.push({ ...BLANK, key: "$timeout", deadline: this.time + runTimeoutMs + 1 });
+      isAny = this.#givePlace(run);
     }
     if (isAny && windowMs > 0 && kept.at(-1) !== this.time) kept.push(this.time);
     this.queueStarts.set(queue, kept);
     return isAny ? "applied" : "notPending";
+  }
+
+  /** Returns false if the run does not wait in a queue. */
+  #givePlace(run: NaiveRun): boolean {
+    const waiting = run.pending.find(({ key }) => key === "$start");
+    const place = waiting?.place;
+    if (place === undefined) return false;
+    const [first] = run.commands;
+    this.#event(run, { type: "Admit", queue: place.queue, runs: [], windowMs: 0 });
+    run.pending = run.pending.filter((one) => one !== waiting);
+    run.pending.push({ ...BLANK, key: "$place", place });
+    const { runTimeoutMs = 0 } = first?.type === "RunStart" ? first : {};
+    if (runTimeoutMs > 0 && !run.pending.some(({ key }) => key === "$timeout"))
+      run.pending.push({ ...BLANK, key: "$timeout", deadline: this.time + runTimeoutMs + 1 });
+    return true;
   }
 
   #setQueue({ name: queue, requestId, isPaused, limits }: QueueSet): string {

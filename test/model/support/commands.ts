@@ -122,6 +122,11 @@ const forkedFrom: fc.Arbitrary<ForkOrigin> = fc.record({
   dice: fc.array(fc.record({ before: anyNumber, runId: bytes16 }), { maxLength: 2 }),
 });
 const queueName = fc.constantFrom("mail", "郵便");
+const place = fc.record({
+  queue: queueName,
+  key: fc.constantFrom("", "acme"),
+  priority: fc.constantFrom(0, -1, 2.5),
+});
 const rate = fc.record({ limit: some, perMs: some });
 const limits: fc.Arbitrary<QueueLimits> = fc.record(
   { concurrency: some, rate, keyConcurrency: some, keyRate: rate },
@@ -156,11 +161,8 @@ const start: fc.Arbitrary<RunStart> = fc.record(
     searchable: fc.array(attribute, { minLength: 1, maxLength: 3 }),
     scheduledTime: anyNumber,
     forkedFrom,
-    place: fc.record({
-      queue: queueName,
-      key: fc.constantFrom("", "acme"),
-      priority: fc.constantFrom(0, -1, 2.5),
-    }),
+    place,
+    formerPlace: place,
     debounceMs: some,
     debounceMaxMs: some,
     debounceKey: fc.constantFrom("acme", "é"),
@@ -367,11 +369,14 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     { requiredKeys: ["type", "workflowId", "runId", "failure", "consumedThrough"] },
   ),
   fc
-    .record({ start, forkedFrom, kept: ranges })
-    .map(({ start: first, forkedFrom: origin, kept }): RunFork => {
+    .record(
+      { start, forkedFrom, kept: ranges, place },
+      { requiredKeys: ["start", "forkedFrom", "kept"] },
+    )
+    .map(({ start: first, forkedFrom: origin, ...rest }): RunFork => {
       const { workflowId, requestId } = first;
       const begins = { ...first, forkedFrom: origin };
-      return { type: "RunFork", workflowId, requestId, start: begins, kept };
+      return { type: "RunFork", workflowId, requestId, start: begins, ...rest };
     }),
   fc.record<RunContinueAsNew>({
     type: fc.constant("RunContinueAsNew" as const),
