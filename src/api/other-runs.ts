@@ -21,6 +21,11 @@ export interface ChildOptions extends Omit<InnerStartOptions, "ifRunning" | "ifC
    */
   parentClosePolicy?: "terminate" | "cancel" | "abandon" | undefined;
   /**
+   * Whether the child belongs to the next run when this one continues as new. `parentClosePolicy` then
+   * applies when the last run ends. @defaultValue false: continuing as new is an end like any other
+   */
+  keepOnContinueAsNew?: boolean | undefined;
+  /**
    * What a cancellation of this run, or of the scope of the call, does to the child. `wait`: the child
    * is asked to end itself, and waited for while it cleans up. `try`: it is asked, and not waited for.
    * `abandon`: it is not even asked. @defaultValue "wait"

@@ -5,7 +5,7 @@ import { RaftworkError } from "./base.ts";
 const NAMED_MAX = 10;
 
 /**
- * A run cannot be forked from this place: a child was open there that has not told its end, or there
+ * A run cannot be forked from this place: it is still running and a child of it is open, or there
  * are more events to copy than one fork takes. Another place may do.
  */
 export class ForkRefusedError extends RaftworkError {

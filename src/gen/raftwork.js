@@ -5158,7 +5158,8 @@ export const raftwork = $root.raftwork = (() => {
          * @property {raftwork.RunFork.$Properties|null} [runFork] Command runFork
          * @property {raftwork.QueueSet.$Properties|null} [queueSet] Command queueSet
          * @property {raftwork.StreamWrite.$Properties|null} [streamWrite] Command streamWrite
-         * @property {"runStart"|"checkpoint"|"stepAttemptStarted"|"stepAttemptFailed"|"stepHeartbeat"|"timerSet"|"timerFired"|"timerCancelled"|"signal"|"promiseSettled"|"update"|"updateCompleted"|"sent"|"childEnded"|"cancel"|"terminate"|"pause"|"resume"|"runParked"|"runComplete"|"runFail"|"runContinueAsNew"|"retire"|"memberJoin"|"memberLeave"|"memberPublish"|"deliver"|"stepPlaced"|"send"|"runClosing"|"admit"|"attributesSet"|"runFork"|"queueSet"|"streamWrite"} [kind] Command kind
+         * @property {raftwork.ChildAdopt.$Properties|null} [childAdopt] Command childAdopt
+         * @property {"runStart"|"checkpoint"|"stepAttemptStarted"|"stepAttemptFailed"|"stepHeartbeat"|"timerSet"|"timerFired"|"timerCancelled"|"signal"|"promiseSettled"|"update"|"updateCompleted"|"sent"|"childEnded"|"cancel"|"terminate"|"pause"|"resume"|"runParked"|"runComplete"|"runFail"|"runContinueAsNew"|"retire"|"memberJoin"|"memberLeave"|"memberPublish"|"deliver"|"stepPlaced"|"send"|"runClosing"|"admit"|"attributesSet"|"runFork"|"queueSet"|"streamWrite"|"childAdopt"} [kind] Command kind
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -5208,9 +5209,10 @@ export const raftwork = $root.raftwork = (() => {
          *   runFork?: raftwork.RunFork.$Shape|null;
          *   queueSet?: raftwork.QueueSet.$Shape|null;
          *   streamWrite?: raftwork.StreamWrite.$Shape|null;
+         *   childAdopt?: raftwork.ChildAdopt.$Shape|null;
          *   $unknowns?: Array.<Uint8Array>;
          * } & (
-         *   ({ kind?: undefined; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "runStart"; runStart: raftwork.RunStart.$Shape; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "checkpoint"; runStart?: null; checkpoint: raftwork.Checkpoint.$Shape; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "stepAttemptStarted"; runStart?: null; checkpoint?: null; stepAttemptStarted: raftwork.StepAttemptStarted.$Shape; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "stepAttemptFailed"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed: raftwork.StepAttemptFailed.$Shape; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "stepHeartbeat"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat: raftwork.StepHeartbeat.$Shape; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "timerSet"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet: raftwork.TimerSet.$Shape; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "timerFired"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired: raftwork.TimerFired.$Shape; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "timerCancelled"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled: raftwork.TimerCancelled.$Shape; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "signal"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal: raftwork.Signal.$Shape; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "promiseSettled"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled: raftwork.PromiseSettled.$Shape; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "update"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update: raftwork.Update.$Shape; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "updateCompleted"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted: raftwork.UpdateCompleted.$Shape; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "sent"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent: raftwork.Sent.$Shape; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "childEnded"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded: raftwork.ChildEnded.$Shape; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "cancel"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel: raftwork.Cancel.$Shape; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "terminate"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate: raftwork.Terminate.$Shape; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "pause"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause: raftwork.Pause.$Shape; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "resume"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume: raftwork.Resume.$Shape; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "runParked"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked: raftwork.RunParked.$Shape; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "runComplete"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete: raftwork.RunComplete.$Shape; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "runFail"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail: raftwork.RunFail.$Shape; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "runContinueAsNew"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew: raftwork.RunContinueAsNew.$Shape; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "retire"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire: raftwork.Retire.$Shape; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "memberJoin"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin: raftwork.MemberJoin.$Shape; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "memberLeave"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave: raftwork.MemberLeave.$Shape; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "memberPublish"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish: raftwork.MemberPublish.$Shape; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "deliver"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver: raftwork.Deliver.$Shape; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "stepPlaced"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced: raftwork.StepPlaced.$Shape; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "send"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send: raftwork.Send.$Shape; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "runClosing"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing: raftwork.RunClosing.$Shape; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "admit"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit: raftwork.Admit.$Shape; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "attributesSet"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet: raftwork.AttributesSet.$Shape; runFork?: null; queueSet?: null; streamWrite?: null }|{ kind?: "runFork"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork: raftwork.RunFork.$Shape; queueSet?: null; streamWrite?: null }|{ kind?: "queueSet"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet: raftwork.QueueSet.$Shape; streamWrite?: null }|{ kind?: "streamWrite"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite: raftwork.StreamWrite.$Shape })
+         *   ({ kind?: undefined; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "runStart"; runStart: raftwork.RunStart.$Shape; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "checkpoint"; runStart?: null; checkpoint: raftwork.Checkpoint.$Shape; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "stepAttemptStarted"; runStart?: null; checkpoint?: null; stepAttemptStarted: raftwork.StepAttemptStarted.$Shape; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "stepAttemptFailed"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed: raftwork.StepAttemptFailed.$Shape; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "stepHeartbeat"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat: raftwork.StepHeartbeat.$Shape; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "timerSet"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet: raftwork.TimerSet.$Shape; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "timerFired"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired: raftwork.TimerFired.$Shape; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "timerCancelled"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled: raftwork.TimerCancelled.$Shape; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "signal"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal: raftwork.Signal.$Shape; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "promiseSettled"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled: raftwork.PromiseSettled.$Shape; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "update"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update: raftwork.Update.$Shape; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "updateCompleted"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted: raftwork.UpdateCompleted.$Shape; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "sent"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent: raftwork.Sent.$Shape; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "childEnded"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded: raftwork.ChildEnded.$Shape; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "cancel"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel: raftwork.Cancel.$Shape; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "terminate"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate: raftwork.Terminate.$Shape; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "pause"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause: raftwork.Pause.$Shape; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "resume"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume: raftwork.Resume.$Shape; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "runParked"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked: raftwork.RunParked.$Shape; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "runComplete"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete: raftwork.RunComplete.$Shape; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "runFail"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail: raftwork.RunFail.$Shape; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "runContinueAsNew"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew: raftwork.RunContinueAsNew.$Shape; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "retire"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire: raftwork.Retire.$Shape; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "memberJoin"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin: raftwork.MemberJoin.$Shape; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "memberLeave"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave: raftwork.MemberLeave.$Shape; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "memberPublish"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish: raftwork.MemberPublish.$Shape; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "deliver"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver: raftwork.Deliver.$Shape; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "stepPlaced"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced: raftwork.StepPlaced.$Shape; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "send"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send: raftwork.Send.$Shape; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "runClosing"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing: raftwork.RunClosing.$Shape; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "admit"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit: raftwork.Admit.$Shape; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "attributesSet"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet: raftwork.AttributesSet.$Shape; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "runFork"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork: raftwork.RunFork.$Shape; queueSet?: null; streamWrite?: null; childAdopt?: null }|{ kind?: "queueSet"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet: raftwork.QueueSet.$Shape; streamWrite?: null; childAdopt?: null }|{ kind?: "streamWrite"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite: raftwork.StreamWrite.$Shape; childAdopt?: null }|{ kind?: "childAdopt"; runStart?: null; checkpoint?: null; stepAttemptStarted?: null; stepAttemptFailed?: null; stepHeartbeat?: null; timerSet?: null; timerFired?: null; timerCancelled?: null; signal?: null; promiseSettled?: null; update?: null; updateCompleted?: null; sent?: null; childEnded?: null; cancel?: null; terminate?: null; pause?: null; resume?: null; runParked?: null; runComplete?: null; runFail?: null; runContinueAsNew?: null; retire?: null; memberJoin?: null; memberLeave?: null; memberPublish?: null; deliver?: null; stepPlaced?: null; send?: null; runClosing?: null; admit?: null; attributesSet?: null; runFork?: null; queueSet?: null; streamWrite?: null; childAdopt: raftwork.ChildAdopt.$Shape })
          * )} raftwork.Command.$Shape
          */
 
@@ -5509,17 +5511,25 @@ export const raftwork = $root.raftwork = (() => {
          */
         Command.prototype.streamWrite = null;
 
+        /**
+         * Command childAdopt.
+         * @member {raftwork.ChildAdopt.$Properties|null|undefined} childAdopt
+         * @memberof raftwork.Command
+         * @instance
+         */
+        Command.prototype.childAdopt = null;
+
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
 
         /**
          * Command kind.
-         * @member {"runStart"|"checkpoint"|"stepAttemptStarted"|"stepAttemptFailed"|"stepHeartbeat"|"timerSet"|"timerFired"|"timerCancelled"|"signal"|"promiseSettled"|"update"|"updateCompleted"|"sent"|"childEnded"|"cancel"|"terminate"|"pause"|"resume"|"runParked"|"runComplete"|"runFail"|"runContinueAsNew"|"retire"|"memberJoin"|"memberLeave"|"memberPublish"|"deliver"|"stepPlaced"|"send"|"runClosing"|"admit"|"attributesSet"|"runFork"|"queueSet"|"streamWrite"|undefined} kind
+         * @member {"runStart"|"checkpoint"|"stepAttemptStarted"|"stepAttemptFailed"|"stepHeartbeat"|"timerSet"|"timerFired"|"timerCancelled"|"signal"|"promiseSettled"|"update"|"updateCompleted"|"sent"|"childEnded"|"cancel"|"terminate"|"pause"|"resume"|"runParked"|"runComplete"|"runFail"|"runContinueAsNew"|"retire"|"memberJoin"|"memberLeave"|"memberPublish"|"deliver"|"stepPlaced"|"send"|"runClosing"|"admit"|"attributesSet"|"runFork"|"queueSet"|"streamWrite"|"childAdopt"|undefined} kind
          * @memberof raftwork.Command
          * @instance
          */
         $Object.defineProperty(Command.prototype, "kind", {
-            get: $util.oneOfGetter($oneOfFields = ["runStart", "checkpoint", "stepAttemptStarted", "stepAttemptFailed", "stepHeartbeat", "timerSet", "timerFired", "timerCancelled", "signal", "promiseSettled", "update", "updateCompleted", "sent", "childEnded", "cancel", "terminate", "pause", "resume", "runParked", "runComplete", "runFail", "runContinueAsNew", "retire", "memberJoin", "memberLeave", "memberPublish", "deliver", "stepPlaced", "send", "runClosing", "admit", "attributesSet", "runFork", "queueSet", "streamWrite"]),
+            get: $util.oneOfGetter($oneOfFields = ["runStart", "checkpoint", "stepAttemptStarted", "stepAttemptFailed", "stepHeartbeat", "timerSet", "timerFired", "timerCancelled", "signal", "promiseSettled", "update", "updateCompleted", "sent", "childEnded", "cancel", "terminate", "pause", "resume", "runParked", "runComplete", "runFail", "runContinueAsNew", "retire", "memberJoin", "memberLeave", "memberPublish", "deliver", "stepPlaced", "send", "runClosing", "admit", "attributesSet", "runFork", "queueSet", "streamWrite", "childAdopt"]),
             set: $util.oneOfSetter($oneOfFields)
         });
 
@@ -5609,6 +5619,8 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.QueueSet.encode(message.queueSet, writer.uint32(/* id 35, wireType 2 =*/282).fork(), _depth + 1).ldelim();
             if (message.streamWrite != null && $Object.hasOwnProperty.call(message, "streamWrite"))
                 $root.raftwork.StreamWrite.encode(message.streamWrite, writer.uint32(/* id 36, wireType 2 =*/290).fork(), _depth + 1).ldelim();
+            if (message.childAdopt != null && $Object.hasOwnProperty.call(message, "childAdopt"))
+                $root.raftwork.ChildAdopt.encode(message.childAdopt, writer.uint32(/* id 37, wireType 2 =*/298).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -5896,6 +5908,13 @@ export const raftwork = $root.raftwork = (() => {
                             break;
                         message.streamWrite = $root.raftwork.StreamWrite.decode(reader, reader.size(), $undefined, _depth + 1, message.streamWrite);
                         message.kind = "streamWrite";
+                        continue;
+                    }
+                case 37: {
+                        if (wireType !== 2)
+                            break;
+                        message.childAdopt = $root.raftwork.ChildAdopt.decode(reader, reader.size(), $undefined, _depth + 1, message.childAdopt);
+                        message.kind = "childAdopt";
                         continue;
                     }
                 }
@@ -7594,6 +7613,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {Uint8Array|null} [runId] ForkOrigin runId
          * @property {number|null} [copiedThrough] ForkOrigin copiedThrough
          * @property {Array.<raftwork.EarlierDice.$Properties>|null} [dice] ForkOrigin dice
+         * @property {boolean|null} [keepsIds] ForkOrigin keepsIds
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -7667,6 +7687,14 @@ export const raftwork = $root.raftwork = (() => {
         ForkOrigin.prototype.dice = $util.emptyArray;
 
         /**
+         * ForkOrigin keepsIds.
+         * @member {boolean} keepsIds
+         * @memberof raftwork.ForkOrigin
+         * @instance
+         */
+        ForkOrigin.prototype.keepsIds = false;
+
+        /**
          * Encodes the specified ForkOrigin message. Does not implicitly {@link raftwork.ForkOrigin.verify|verify} messages.
          * @function encode
          * @memberof raftwork.ForkOrigin
@@ -7693,6 +7721,8 @@ export const raftwork = $root.raftwork = (() => {
             if (message.dice != null && message.dice.length)
                 for (let i = 0; i < message.dice.length; ++i)
                     $root.raftwork.EarlierDice.encode(message.dice[i], writer.uint32(/* id 5, wireType 2 =*/42).fork(), _depth + 1).ldelim();
+            if (message.keepsIds != null && $Object.hasOwnProperty.call(message, "keepsIds") && message.keepsIds !== false)
+                writer.uint32(/* id 6, wireType 0 =*/48).bool(message.keepsIds);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7779,6 +7809,15 @@ export const raftwork = $root.raftwork = (() => {
                         if (!(message.dice && message.dice.length))
                             message.dice = [];
                         message.dice.push($root.raftwork.EarlierDice.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.keepsIds = value;
+                        else
+                            delete message.keepsIds;
                         continue;
                     }
                 }
@@ -11934,6 +11973,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {string|null} [key] Send key
          * @property {Uint8Array|null} [call] Send call
          * @property {raftwork.ChildPolicy.$Properties|null} [child] Send child
+         * @property {boolean|null} [keepsChild] Send keepsChild
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -12006,6 +12046,14 @@ export const raftwork = $root.raftwork = (() => {
         Send.prototype.child = null;
 
         /**
+         * Send keepsChild.
+         * @member {boolean} keepsChild
+         * @memberof raftwork.Send
+         * @instance
+         */
+        Send.prototype.keepsChild = false;
+
+        /**
          * Encodes the specified Send message. Does not implicitly {@link raftwork.Send.verify|verify} messages.
          * @function encode
          * @memberof raftwork.Send
@@ -12031,6 +12079,8 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 2 =*/34).bytes(message.call);
             if (message.child != null && $Object.hasOwnProperty.call(message, "child"))
                 $root.raftwork.ChildPolicy.encode(message.child, writer.uint32(/* id 5, wireType 2 =*/42).fork(), _depth + 1).ldelim();
+            if (message.keepsChild != null && $Object.hasOwnProperty.call(message, "keepsChild") && message.keepsChild !== false)
+                writer.uint32(/* id 6, wireType 0 =*/48).bool(message.keepsChild);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -12117,6 +12167,15 @@ export const raftwork = $root.raftwork = (() => {
                         message.child = $root.raftwork.ChildPolicy.decode(reader, reader.size(), $undefined, _depth + 1, message.child);
                         continue;
                     }
+                case 6: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.keepsChild = value;
+                        else
+                            delete message.keepsChild;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -12144,6 +12203,7 @@ export const raftwork = $root.raftwork = (() => {
          * @typedef {Object} raftwork.ChildPolicy.$Properties
          * @property {number|null} [onClose] ChildPolicy onClose
          * @property {number|null} [onCancel] ChildPolicy onCancel
+         * @property {boolean|null} [keepOnContinueAsNew] ChildPolicy keepOnContinueAsNew
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -12192,6 +12252,14 @@ export const raftwork = $root.raftwork = (() => {
         ChildPolicy.prototype.onCancel = 0;
 
         /**
+         * ChildPolicy keepOnContinueAsNew.
+         * @member {boolean} keepOnContinueAsNew
+         * @memberof raftwork.ChildPolicy
+         * @instance
+         */
+        ChildPolicy.prototype.keepOnContinueAsNew = false;
+
+        /**
          * Encodes the specified ChildPolicy message. Does not implicitly {@link raftwork.ChildPolicy.verify|verify} messages.
          * @function encode
          * @memberof raftwork.ChildPolicy
@@ -12211,6 +12279,8 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 1, wireType 0 =*/8).uint32(message.onClose);
             if (message.onCancel != null && $Object.hasOwnProperty.call(message, "onCancel") && message.onCancel !== 0)
                 writer.uint32(/* id 2, wireType 0 =*/16).uint32(message.onCancel);
+            if (message.keepOnContinueAsNew != null && $Object.hasOwnProperty.call(message, "keepOnContinueAsNew") && message.keepOnContinueAsNew !== false)
+                writer.uint32(/* id 3, wireType 0 =*/24).bool(message.keepOnContinueAsNew);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -12273,6 +12343,15 @@ export const raftwork = $root.raftwork = (() => {
                             delete message.onCancel;
                         continue;
                     }
+                case 3: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.keepOnContinueAsNew = value;
+                        else
+                            delete message.keepOnContinueAsNew;
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -12291,6 +12370,256 @@ export const raftwork = $root.raftwork = (() => {
         };
 
         return ChildPolicy;
+    })();
+
+    raftwork.ChildAdopt = (function() {
+
+        /**
+         * Properties of a ChildAdopt.
+         * @typedef {Object} raftwork.ChildAdopt.$Properties
+         * @property {string|null} [workflowId] ChildAdopt workflowId
+         * @property {Uint8Array|null} [runId] ChildAdopt runId
+         * @property {string|null} [key] ChildAdopt key
+         * @property {string|null} [childWorkflowId] ChildAdopt childWorkflowId
+         * @property {number|null} [childRunNumber] ChildAdopt childRunNumber
+         * @property {raftwork.ChildPolicy.$Properties|null} [policy] ChildAdopt policy
+         * @property {raftwork.RunStart.$Properties|null} [restart] ChildAdopt restart
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a ChildAdopt.
+         * @memberof raftwork
+         * @interface IChildAdopt
+         * @augments raftwork.ChildAdopt.$Properties
+         * @deprecated Use raftwork.ChildAdopt.$Properties instead.
+         */
+
+        /**
+         * Shape of a ChildAdopt.
+         * @typedef {raftwork.ChildAdopt.$Properties} raftwork.ChildAdopt.$Shape
+         */
+
+        /**
+         * Constructs a new ChildAdopt.
+         * @memberof raftwork
+         * @classdesc Represents a ChildAdopt.
+         * @constructor
+         * @param {raftwork.ChildAdopt.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const ChildAdopt = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * ChildAdopt workflowId.
+         * @member {string} workflowId
+         * @memberof raftwork.ChildAdopt
+         * @instance
+         */
+        ChildAdopt.prototype.workflowId = "";
+
+        /**
+         * ChildAdopt runId.
+         * @member {Uint8Array} runId
+         * @memberof raftwork.ChildAdopt
+         * @instance
+         */
+        ChildAdopt.prototype.runId = $util.newBuffer([]);
+
+        /**
+         * ChildAdopt key.
+         * @member {string} key
+         * @memberof raftwork.ChildAdopt
+         * @instance
+         */
+        ChildAdopt.prototype.key = "";
+
+        /**
+         * ChildAdopt childWorkflowId.
+         * @member {string} childWorkflowId
+         * @memberof raftwork.ChildAdopt
+         * @instance
+         */
+        ChildAdopt.prototype.childWorkflowId = "";
+
+        /**
+         * ChildAdopt childRunNumber.
+         * @member {number} childRunNumber
+         * @memberof raftwork.ChildAdopt
+         * @instance
+         */
+        ChildAdopt.prototype.childRunNumber = $util.Long ? $util.Long.fromBits(0,0,true) : 0;
+
+        /**
+         * ChildAdopt policy.
+         * @member {raftwork.ChildPolicy.$Properties|null|undefined} policy
+         * @memberof raftwork.ChildAdopt
+         * @instance
+         */
+        ChildAdopt.prototype.policy = null;
+
+        /**
+         * ChildAdopt restart.
+         * @member {raftwork.RunStart.$Properties|null|undefined} restart
+         * @memberof raftwork.ChildAdopt
+         * @instance
+         */
+        ChildAdopt.prototype.restart = null;
+
+        /**
+         * Encodes the specified ChildAdopt message. Does not implicitly {@link raftwork.ChildAdopt.verify|verify} messages.
+         * @function encode
+         * @memberof raftwork.ChildAdopt
+         * @static
+         * @param {raftwork.ChildAdopt.$Properties} message ChildAdopt message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        ChildAdopt.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.workflowId != null && $Object.hasOwnProperty.call(message, "workflowId") && message.workflowId !== "")
+                writer.uint32(/* id 1, wireType 2 =*/10).string(message.workflowId);
+            if (message.runId != null && $Object.hasOwnProperty.call(message, "runId") && message.runId.length)
+                writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.runId);
+            if (message.key != null && $Object.hasOwnProperty.call(message, "key") && message.key !== "")
+                writer.uint32(/* id 3, wireType 2 =*/26).string(message.key);
+            if (message.childWorkflowId != null && $Object.hasOwnProperty.call(message, "childWorkflowId") && message.childWorkflowId !== "")
+                writer.uint32(/* id 4, wireType 2 =*/34).string(message.childWorkflowId);
+            if (message.childRunNumber != null && $Object.hasOwnProperty.call(message, "childRunNumber") && (typeof message.childRunNumber === "object" ? message.childRunNumber.low || message.childRunNumber.high : message.childRunNumber !== 0))
+                writer.uint32(/* id 5, wireType 0 =*/40).uint64(message.childRunNumber);
+            if (message.policy != null && $Object.hasOwnProperty.call(message, "policy"))
+                $root.raftwork.ChildPolicy.encode(message.policy, writer.uint32(/* id 6, wireType 2 =*/50).fork(), _depth + 1).ldelim();
+            if (message.restart != null && $Object.hasOwnProperty.call(message, "restart"))
+                $root.raftwork.RunStart.encode(message.restart, writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a ChildAdopt message from the specified reader or buffer.
+         * @function decode
+         * @memberof raftwork.ChildAdopt
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {raftwork.ChildAdopt & raftwork.ChildAdopt.$Shape} ChildAdopt
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        ChildAdopt.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.raftwork.ChildAdopt();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.workflowId = value;
+                        else
+                            delete message.workflowId;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.runId = value;
+                        else
+                            delete message.runId;
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.key = value;
+                        else
+                            delete message.key;
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.childWorkflowId = value;
+                        else
+                            delete message.childWorkflowId;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 0)
+                            break;
+                        if (typeof (value = reader.uint64()) === "object" ? value.low || value.high : value !== 0)
+                            message.childRunNumber = value;
+                        else
+                            delete message.childRunNumber;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        message.policy = $root.raftwork.ChildPolicy.decode(reader, reader.size(), $undefined, _depth + 1, message.policy);
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        message.restart = $root.raftwork.RunStart.decode(reader, reader.size(), $undefined, _depth + 1, message.restart);
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return ChildAdopt;
     })();
 
     raftwork.Sent = (function() {
@@ -14141,6 +14470,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {raftwork.RunStart.$Properties|null} [start] RunFork start
          * @property {Array.<raftwork.SeqRange.$Properties>|null} [kept] RunFork kept
          * @property {raftwork.Place.$Properties|null} [place] RunFork place
+         * @property {Array.<string>|null} [openChildren] RunFork openChildren
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -14167,6 +14497,7 @@ export const raftwork = $root.raftwork = (() => {
          */
         const RunFork = function (properties) {
             this.kept = [];
+            this.openChildren = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -14198,6 +14529,14 @@ export const raftwork = $root.raftwork = (() => {
         RunFork.prototype.place = null;
 
         /**
+         * RunFork openChildren.
+         * @member {Array.<string>} openChildren
+         * @memberof raftwork.RunFork
+         * @instance
+         */
+        RunFork.prototype.openChildren = $util.emptyArray;
+
+        /**
          * Encodes the specified RunFork message. Does not implicitly {@link raftwork.RunFork.verify|verify} messages.
          * @function encode
          * @memberof raftwork.RunFork
@@ -14220,6 +14559,9 @@ export const raftwork = $root.raftwork = (() => {
                     $root.raftwork.SeqRange.encode(message.kept[i], writer.uint32(/* id 2, wireType 2 =*/18).fork(), _depth + 1).ldelim();
             if (message.place != null && $Object.hasOwnProperty.call(message, "place"))
                 $root.raftwork.Place.encode(message.place, writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
+            if (message.openChildren != null && message.openChildren.length)
+                for (let i = 0; i < message.openChildren.length; ++i)
+                    writer.uint32(/* id 4, wireType 2 =*/34).string(message.openChildren[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -14282,6 +14624,14 @@ export const raftwork = $root.raftwork = (() => {
                         if (wireType !== 2)
                             break;
                         message.place = $root.raftwork.Place.decode(reader, reader.size(), $undefined, _depth + 1, message.place);
+                        continue;
+                    }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.openChildren && message.openChildren.length))
+                            message.openChildren = [];
+                        message.openChildren.push(reader.stringVerify());
                         continue;
                     }
                 }

@@ -5,7 +5,7 @@
  * parent are in one entry of the log, so nobody has to be told later. What a parent does to its children when it ends is work without a
  * bound: that goes into the outbox.
  */
-import { type ChildEnded, type ParentRef } from "../model/command.ts";
+import { type ChildEnded, INHERITED_CHILD_PREFIX, type ParentRef } from "../model/command.ts";
 import type { RunStatusWord } from "../model/history-event.ts";
 import { decodeParent, encodeOutbox, encodeParent } from "../model/link-codec.ts";
 import { outboxKey, parentKey } from "../model/link-keys.ts";
@@ -16,13 +16,47 @@ import { readValue } from "../model/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
-import { removePending } from "./operations.ts";
-import { appendEvent, type Entry, entryOf } from "./run-events.ts";
+import { awaitChild, removePending } from "./operations.ts";
+import { appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
 
 /** Notes who waits for the end of a run that begins. Its record is written afterwards. */
 export function linkToParent(run: MachineRun, parent: ParentRef, changes: BatchChanges): void {
   run.becomes("hasParent");
   changes.putReadable(parentKey(run), encodeParent(parent));
+}
+
+/** The operation that waits for the end of a run; undefined if there is none. */
+export function parentOf(run: RunName, changes: BatchChanges): ParentRef | undefined {
+  return readValue(changes, parentKey(run), decodeParent);
+}
+
+/** Makes an active run, which has a parent, the child of an operation of another run. */
+export function moveChild(
+  child: MachineRun,
+  { parent, key, policy }: { parent: MachineRun; key: string; policy: ChildRecord["policy"] },
+  changes: BatchChanges,
+): void {
+  const { workflowId, runId, runNumber } = parent;
+  linkToParent(child, { workflowId, runId, runNumber, key }, changes);
+  child.becomes("changedParent");
+  putRunRecord(child, changes);
+  const record = { workflowId: child.workflowId, runNumber: child.runNumber, policy };
+  awaitChild(parent, { key, child: record }, changes);
+}
+
+/** Gives the children with `keepOnContinueAsNew` to the run that their parent continues as. */
+export function inheritChildren(
+  { from, to }: { readonly from: MachineRun; readonly to: MachineRun },
+  changes: BatchChanges,
+): void {
+  for (const { child } of from.pendingOperations()) {
+    if (child?.policy.keepOnContinueAsNew !== true) continue;
+    const active = changes.runs.get(child.workflowId);
+    if (active?.is("hasParent") !== true) continue;
+    // The next run's function counts its own children from 0 again.
+    const key = INHERITED_CHILD_PREFIX + child.workflowId;
+    moveChild(active, { parent: to, key, policy: child.policy }, changes);
+  }
 }
 
 /** A run with a parent has ended: the next event of the parent says how. One that continues as new has not: its next run is linked. */
@@ -31,30 +65,36 @@ export function tellParent(
   { status, ...last }: Entry & { status: RunStatusWord },
   changes: BatchChanges,
 ): void {
-  const key = parentKey(run);
-  const link = readValue(changes, key, decodeParent);
+  const link = parentOf(run, changes);
   invariant(link !== undefined, () => `${run.workflowId} has a parent, and no row says which`);
-  changes.removeReadable(key);
+  changes.removeReadable(parentKey(run));
   if (status === "continuedAsNew") return;
   const parent = changes.runs.get(link.workflowId);
   if (parent?.hasRunId(link.runId) !== true) return;
-  const event: ChildEnded = {
-    type: "ChildEnded",
-    workflowId: link.workflowId,
-    runId: link.runId,
-    key: link.key,
-    status,
-    end: commandOf(last.record, last.commandBytes),
-  };
-  appendEvent(parent, entryOf(event, changes.machineTime), changes);
-  removePending(parent, link.key, changes);
+  const end = commandOf(last.record, last.commandBytes);
+  settleChild(parent, { key: link.key, status, end }, changes);
+}
+
+/** Ends the operation of a child. An inherited child adds no event: the function of its parent has no handle on it. */
+export function settleChild(
+  parent: MachineRun,
+  ending: Pick<ChildEnded, "key" | "status" | "end">,
+  changes: BatchChanges,
+): void {
+  if (!ending.key.startsWith(INHERITED_CHILD_PREFIX)) {
+    const { workflowId, runId } = parent;
+    const event: ChildEnded = { type: "ChildEnded", workflowId, runId, ...ending };
+    appendEvent(parent, entryOf(event, changes.machineTime), changes);
+  }
+  removePending(parent, ending.key, changes);
 }
 
 /** A run ends: what becomes of its children is written down, to be done by a Deliver. */
-export function leaveChildren(run: MachineRun, changes: BatchChanges): void {
+export function leaveChildren(run: MachineRun, status: RunStatusWord, changes: BatchChanges): void {
   let isAny = false;
   for (const { key, child } of run.pendingOperations()) {
     if (child === undefined || child.policy.onClose === "abandon") continue;
+    if (status === "continuedAsNew" && child.policy.keepOnContinueAsNew === true) continue;
     changes.putReadable(outboxKey(run, key), encodeOutbox(closingCall(run, child)));
     isAny = true;
   }
@@ -75,4 +115,14 @@ function closingCall(
     follow: true,
     reason: `its parent ${parent.workflowId} has ended`,
   };
+}
+
+/** Reason of the Cancel that a child is sent when the scope of its start is cancelled. */
+export function cancelledWith(parentId: string): string {
+  return `cancelled with ${parentId}`;
+}
+
+/** True for the reasons with which the end of a parent, or its cancellation, ends a child. */
+export function isReasonOfParent(reason: string): boolean {
+  return /^(?:its parent .+ has ended|cancelled with .+)$/su.test(reason);
 }

@@ -13,6 +13,7 @@ import type { MachineRun } from "./active-runs.ts";
 import { attributesOf } from "./attributes.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import { takeCancel } from "./calls.ts";
+import { inheritChildren, parentOf } from "./children.ts";
 import type { CommandResult } from "./effects.ts";
 import { pause } from "./pauses.ts";
 import { keepPlace } from "./places.ts";
@@ -37,14 +38,16 @@ export function continueAsNew(
   // Before the end: it may pack these rows into one.
   const carried = carriedEvents(run, command, changes);
   const paused = run.pauseSeq === null ? null : eventAt(run, run.pauseSeq, changes);
+  const parent = run.is("changedParent") ? parentOf(run, changes) : command.start.parent;
   endRun(run, { ...entry, status: "continuedAsNew" }, changes);
   const { chainFrom = runNumber, ...head } = readHead(changes, workflowId);
   // As they are now, which its leader need not have known.
   const attributes = attributesOf(changes, run);
   const searchable = attributes.length === 0 ? undefined : attributes;
-  const start = entryOf({ ...command.start, workflowId, searchable }, changes.machineTime);
+  const start = entryOf({ ...command.start, workflowId, searchable, parent }, changes.machineTime);
   const next = startRun(start, { ...head, chainFrom }, changes);
   keepPlace({ from: run, to: next }, changes);
+  inheritChildren({ from: run, to: next }, changes);
   for (const event of carried) {
     moveRequest(event.command, { from: run, to: next }, changes);
     const { command: sent } = event;

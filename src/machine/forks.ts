@@ -7,6 +7,7 @@
  */
 import { type Resume, type RunFork, type StepAttemptFailed } from "../model/command.ts";
 import type { HistoryRecord } from "../model/history-record.ts";
+import { isChildKey } from "../model/operation-key.ts";
 import {
   decodeHistoryRecord,
   decodeRequestRecord,
@@ -20,7 +21,7 @@ import type { MachineRun } from "./active-runs.ts";
 import { changeAttributes } from "./attributes.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
-import { keepSettled, takeOverAttempts } from "./operations.ts";
+import { awaitChild, keepSettled, takeOverAttempts } from "./operations.ts";
 import { forgetRequest, holdRequest, moveRequest, putRequest, requestResult } from "./requests.ts";
 import { copyOf, type Entry, entryOf, putRunRecord, recordEvent } from "./run-events.ts";
 import { findRun, type RunView, readHead } from "./run-view.ts";
@@ -97,7 +98,7 @@ class Fork {
   /** Makes the run. `head` is that of its workflow id before. */
   begin(head: { readonly runNumber: number; readonly runsKept: number }): MachineRun {
     const changes = this.#changes;
-    const { start, kept, place } = this.#command;
+    const { start, kept, place, openChildren = [] } = this.#command;
     const { copiedThrough } = start.forkedFrom;
     const copied: Entry[] = [];
     for (let seq = 1; seq <= copiedThrough; seq += 1) copied.push(copyOf(this.#recordOf(seq)));
@@ -118,6 +119,11 @@ class Fork {
         const event = copyOf({ command, machineTime: changes.machineTime });
         if (isKept(event)) recordEvent(run, this.#taken(run, event), changes);
       }
+    }
+    for (const key of openChildren) {
+      if (!isChildKey(key) || run.pending(key) !== undefined) continue;
+      run.becomes("adoptsChildren");
+      awaitChild(run, { key, child: undefined }, changes);
     }
     putRunRecord(run, changes);
     return run;
@@ -196,7 +202,7 @@ class Fork {
 }
 
 /** Reads a history by seq, also that of a run that has ended in this very batch. */
-function recordsOf(source: RunView, changes: BatchChanges): (seq: number) => HistoryRecord {
+export function recordsOf(source: RunView, changes: BatchChanges): (seq: number) => HistoryRecord {
   const active = changes.runs.get(source.workflowId);
   const tail = active?.runNumber === source.runNumber ? active.tail : null;
   const isNew = source.closedAt === changes.machineTime;

@@ -36,10 +36,10 @@ type StoredDetails = Pick<OperationRecord, "failure" | "lastHeartbeat">;
 
 const NO_DETAILS: StoredDetails = Object.freeze({ failure: null, lastHeartbeat: null });
 
-/** The operation of a child stays until that has ended. */
+/** The operation of a child stays until that has ended. Without `child`, it is that of a fork which has not adopted the child yet. */
 export function awaitChild(
   run: MachineRun,
-  { key, child }: { readonly key: string; readonly child: ChildRecord },
+  { key, child }: { readonly key: string; readonly child: ChildRecord | undefined },
   changes: BatchChanges,
 ): void {
   const operation = { key, deadline: null, attempt: 0, progress: null, child };

@@ -16,6 +16,7 @@ import {
 } from "../model/command.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
+import { adoptChild } from "./adoption.ts";
 import { setAttributes } from "./attributes.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import { continueAsNew } from "./continuing.ts";
@@ -87,6 +88,8 @@ export function applyToRun(
       return writeStreams(run, command, changes);
     case "Send":
       return applySend(run, command, changes);
+    case "ChildAdopt":
+      return adoptChild(run, command, changes);
     case "Sent":
     case "ChildEnded":
       // Apply writes them itself: nobody proposes one.

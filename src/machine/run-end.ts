@@ -28,7 +28,7 @@ export function endRun(
 ): void {
   const event = recordEvent(run, entry, changes);
   run.pauseSeq = null;
-  leaveChildren(run, changes);
+  leaveChildren(run, status, changes);
   for (const operation of run.pendingOperations()) removeRows(run, operation, changes);
   const { startedAt, historyBytes } = run;
   const closedAt = changes.machineTime;

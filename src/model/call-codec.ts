@@ -191,8 +191,8 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
   );
 }
 
-function originToWire({ dice, ...origin }: ForkOrigin): raftwork.ForkOrigin.$Properties {
-  return { ...origin, dice: [...dice] };
+function originToWire({ dice, keepsIds, ...origin }: ForkOrigin): raftwork.ForkOrigin.$Properties {
+  return { ...origin, dice: [...dice], keepsIds: keepsIds === true ? true : null };
 }
 
 function originFromWire(wire: raftwork.ForkOrigin.$Properties): ForkOrigin {
@@ -204,6 +204,7 @@ function originFromWire(wire: raftwork.ForkOrigin.$Properties): ForkOrigin {
       before: uint64(before, "EarlierDice.before"),
       runId: id(runId, "EarlierDice.runId"),
     })),
+    ...(flag(wire.keepsIds, "ForkOrigin.keepsIds") ? { keepsIds: true } : null),
   };
 }
 

@@ -72,6 +72,8 @@ export interface ForkOrigin extends RunRef {
   readonly copiedThrough: number;
   /** Whose dice the function was given when the copied events were made, in the order of `before`. */
   readonly dice: readonly EarlierDice[];
+  /** Runs that the copied events started keep their generated workflow ids. @defaultValue false, in forks of level 2 */
+  readonly keepsIds?: boolean | undefined;
 }
 
 /** Until the function consumes the event `before` its dice are those of this run. */
@@ -88,6 +90,8 @@ export interface RunFork extends Pick<RunStart, "workflowId" | "requestId"> {
   readonly kept: readonly SeqRange[];
   /** The run waits in this queue after the copied events, until an Admit. @defaultValue it resumes at once */
   readonly place?: Place | undefined;
+  /** Keys of children that the copied events started and whose end is not kept. Each is pending until a ChildAdopt. @defaultValue none */
+  readonly openChildren?: readonly string[] | undefined;
 }
 
 /** An operation of a run that waits for the end of another one. */

@@ -15,6 +15,8 @@ export const COMMAND_LEVELS: ReadonlyMap<number, number> = new Map([
   // 10 PromiseSettled to 14 ChildEnded, 17 Pause, 18 Resume, 22 RunContinueAsNew, 27 Deliver, 28 StepPlaced, 30 Send, 31 RunClosing,
   // 32 Admit, 33 AttributesSet, 34 RunFork, 35 QueueSet, 36 StreamWrite.
   ...inLevel(2, [10, 11, 12, 13, 14, 17, 18, 22, 27, 28, 30, 31, 32, 33, 34, 35, 36]),
+  // 37 ChildAdopt.
+  ...inLevel(3, [37]),
 ]);
 
 function inLevel(level: number, numbers: readonly number[]): [number, number][] {
@@ -72,8 +74,16 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   [21, new Map([[6, 2]])],
   // Retire: held.
   [23, new Map([[4, 2]])],
-  // RunFork: place.
-  [34, new Map([[3, 3]])],
+  // Send: keeps_child.
+  [30, new Map([[6, 3]])],
+  // RunFork: place, open_children.
+  [
+    34,
+    new Map([
+      [3, 3],
+      [4, 3],
+    ]),
+  ],
 ]);
 
 /** What a node knows of levels: this version's, unless a test pretends another one. */
@@ -93,7 +103,7 @@ export const COMMAND_LEVEL: number = Math.max(
 export const FIRST_COMMAND_LEVEL = 1;
 
 /**
- * Level of `RunStart.formerPlace` and the other fields of a start that are nested in a fork or a continuation. `levelOfCommand` does
+ * Level of `RunStart.formerPlace` and `ForkOrigin.keepsIds`, which are nested in a fork or a continuation. `levelOfCommand` does
  * not read nested messages, so the proposer must leave them out below this level.
  */
 export const NESTED_START_LEVEL = 3;

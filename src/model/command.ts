@@ -35,7 +35,7 @@ import type {
   TimerSet,
   UpdateCompleted,
 } from "./run-commands.ts";
-import type { ChildEnded, Deliver, Send, Sent } from "./run-links.ts";
+import type { ChildAdopt, ChildEnded, Deliver, Send, Sent } from "./run-links.ts";
 import type { StreamWrite } from "./stream-commands.ts";
 
 export type * from "./call-commands.ts";
@@ -130,6 +130,7 @@ export type Command =
   | Send
   | Sent
   | ChildEnded
+  | ChildAdopt
   | Deliver
   | Admit
   | QueueSet
@@ -142,3 +143,5 @@ export const TIMEOUT_KEY = "$timeout";
 export const START_KEY = "$start";
 /** Operation of the run itself: it has a place in its queue. No operation's key can be this. */
 export const PLACE_KEY = "$place";
+/** Prefix of the key of a child that a run inherited by continuing as new; the child's workflow id follows. No operation's key has it. */
+export const INHERITED_CHILD_PREFIX = "$child:";

@@ -1,7 +1,8 @@
 /** Links between runs, to bytes and back. */
 import { raftwork } from "../gen/raftwork.js";
-import { CALL_FORMS, parentFromWire } from "./call-codec.ts";
+import { CALL_FORMS, parentFromWire, startFromWire, startToWire } from "./call-codec.ts";
 import type {
+  ChildAdopt,
   ChildEnded,
   ChildPolicy,
   Deliver,
@@ -21,13 +22,13 @@ import {
   refFromWire,
 } from "./command-form.ts";
 import { DELIVER_ROWS_MAX } from "./limits.ts";
-import { bytes, choice, decodeWith, malformed, name, text, uint32, uint64 } from "./wire.ts";
+import { bytes, choice, decodeWith, flag, malformed, name, text, uint32, uint64 } from "./wire.ts";
 
 const ON_CLOSE: readonly ChildPolicy["onClose"][] = ["terminate", "cancel", "abandon"];
 const ON_CANCEL: readonly ChildPolicy["onCancel"][] = ["wait", "try", "abandon"];
 
 /** By type. */
-export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | Deliver> = {
+export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver> = {
   Sent: commandForm(13, "sent", {
     message: raftwork.Sent,
     toWire: ({ outcome, status, existing, full, ...rest }: Sent) => ({
@@ -53,6 +54,27 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | Deliver> = {
       end: bytes(wire.end, "ChildEnded.end"),
     }),
   }),
+  ChildAdopt: commandForm(37, "childAdopt", {
+    message: raftwork.ChildAdopt,
+    toWire: ({ child, restart, ...rest }: ChildAdopt) => ({
+      ...rest,
+      childWorkflowId: child.workflowId,
+      childRunNumber: child.runNumber,
+      policy: childPolicyToWire(child.policy),
+      restart: restart === null ? null : startToWire(restart),
+    }),
+    fromWire: (wire): ChildAdopt => ({
+      type: "ChildAdopt",
+      ...refFromWire(wire, "ChildAdopt"),
+      key: keyFromWire(wire.key, "ChildAdopt.key"),
+      child: {
+        workflowId: name(wire.childWorkflowId, "ChildAdopt.childWorkflowId"),
+        runNumber: uint64(wire.childRunNumber, "ChildAdopt.childRunNumber"),
+        policy: childPolicyFromWire(wire.policy ?? {}),
+      },
+      restart: wire.restart ? startFromWire(wire.restart) : null,
+    }),
+  }),
   Deliver: commandForm(27, "deliver", {
     message: raftwork.Deliver,
     toWire: ({ rows }: Deliver) => ({ rows: [...rows] }),
@@ -63,14 +85,15 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | Deliver> = {
     toWire: ({ child, call, ...rest }: Send) => ({
       ...rest,
       call: encodeCall(call),
-      child: child === null ? null : childPolicyToWire(child),
+      child: child === null ? null : { ...childPolicyToWire(child), keepOnContinueAsNew: null },
+      keepsChild: child?.keepOnContinueAsNew === true ? true : null,
     }),
     fromWire: (wire): Send => ({
       type: "Send",
       ...refFromWire(wire, "Send"),
       key: keyFromWire(wire.key, "Send.key"),
       call: decodeSentCall(bytes(wire.call, "Send.call")),
-      child: wire.child ? childPolicyFromWire(wire.child) : null,
+      child: wire.child ? childPolicyFromWire(wire.child, wire.keepsChild) : null,
     }),
   }),
 };
@@ -102,15 +125,24 @@ function decodeSentCall(encoded: Uint8Array): SentCall {
 export function childPolicyToWire({
   onClose,
   onCancel,
+  keepOnContinueAsNew,
 }: ChildPolicy): raftwork.ChildPolicy.$Properties {
-  return { onClose: ON_CLOSE.indexOf(onClose), onCancel: ON_CANCEL.indexOf(onCancel) };
+  return {
+    onClose: ON_CLOSE.indexOf(onClose),
+    onCancel: ON_CANCEL.indexOf(onCancel),
+    keepOnContinueAsNew: keepOnContinueAsNew === true ? true : null,
+  };
 }
 
 /** Reads a policy. @throws {MalformedBytesError} when it is none. */
-export function childPolicyFromWire(wire: raftwork.ChildPolicy.$Properties): ChildPolicy {
+export function childPolicyFromWire(
+  wire: raftwork.ChildPolicy.$Properties,
+  keeps: unknown = wire.keepOnContinueAsNew,
+): ChildPolicy {
   return {
     onClose: choice(ON_CLOSE, wire.onClose, "ChildPolicy.onClose"),
     onCancel: choice(ON_CANCEL, wire.onCancel, "ChildPolicy.onCancel"),
+    ...(flag(keeps, "ChildPolicy.keepOnContinueAsNew") ? { keepOnContinueAsNew: true } : null),
   };
 }
 

@@ -101,6 +101,11 @@ export function isPromiseKey(key: string): boolean {
   return key.startsWith("promise:", key.lastIndexOf("/") + 1);
 }
 
+/** True for the key of a child. */
+export function isChildKey(key: string): boolean {
+  return key.startsWith("child:", key.lastIndexOf("/") + 1);
+}
+
 /** Takes a key apart. @throws {MalformedBytesError} when it is none that `operationKey` gives. */
 export function parseOperationKey(key: string): ParsedOperationKey {
   const segments = key.split("/");

@@ -16,6 +16,10 @@ export const RUN_FLAGS = {
   hasStreams: 32,
   /** It was forked into a queue. While `$start` is pending, its function consumes no event after `parkedThrough`. */
   queuedFork: 64,
+  /** Its row under `parent/` names another run than its start does: a fork has adopted it, or its parent has continued as new. */
+  changedParent: 128,
+  /** It was forked with open children. Each is a pending operation without a `child` until it is adopted. */
+  adoptsChildren: 256,
 } as const;
 
 /** One of them. */

@@ -7,13 +7,15 @@
 import type { Cancel, PromiseSettled, RunRef, RunStart, Signal, TerminateCall } from "./command.ts";
 import type { RunStatusWord } from "./history-event.ts";
 import type { HistorySize } from "./limits.ts";
-import type { RequestRecord } from "./run-record.ts";
+import type { ChildRecord, RequestRecord } from "./run-record.ts";
 import type { RunName } from "./state-keys.ts";
 
 /** What becomes of a child when its parent ends, and when the scope is cancelled that it was started in. */
 export interface ChildPolicy {
   readonly onClose: "terminate" | "cancel" | "abandon";
   readonly onCancel: "wait" | "try" | "abandon";
+  /** When the parent continues as new, the child belongs to the next run. @defaultValue false */
+  readonly keepOnContinueAsNew?: boolean | undefined;
 }
 
 /** What a run can send to another one: calls as they come from outside. */
@@ -50,6 +52,16 @@ export interface ChildEnded extends RunRef {
   readonly status: RunStatusWord;
   /** The child's last command, encoded. */
   readonly end: Uint8Array;
+}
+
+/** A fork takes over a child that its copied events started: it waits for the child, receives its end, or starts it again. */
+export interface ChildAdopt extends RunRef {
+  readonly type: "ChildAdopt";
+  readonly key: string;
+  /** The run that the copied Sent names. */
+  readonly child: ChildRecord;
+  /** Starts the child again if it was ended because of its parent. Null: it is not started again. */
+  readonly restart: RunStart | null;
 }
 
 /** What a run that has ended does to another one. */

@@ -133,3 +133,48 @@ test("continuations and forks record their queue only once all members can store
   }
   expect(recorded).toEqual([6, 8]);
 });
+
+const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => ctx.waitForSignal("go"));
+const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx, keeps: boolean) =>
+  ctx.runChild(waits, undefined, { workflowId: "child", keepOnContinueAsNew: keeps }),
+);
+
+test.each(["n1", "n3"])(
+  "a fork with an open child is refused until the upgrade is complete, while %s leads",
+  async (leader) => {
+    const at = await halfUpgraded([parent, waits], leader);
+    const run = await at.wait(at.node("n1").startWorkflow(parent, false, { workflowId: "a" }));
+    await at.advance(1000);
+    await at.wait(run.terminate());
+    await expect(at.wait(run.fork())).rejects.toMatchObject(REFUSED);
+    await upgrade(at, "n3", [parent, waits]);
+    const fork = await at.wait(run.fork());
+    await at.advance(1000);
+    await at.wait(at.node("n1").getRun("child").signal("go", "gone"));
+    expect(await at.wait(fork.waitForCompletion())).toBe("gone");
+  },
+);
+
+test("a fork of a cancelled run keeps the end of its child until the upgrade is complete", async () => {
+  const at = await halfUpgraded([parent, waits], "n1");
+  const run = await at.wait(at.node("n1").startWorkflow(parent, false, { workflowId: "a" }));
+  await at.advance(1000);
+  await at.wait(run.cancel());
+  await expect(at.wait(run.waitForCompletion())).rejects.toThrow();
+  const fork = await at.wait(run.fork());
+  await expect(at.wait(fork.waitForCompletion())).rejects.toMatchObject({
+    cause: { code: "ERR_WORKFLOW_CANCELLED" },
+  });
+});
+
+test("a child with keepOnContinueAsNew starts when the upgrade is complete", async () => {
+  const at = await halfUpgraded([parent, waits], "n1");
+  await at.wait(at.node("n1").startWorkflow(parent, true, { workflowId: "a" }));
+  const children = (): Promise<number> =>
+    at.wait(at.node("n1").countRuns({ workflowName: "waits" }));
+  await at.advance(5000);
+  expect(await children()).toBe(0);
+  await upgrade(at, "n3", [parent, waits]);
+  await at.advance(1000);
+  expect(await children()).toBe(1);
+});

@@ -275,6 +275,7 @@ const fork: fc.Arbitrary<Command> = fc
     kept: ranges,
     start: fc.constantFrom({}, {}, { runTimeoutMs: 9 }, { startDelayMs: 5 }),
     place: fc.constantFrom(undefined, ...PLACED.map(({ place }) => place)),
+    openChildren: fc.constantFrom([], [], ["child:x#0", "sleep#0", "child:x#0"]),
   })
   .chain((one) => fc.constantFrom("a", "a/1", "b").map((workflowId) => ({ workflowId, ...one })))
   .map(forked);

@@ -1,7 +1,17 @@
 // Runs that reach runs, in the state: what a Send does, once; who hears of the end of a child; what a parent leaves in the outbox.
 import { describe, expect, test } from "vitest";
 import type { ChildPolicy, Command, RunStart, SentCall } from "../../src/model/command.ts";
-import { Bench, complete, id, signal, start, terminate } from "./support/commands.ts";
+import {
+  Bench,
+  complete,
+  continued,
+  forked,
+  id,
+  retire,
+  signal,
+  start,
+  terminate,
+} from "./support/commands.ts";
 
 const PARENT = { workflowId: "parent", runId: id(1) };
 const CHILD_KEY = "child:c#0";
@@ -111,5 +121,113 @@ describe("the end", () => {
     expect(rows(bench, "outbox")).toEqual([]);
     expect(bench.machine.activeRunCount).toBe(active);
     expect(bench.machine.activeRun("child")?.cancelRequested ?? false).toBe(policy === "cancel");
+  });
+});
+
+describe("a fork with an open child", () => {
+  const DELIVER: Command = {
+    type: "Deliver",
+    rows: [{ workflowId: "parent", runNumber: 1, key: CHILD_KEY }],
+  };
+  const CHILD = { workflowId: "child", run: 2 };
+
+  function fork(workflowId: string, run: number): Command {
+    const source = { workflowId: "parent", run: 1 };
+    return forked({ workflowId, run, source, copiedThrough: 1, openChildren: [CHILD_KEY] });
+  }
+
+  /** The parent has ended, its close policy is in the outbox, and its fork is run 5 of "fork". */
+  function forkedWith(onClose: ChildPolicy["onClose"]): Bench {
+    const bench = begun();
+    bench.apply(1001, child(onClose));
+    bench.apply(1002, terminate({ workflowId: "parent", run: 1 }), fork("fork", 5));
+    bench.restart();
+    return bench;
+  }
+
+  function adopt(onClose: ChildPolicy["onClose"], workflowId = "fork", run = 5): Command {
+    const policy = { onClose, onCancel: "wait" } as const;
+    const record = { workflowId: "child", runNumber: 1, policy };
+    const restart = start({ workflowId: "child", run: 20 + run }) as RunStart;
+    return {
+      type: "ChildAdopt",
+      workflowId,
+      runId: id(run),
+      key: CHILD_KEY,
+      child: record,
+      restart,
+    };
+  }
+
+  const told = (workflowId: string, status: string): unknown =>
+    expect.objectContaining({
+      event: expect.objectContaining({
+        command: expect.objectContaining({ type: "ChildEnded", workflowId, status }),
+      }),
+    });
+
+  test("keeps the child alive if the close policy has not been carried out yet", () => {
+    const bench = forkedWith("terminate");
+    bench.apply(1003, adopt("terminate"), DELIVER);
+    expect(bench.machine.activeRun("child")?.runNumber).toBe(1);
+    expect(bench.apply(1004, complete(CHILD)).effects).toContainEqual(told("fork", "completed"));
+    expect([...rows(bench, "parent"), ...rows(bench, "outbox")]).toEqual([]);
+  });
+
+  test("restarts the child once, also in the batch that ended it", () => {
+    const bench = forkedWith("terminate");
+    const { results } = bench.apply(1003, DELIVER, adopt("terminate"), adopt("terminate"));
+    expect(results.slice(1)).toEqual([
+      { type: "applied" },
+      { type: "ignored", reason: "notPending" },
+    ]);
+    expect(bench.machine.activeRun("child")?.runNumber).toBe(2);
+  });
+
+  test("stays the parent when the child continues as new", () => {
+    const bench = forkedWith("abandon");
+    bench.apply(1003, adopt("abandon"));
+    bench.restart();
+    bench.apply(1004, continued({ ...CHILD, next: 3 }));
+    const { effects } = bench.apply(1005, complete({ ...CHILD, run: 3 }));
+    expect(effects).toContainEqual(told("fork", "completed"));
+  });
+
+  test("waits while the child belongs to another fork, and then receives its result", () => {
+    const bench = forkedWith("abandon");
+    const second = adopt("abandon", "second", 6);
+    const { results } = bench.apply(1003, adopt("abandon"), fork("second", 6), second);
+    expect(results[2]).toEqual({ type: "ignored", reason: "notReached" });
+    const { effects } = bench.apply(1004, complete(CHILD), second);
+    expect(effects).toContainEqual(told("fork", "completed"));
+    expect(effects).toContainEqual(told("second", "completed"));
+  });
+
+  test.each([
+    { onClose: "terminate", isRestarted: true },
+    { onClose: "abandon", isRestarted: false },
+  ] as const)(
+    "restarts a forgotten child with $onClose: $isRestarted",
+    ({ onClose, isRestarted }) => {
+      const bench = forkedWith(onClose);
+      bench.apply(1003, DELIVER, complete(CHILD));
+      bench.apply(1004, retire({ runs: [{ ...CHILD, through: 1 }] }));
+      expect(bench.machine.findRun("child")).toBeUndefined();
+      const { effects } = bench.apply(1005, adopt(onClose));
+      expect(bench.machine.activeRun("child") !== undefined).toBe(isRestarted);
+      if (!isRestarted) expect(effects).toContainEqual(told("fork", "terminated"));
+    },
+  );
+
+  test.each([
+    { name: "the next number", isForgotten: false },
+    { name: "the same number", isForgotten: true },
+  ])("leaves alone another run that has the child's id and $name", ({ isForgotten }) => {
+    const bench = forkedWith("terminate");
+    bench.apply(1003, DELIVER);
+    if (isForgotten) bench.apply(1004, retire({ runs: [{ ...CHILD, through: 1 }] }));
+    bench.apply(1005, start({ workflowId: "child", run: 9, ifClosed: "startNew" }));
+    expect(bench.apply(1006, adopt("terminate")).effects).toEqual([told("fork", "terminated")]);
+    expect(bench.machine.activeRun("child")?.runId).toEqual(id(9));
   });
 });

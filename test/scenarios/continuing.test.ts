@@ -1,5 +1,13 @@
 /** Goal: runs that continue as new, and starts that bring a signal. Method: one node and three, in every mode. */
-import { defineWorkflow, query, signal, update, WorkflowContinuedError } from "raftwork";
+import {
+  type ChildOptions,
+  defineWorkflow,
+  query,
+  signal,
+  update,
+  WorkflowContinuedError,
+  type WorkflowDefinition,
+} from "raftwork";
 import { describe, expect, test } from "vitest";
 import { IS_SLOW } from "../support/suite.ts";
 import {
@@ -371,6 +379,63 @@ test("to continue as new is refused where it means nothing", async () => {
     "ERR_INVALID_ARGUMENT",
     "ERR_INVALID_ARGUMENT",
   ]);
+});
+
+describe.each(MODES)("children in $mode", (mode) => {
+  const watch = defineWorkflow({ name: "watch", version: 1 }, async (ctx, days: number) => {
+    await ctx.sleep("23h");
+    return days > 1 ? ctx.continueAsNew(days - 1) : null;
+  });
+  /** Starts a child on the first of three days, and another one with the same key on each. */
+  const shopping = (options: ChildOptions, days: number): WorkflowDefinition<number, unknown> =>
+    defineWorkflow({ name: "shop", version: 1 }, async (ctx, day: number) => {
+      if (day === 1) await ctx.startChild(watch, days, { workflowId: "watch", ...options });
+      await ctx.runChild(watch, 1);
+      await ctx.sleep("1h");
+      return day < 3 ? ctx.continueAsNew(day + 1) : null;
+    });
+  const kept = { keepOnContinueAsNew: true } as const;
+  const children = [
+    { options: {}, days: 9, second: "terminated", last: "terminated" },
+    { options: kept, days: 9, second: "running", last: "terminated" },
+    {
+      options: { ...kept, parentClosePolicy: "cancel" },
+      days: 9,
+      second: "running",
+      last: "cancelled",
+    },
+    {
+      options: { ...kept, parentClosePolicy: "abandon" },
+      days: 9,
+      second: "running",
+      last: "running",
+    },
+    { options: kept, days: 2, second: "running", last: "completed" },
+  ] as const;
+  for (const { options, days, second, last } of children) {
+    const child = `a child of ${days} days with ${JSON.stringify(options)}`;
+    scenario(mode, `continue as new: ${child} is ${second}, and then ${last}`, async () => {
+      const shop = shopping(options, days);
+      await using runtime = await openIn(mode, [shop, watch]);
+      const run = await runtime.startWorkflow(shop, 1, { workflowId: "shop" });
+      await runtime.sleep("30h");
+      await runtime.restart();
+      expect((await runtime.getRun("watch").describe()).status).toBe(second);
+      const { pendingOperations } = await run.describe();
+      const inherited = pendingOperations.filter(({ key }) => key === "$child:watch");
+      expect(inherited.map(({ kind }) => kind)).toEqual(second === "running" ? ["child"] : []);
+      expect(await run.waitForCompletion()).toBeNull();
+      await runtime.sleep("1m");
+      expect((await runtime.getRun("watch").describe()).status).toBe(last);
+    });
+  }
+
+  scenario(mode, "continue as new: keepOnContinueAsNew must be a boolean", async () => {
+    const shop = shopping({ keepOnContinueAsNew: "yes" as never }, 1);
+    await using runtime = await openIn(mode, [shop, watch]);
+    const { message } = await errorOf(runtime.runWorkflow(shop, 1));
+    expect(message).toContain("ctx.startChild.keepOnContinueAsNew");
+  });
 });
 
 scenariosAreWhole();

@@ -20,7 +20,7 @@ import {
 } from "../../model/command.ts";
 import { NESTED_START_LEVEL } from "../../model/command-levels.ts";
 import { FORK_EVENTS_MAX, type HistoryLimits } from "../../model/limits.ts";
-import { parseOperationKey } from "../../model/operation-key.ts";
+import { isChildKey } from "../../model/operation-key.ts";
 import { REPLAY_RULES } from "../../model/replay-rules.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { invariant } from "../../util/assert.ts";
@@ -67,44 +67,40 @@ export async function forkRun(
   }
   const { start, events } = await historyOf(run, options.reader);
   const place = forkPlace(events, request.from, run);
-  const kept = keptBehind(place, events, {
-    workflowId: run.workflowId,
-    keepSignals: request.keepSignals,
-  });
   const requestId = options.ids.id16();
-  const formerPlace = start.place ?? start.formerPlace;
-  const queueEntry = request.queued ? queueEntryOf(start, request, options) : undefined;
-  const command: RunFork = {
-    type: "RunFork",
+  const forkStart: RunFork["start"] = {
+    ...startAgain(start, request, options),
     workflowId,
     requestId,
-    place: place === 1 ? undefined : queueEntry,
-    start: {
-      ...startAgain(start, request, options),
-      ...(place === 1
-        ? { ...newRules(options), place: queueEntry ?? formerPlace, formerPlace: undefined }
-        : {
-            startDelayMs: delayIn(events.slice(0, place), start),
-            place: undefined,
-            formerPlace: queueEntry ?? formerPlace,
-          }),
-      workflowId,
-      requestId,
-      runId: options.ids.id16(),
-      forkedFrom: {
-        workflowId: run.workflowId,
-        runNumber: run.runNumber,
-        runId: run.runId,
-        copiedThrough: place - 1,
-        dice: diceBefore(place - 1, start),
-      },
+    runId: options.ids.id16(),
+    forkedFrom: {
+      workflowId: run.workflowId,
+      runNumber: run.runNumber,
+      runId: run.runId,
+      copiedThrough: place - 1,
+      dice: diceBefore(place - 1, start),
     },
-    kept,
   };
+  const formerPlace = start.place ?? start.formerPlace;
+  const queueEntry = request.queued ? queueEntryOf(start, request, options) : undefined;
+  const kept = keptBehind(place, events, run, request.keepSignals);
+  const fork = { type: "RunFork", workflowId, requestId, ...kept } as const;
+  const command: RunFork =
+    place === 1
+      ? { ...fork, start: { ...forkStart, ...newRules(options), place: queueEntry ?? formerPlace } }
+      : {
+          ...fork,
+          place: queueEntry,
+          start: {
+            ...forkStart,
+            startDelayMs: delayIn(events.slice(0, place), start),
+            formerPlace: queueEntry ?? formerPlace,
+          },
+        };
   const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
   const left = { ...bounds, timeoutMs };
   const result = await options.propose(left, {
-    encode: (knownLevel) => encodeFork(command, knownLevel),
+    encode: (knownLevel) => encodeFork(command, events, knownLevel),
     request: { type: "RunStart", workflowId, requestId },
     name: `fork of ${JSON.stringify(run.workflowId)}`,
     answer: (answer) => answer,
@@ -112,10 +108,26 @@ export async function forkRun(
   return { workflowId, runNumber: newRunNumber(result, command, options.host) };
 }
 
-/** Leaves out the fields of the start that an older member would drop from its copy of the history. */
-function encodeFork(command: RunFork, knownLevel: number): Uint8Array {
-  if (knownLevel >= NESTED_START_LEVEL) return encodeCommand(command);
-  return encodeCommand({ ...command, start: { ...command.start, formerPlace: undefined } });
+/** Encodes a fork. What needs level 3, and only improves it, is left out while a member is older. */
+function encodeFork(
+  command: RunFork,
+  events: readonly NotedEvent[],
+  knownLevel: number,
+): Uint8Array {
+  const { start, kept, openChildren = [] } = command;
+  if (knownLevel >= NESTED_START_LEVEL) {
+    const forkedFrom = { ...start.forkedFrom, keepsIds: true };
+    return encodeCommand({ ...command, start: { ...start, forkedFrom } });
+  }
+  // A child that has reported its cancellation stays cancelled.
+  const open = new Set(openChildren);
+  const ends = events.filter(({ type, key }) => type === "ChildEnded" && open.delete(key ?? ""));
+  return encodeCommand({
+    ...command,
+    start: { ...start, formerPlace: undefined },
+    kept: [...kept, ...ends.map(({ seq }) => ({ from: seq, through: seq }))],
+    openChildren: [...open],
+  });
 }
 
 /**
@@ -158,26 +170,30 @@ async function historyOf(
 }
 
 /**
- * Events behind the copied ones that go on with the fork: messages, and the ends of children that were open.
+ * Events after the copied ones that the fork keeps: messages, and the ends of children that were open. The fork adopts the other open
+ * children, and the cancelled ones, which may have been cancelled with their parent.
  *
- * @throws {ForkRefusedError} when such a child has not told its end, or when there are too many events.
+ * @throws {ForkRefusedError} when the run still waits for such a child itself, or when there are too many events.
  */
 function keptBehind(
   place: number,
   events: readonly NotedEvent[],
-  { workflowId, keepSignals }: { readonly workflowId: string; readonly keepSignals: boolean },
-): SeqRange[] {
+  { workflowId, status }: RunView,
+  keepSignals: boolean,
+): Pick<RunFork, "kept" | "openChildren"> {
+  const isRunning = status === "running";
   const open = new Set<string>();
   for (const { type, key, outcome } of events.slice(0, place)) {
     if (key === null) continue;
-    if (type === "Sent" && outcome === "started" && parseOperationKey(key).kind === "child") {
+    if (type === "Sent" && outcome === "started" && isChildKey(key)) {
       open.add(key);
     } else if (type === "ChildEnded") open.delete(key);
   }
   const ranges: SeqRange[] = [];
   let count = place;
-  for (const { seq, type, key } of events.slice(place)) {
-    const isEnd = type === "ChildEnded" && key !== null && open.delete(key);
+  for (const { seq, type, key, outcome } of events.slice(place)) {
+    const isFinal = type === "ChildEnded" && (isRunning || outcome !== "cancelled");
+    const isEnd = isFinal && key !== null && open.delete(key);
     const isSent = keepSignals && (type === "Signal" || type === "Update");
     if (!isEnd && !isSent) continue;
     count += 1;
@@ -185,10 +201,10 @@ function keptBehind(
     if (last?.through === seq - 1) ranges[ranges.length - 1] = { from: last.from, through: seq };
     else ranges.push({ from: seq, through: seq });
   }
-  if (open.size > 0) {
+  if (isRunning && open.size > 0) {
     throw new ForkRefusedError({ workflowId, index: place, openChildren: [...open] });
   }
-  if (count <= FORK_EVENTS_MAX) return ranges;
+  if (count <= FORK_EVENTS_MAX) return { kept: ranges, openChildren: [...open] };
   throw new ForkRefusedError({
     workflowId,
     index: place,
@@ -213,7 +229,13 @@ function startAgain(
   const workflowVersion = request.workflowVersion ?? start.workflowVersion;
   const policies = { ifRunning: "fail", ifClosed: "startNew" } as const;
   const debounce = { debounceMs: undefined, debounceMaxMs: undefined, debounceKey: undefined };
-  const absent = { signal: undefined, startDelayMs: undefined, ...debounce };
+  const absent = {
+    signal: undefined,
+    startDelayMs: undefined,
+    place: undefined,
+    formerPlace: undefined,
+    ...debounce,
+  };
   return { ...start, ...absent, ...policies, input, workflowVersion };
 }
 

@@ -11,7 +11,13 @@ import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import { waitingPlace } from "../../machine/places.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
-import { type Command, PLACE_KEY, type Place, START_KEY } from "../../model/command.ts";
+import {
+  type Command,
+  INHERITED_CHILD_PREFIX,
+  PLACE_KEY,
+  type Place,
+  START_KEY,
+} from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { parseOperationKey } from "../../model/operation-key.ts";
 import { decodePayload, encodePayload } from "../../model/payload-codec.ts";
@@ -369,6 +375,7 @@ function placeOf(run: ActiveRun | undefined, runNumber: number): Place | undefin
 
 /** `$timeout` and `$start` are timers of the run itself. */
 function kindOf(key: string): string {
+  if (key.startsWith(INHERITED_CHILD_PREFIX)) return "child";
   return key.startsWith("$") ? key.slice(1) : parseOperationKey(key).kind;
 }
 

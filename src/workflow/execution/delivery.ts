@@ -108,6 +108,7 @@ export class Delivery {
       case "StreamWrite":
       case "RunFork":
       case "Send":
+      case "ChildAdopt":
       case "Deliver":
       case "QueueSet":
       case "Retire":

@@ -40,6 +40,7 @@ export class FunctionCall {
   #parent: ParentRef | null = null;
   #scheduledTime: number | null = null;
   #earlierDice: readonly EarlierDice[] = [];
+  #keepsIds = false;
   #isCalled = false;
   /** What the function did. */
   #end: FunctionEnd | null = null;
@@ -98,6 +99,13 @@ export class FunctionCall {
     return this.#earlierDice.find(({ before }) => consumedThrough < before)?.runId ?? null;
   }
 
+  /** Id of the run that made the event consumed last, if this run is a fork that copied it and keeps its ids; otherwise null. */
+  get copiedFrom(): Uint8Array | null {
+    if (!this.#keepsIds) return null;
+    const { consumedThrough } = this.#executor;
+    return this.#earlierDice.find(({ before }) => consumedThrough <= before)?.runId ?? null;
+  }
+
   /** What its history is measured by: the same on all nodes. */
   get historyLimits(): HistoryLimits {
     return this.#historyLimits;
@@ -125,6 +133,7 @@ export class FunctionCall {
     this.attributes.started(start);
     this.#scheduledTime = start.scheduledTime ?? null;
     this.#earlierDice = start.forkedFrom?.dice ?? [];
+    this.#keepsIds = start.forkedFrom?.keepsIds === true;
     if (beginsAtOnce(start)) this.call();
   }
 

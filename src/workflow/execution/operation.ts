@@ -75,6 +75,14 @@ export interface SendWork {
   readonly prepare: (place: SendPlace) => Promise<SentCall>;
 }
 
+/** A child whose start a fork has copied: the leader needs this to adopt it. */
+export interface CopiedChild {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  /** Makes its start again. */
+  readonly prepare: SendWork["prepare"];
+}
+
 /** A change of the attributes by which the run is found. */
 export interface AttributesWork extends Pick<AttributesSet, "attributes" | "removed"> {
   readonly type: "attributes";
@@ -94,7 +102,7 @@ export type OperationWork =
   | AttributesWork
   | SendWork
   /** A child that has been started: its end settles the operation. */
-  | { readonly type: "child"; readonly child: ChildPolicy }
+  | { readonly type: "child"; readonly child: ChildPolicy; readonly copied: CopiedChild | null }
   | { readonly type: "wait" };
 
 /** What follows from the settlement of an operation, in the turn that brings it. */

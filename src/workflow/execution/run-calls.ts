@@ -9,7 +9,7 @@ import {
   type DefinitionDetails,
   definitionDetails,
 } from "../../api/definition.ts";
-import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
+import { checkFlag, describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import type { ChildOptions, InnerStartOptions } from "../../api/other-runs.ts";
 import { resultOf } from "../../api/run-result.ts";
 import { type GivenSignal, signalRequest } from "../../api/signal-request.ts";
@@ -20,7 +20,7 @@ import { assertWellFormed } from "../../model/names.ts";
 import { decodePayload } from "../../model/payload-codec.ts";
 import { REPLAY_RULES } from "../../model/replay-rules.ts";
 import { encodedNow } from "./encoded-now.ts";
-import type { Operation, SendHost, SendPlace, SendWork } from "./operation.ts";
+import type { CopiedChild, Operation, SendHost, SendPlace, SendWork } from "./operation.ts";
 import { ChildHandle, OtherRunHandle, StartedHandle } from "./other-run.ts";
 import { endingOf } from "./run-ending.ts";
 import { countedAs } from "./scope.ts";
@@ -39,7 +39,7 @@ const START_KEYS = [
   "queueKey",
   "priority",
 ];
-const CHILD_KEYS = [...START_KEYS, "parentClosePolicy", "cancellation"];
+const CHILD_KEYS = [...START_KEYS, "parentClosePolicy", "cancellation", "keepOnContinueAsNew"];
 
 type SignalledOptions = InnerStartOptions & { signal?: GivenSignal | undefined };
 
@@ -62,7 +62,7 @@ export function startChild(
   const definition = typeof given === "string" ? null : given;
   if (typeof given === "string") assertWellFormed(given, `${field}: the workflow's name`);
   const choices = optionsObject(field, options, { known: CHILD_KEYS });
-  const { parentClosePolicy, cancellation, ...rest } = choices;
+  const { parentClosePolicy, cancellation, keepOnContinueAsNew, ...rest } = choices;
   const child: ChildPolicy = {
     onClose: oneOf(`${field}.parentClosePolicy`, parentClosePolicy, [
       "terminate",
@@ -70,6 +70,7 @@ export function startChild(
       "abandon",
     ]),
     onCancel: oneOf(`${field}.cancellation`, cancellation, ["wait", "try", "abandon"]),
+    keepOnContinueAsNew: checkFlag(`${field}.keepOnContinueAsNew`, keepOnContinueAsNew),
   };
   const start: InnerStartOptions = {
     ...rest,
@@ -92,10 +93,13 @@ export function startChild(
     work,
     hooks: {
       answered: (event) => {
-        const workflowId = start.workflowId ?? sentWorkflowId(run.runId, operation.key);
+        const { copiedFrom } = call;
+        const workflowId =
+          start.workflowId ?? sentWorkflowId(copiedFrom ?? run.runId, operation.key);
         const asked = { workflowId, runNumber: null, workflow: definition, call: "start" };
         const { runNumber } = checkSent(event, { ...asked, historyLimits: call.historyLimits });
-        const ended = awaitChild(calls, operation, { workflowId, child });
+        const copied = copiedFrom && { workflowId, runNumber, prepare: work.prepare };
+        const ended = awaitChild(calls, operation, { workflowId, child, copied });
         const { cancelledBy } = operation.scope;
         if (cancelledBy === null)
           return new ChildHandle(calls, { definition, workflowId, runNumber }, ended);
@@ -125,7 +129,8 @@ export function startOther(
     work,
     hooks: {
       answered: (event) => {
-        const workflowId = given.workflowId ?? sentWorkflowId(run.runId, operation.key);
+        const workflowId =
+          given.workflowId ?? sentWorkflowId(call.copiedFrom ?? run.runId, operation.key);
         const asked = { workflowId, runNumber: null, workflow: definition, call: "start" };
         const { runNumber, outcome } = checkSent(event, {
           ...asked,
@@ -160,14 +165,22 @@ export function getOther(
 function awaitChild(
   { executor }: ScopeCalls,
   { key, name, scope, calledAt }: Operation,
-  { workflowId, child }: { readonly workflowId: string; readonly child: ChildPolicy },
+  {
+    workflowId,
+    child,
+    copied,
+  }: {
+    readonly workflowId: string;
+    readonly child: ChildPolicy;
+    readonly copied: CopiedChild | null;
+  },
 ): Promise<unknown> {
   const { promise } = executor.create({
     key,
     name,
     scope,
     calledAt,
-    work: { type: "child", child },
+    work: { type: "child", child, copied },
     hooks: {
       answered: (event) => {
         if (event.type !== "ChildEnded") return undefined;

@@ -2,6 +2,7 @@
  * ChildCancels asks children to end themselves whose start belongs to a cancelled scope. Each leader does it again for every child that has
  * not been asked yet: the request id is made of the operation, so the second time changes nothing.
  */
+import { cancelledWith } from "../../machine/children.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Command } from "../../model/command.ts";
 import type { ChildRecord } from "../../model/run-record.ts";
@@ -28,7 +29,7 @@ export function* childCancels(
       // What it has become by continuing as new is meant, too.
       follow: true,
       requestId: childCancelId(runId, key),
-      reason: `cancelled with ${run.workflowId}`,
+      reason: cancelledWith(run.workflowId),
     };
   }
 }

@@ -22,6 +22,7 @@ import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { TurnWork } from "../execution/executor-host.ts";
 import type { Operation, SendHost } from "../execution/operation.ts";
+import { ChildAdoptions } from "./child-adoptions.ts";
 import { childCancels } from "./child-cancels.ts";
 import { Drains } from "./drains.ts";
 import { type Drive, type DriveHost, mayHaveBegun, refOf } from "./drive.ts";
@@ -64,6 +65,7 @@ export class Driver implements DriveHost, RunEndsHost {
   readonly #attempts: SlowSteps;
   readonly #held: HeldDrives;
   readonly #ends: RunEnds;
+  readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(() => this.isAtWork);
   /** Keys of the steps whose functions have been called since somebody cleared it: in the turn that drains. */
   readonly calledKeys: string[] = [];
@@ -82,6 +84,11 @@ export class Driver implements DriveHost, RunEndsHost {
       this.#runClosed(slot, "failed");
     });
     this.#ends = new RunEnds(this, options);
+    this.#adoptions = new ChildAdoptions(this, options.runs, (slot) => {
+      this.#inTurn(slot, () => {
+        if (slot.executor !== null) this.maybeGoLive(slot, slot.executor);
+      });
+    });
     this.#slotOf = options.slotOf;
     this.#inTurn = options.inTurn;
     this.#runs = options.runs;
@@ -128,6 +135,7 @@ export class Driver implements DriveHost, RunEndsHost {
     const { term } = this;
     if (term === null) return;
     this.#own.end();
+    this.#adoptions.end();
     this.#timers.disarm();
     this.#held.clear();
     const reason = new NotLeaderError({ group: this.group, term });
@@ -171,6 +179,7 @@ export class Driver implements DriveHost, RunEndsHost {
   /** Pending operations are driven once everything that was there when the term began is consumed. */
   maybeGoLive(slot: RunSlot, executor: RunExecutor): void {
     if (this.term === null || !executor.mayGoLive) return;
+    if (this.#adoptions.maybeAdopt(slot, executor)) return;
     executor.lead.isLive = true;
     this.#cleanUp(slot, executor);
     this.#cancelChildren(slot, executor);
@@ -190,6 +199,7 @@ export class Driver implements DriveHost, RunEndsHost {
   runEnded(ended: RunEndedEffect, slot: RunSlot | undefined): void {
     const { run, status } = ended;
     if (this.term !== null) this.failures.runEnded(ended);
+    this.#adoptions.runEnded(run.workflowId);
     if (slot !== undefined) this.#runClosed(slot, status);
     for (const operation of run.pendingOperations()) if (isTimed(operation)) this.timerRemoved();
   }

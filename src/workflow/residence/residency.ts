@@ -8,6 +8,7 @@
  * Invariant: only an anchored run leaves: one whose pending operations are all known to the state machine, with nothing
  * to consume and nothing in flight. So the next event brings it back to where it was.
  */
+import { hasUnadopted } from "../../machine/adoption.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/places.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
@@ -171,6 +172,8 @@ export function isAnchored(
   if (executor === null || slot.closures > 0 || !executor.isAtRest) return false;
   // What comes meanwhile waits in the history, and all the rest begins when the run goes on.
   if (executor.isHeld) return [...slot.drives.values()].every((drive) => drive.isAtRest);
+  // No event follows an adoption.
+  if (hasUnadopted(run)) return false;
   for (const { key, work } of executor.pending()) {
     if (work.type === "wait" || work.type === "child") continue;
     const timer = timedOperation(run, key);

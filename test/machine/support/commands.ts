@@ -287,10 +287,11 @@ export function forked(
     readonly kept?: readonly SeqRange[];
     readonly start?: Partial<Omit<RunStart, "type">>;
     readonly place?: Place | undefined;
+    readonly openChildren?: readonly string[] | undefined;
   } = {},
 ): Command {
   const { workflowId, run = 2, request = 100 + run, source = {}, kept = [] } = given;
-  const { copiedThrough = 0 } = given;
+  const { copiedThrough = 0, place, openChildren } = given;
   const { runNumber = 1, ...of } = source;
   const forkedFrom = { ...ref(of), runNumber, copiedThrough, dice: [] };
   const named = workflowId === undefined ? null : { workflowId };
@@ -298,7 +299,7 @@ export function forked(
   if (begins.type !== "RunStart") throw new Error("a start is a start");
   const { workflowId: id_, requestId } = begins;
   const first = { ...begins, forkedFrom };
-  return { type: "RunFork", workflowId: id_, requestId, start: first, kept, place: given.place };
+  return { type: "RunFork", workflowId: id_, requestId, start: first, kept, place, openChildren };
 }
 
 export function terminate(given: Run & { reason?: string } = {}): Command {

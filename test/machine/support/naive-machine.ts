@@ -301,7 +301,7 @@ export class NaiveMachine {
     return answer;
   }
 
-  #forkOrNot({ start, kept, place }: RunFork): string {
+  #forkOrNot({ start, kept, place, openChildren = [] }: RunFork): string {
     const { copiedThrough, ...from } = start.forkedFrom;
     const source = this.runs.find(
       ({ workflowId, runNumber, runId }) =>
@@ -333,6 +333,9 @@ export class NaiveMachine {
       const isKept = kept.some(({ from: first, through }) => seq >= first && seq <= through);
       const isMessage = ["Signal", "Update", "ChildEnded"].includes(sent.type);
       if (seq > copiedThrough && isKept && isMessage) this.#takeOver(run, source, sent);
+    }
+    for (const key of new Set(openChildren)) {
+      if (key.startsWith("child:")) run.pending.push({ ...BLANK, key });
     }
     return `started ${number}`;
   }

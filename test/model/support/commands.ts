@@ -6,6 +6,7 @@ import type {
   AttributesSet,
   Cancel,
   Checkpoint,
+  ChildAdopt,
   ChildEnded,
   ChildPolicy,
   Command,
@@ -115,12 +116,24 @@ export const attribute: fc.Arbitrary<Attribute> = fc.record({
   ),
 });
 
-const forkedFrom: fc.Arbitrary<ForkOrigin> = fc.record({
-  ...ref,
-  runNumber: anyNumber,
-  copiedThrough: anyNumber,
-  dice: fc.array(fc.record({ before: anyNumber, runId: bytes16 }), { maxLength: 2 }),
-});
+const forkedFrom: fc.Arbitrary<ForkOrigin> = fc.record(
+  {
+    ...ref,
+    runNumber: anyNumber,
+    copiedThrough: anyNumber,
+    dice: fc.array(fc.record({ before: anyNumber, runId: bytes16 }), { maxLength: 2 }),
+    keepsIds: fc.constant(true),
+  },
+  { requiredKeys: ["workflowId", "runId", "runNumber", "copiedThrough", "dice"] },
+);
+const policy: fc.Arbitrary<ChildPolicy> = fc.record(
+  {
+    onClose: fc.constantFrom("terminate", "cancel", "abandon"),
+    onCancel: fc.constantFrom("wait", "try", "abandon"),
+    keepOnContinueAsNew: fc.constant(true),
+  },
+  { requiredKeys: ["onClose", "onCancel"] },
+);
 const queueName = fc.constantFrom("mail", "郵便");
 const place = fc.record({
   queue: queueName,
@@ -370,7 +383,13 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc
     .record(
-      { start, forkedFrom, kept: ranges, place },
+      {
+        start,
+        forkedFrom,
+        kept: ranges,
+        place,
+        openChildren: fc.array(key, { minLength: 1, maxLength: 2 }),
+      },
       { requiredKeys: ["start", "forkedFrom", "kept"] },
     )
     .map(({ start: first, forkedFrom: origin, ...rest }): RunFork => {
@@ -484,11 +503,13 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     ...ref,
     key,
     call: sentCall,
-    child: fc.option(
-      fc.record<ChildPolicy>({
-        onClose: fc.constantFrom("terminate", "cancel", "abandon"),
-        onCancel: fc.constantFrom("wait", "try", "abandon"),
-      }),
-    ),
+    child: fc.option(policy),
+  }),
+  fc.record<ChildAdopt>({
+    type: fc.constant("ChildAdopt" as const),
+    ...ref,
+    key,
+    child: fc.record({ workflowId: ref.workflowId, runNumber: anyNumber, policy }),
+    restart: fc.option(start),
   }),
 );

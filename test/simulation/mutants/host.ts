@@ -166,6 +166,33 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     replacement: "",
   }),
   {
+    ...mutant("host: queued fork not held", "a fork that waits in a queue runs its steps", {
+      file: "src/machine/places.ts",
+      original: "isWaitingFork(run) ? run.parkedThrough : run.pauseSeq",
+      replacement: "isWaitingFork(run) ? null : run.pauseSeq",
+      scenario: "a queued fork runs no step before its turn",
+    }),
+    simulator: "host",
+  },
+  {
+    ...mutant("host: child not restarted", "a fork takes the end that its parent gave a child", {
+      file: "src/machine/adoption.ts",
+      original: "return isReasonOfParent(command.reason);",
+      replacement: "return !isReasonOfParent(command.reason);",
+      scenario: "a child passes to a fork and to its next run, and ends with that",
+    }),
+    simulator: "host",
+  },
+  {
+    ...mutant("host: child not inherited", "a kept child outlives the last run of its parent", {
+      file: "src/machine/continuing.ts",
+      original: "  inheritChildren({ from: run, to: next }, changes);\n",
+      replacement: "",
+      scenario: "a child passes to a fork and to its next run, and ends with that",
+    }),
+    simulator: "host",
+  },
+  {
     ...mutant("host: rates forgotten", "a node that starts again knows of no earlier start", {
       file: "src/workflow/residence/state-loader.ts",
       original: "restoreStarts(queues, given)",

@@ -1,0 +1,156 @@
+/**
+ * Adoption: a fork takes over the children that its copied events started and that had not reported their end.
+ *
+ * A history does not hold a child's workflow id, policy or input, but the function does. So the fork starts with a placeholder for each
+ * such child, and its leader proposes a ChildAdopt once it has replayed the function (workflow/leading/child-adoptions.ts).
+ *
+ * Invariants: a placeholder is resolved once. A child has one parent at a time.
+ */
+import {
+  type ChildAdopt,
+  type Command,
+  decodeCommand,
+  encodeCommand,
+  type ForkOrigin,
+  type RunStart,
+} from "../model/command.ts";
+import { outboxKey } from "../model/link-keys.ts";
+import { isChildKey } from "../model/operation-key.ts";
+import type { RunName } from "../model/state-keys.ts";
+import type { MachineRun } from "./active-runs.ts";
+import type { BatchChanges } from "./batch-changes.ts";
+import { isReasonOfParent, moveChild, parentOf, settleChild } from "./children.ts";
+import type { ActiveRun, CommandResult, PendingOperation } from "./effects.ts";
+import { recordsOf } from "./forks.ts";
+import { awaitChild } from "./operations.ts";
+import { APPLIED, NOT_PENDING, NOT_REACHED } from "./results.ts";
+import { entryOf } from "./run-events.ts";
+import { findMeantRun, findRun, type RunView, readHead } from "./run-view.ts";
+import { startRun } from "./starts.ts";
+
+/** True for the placeholder of a child that is not adopted yet. */
+export function isUnadopted({ key, child, deadline }: PendingOperation): boolean {
+  return child === undefined && deadline === null && isChildKey(key);
+}
+
+/** True while a fork has children to adopt. */
+export function hasUnadopted(run: ActiveRun): boolean {
+  if (!run.is("adoptsChildren")) return false;
+  for (const operation of run.pendingOperations()) if (isUnadopted(operation)) return true;
+  return false;
+}
+
+/** Resolves a placeholder. The result is "notReached" if the child must end first: it is cleaning up, or another run waits for it. */
+export function adoptChild(
+  run: MachineRun,
+  command: ChildAdopt,
+  changes: BatchChanges,
+): CommandResult {
+  const { key, child, restart } = command;
+  const placeholder = run.pending(key);
+  if (placeholder === undefined || !isUnadopted(placeholder)) return NOT_PENDING;
+  const found = findChild(run, command, changes);
+  if (found?.status === "running") return adoptRunning(run, command, found, changes);
+  // A child that is no longer stored was open when its parent ended, so the policy says what happened to it.
+  const wasEnded =
+    found === undefined ? child.policy.onClose !== "abandon" : isEndedByParent(found, changes);
+  // A later run of the workflow id is not this child, and keeps the id.
+  const isIdFree = findRun(changes, child.workflowId, null)?.runNumber === found?.runNumber;
+  if (restart !== null && wasEnded && isIdFree) restartChild(run, command, restart, changes);
+  else if (found === undefined) {
+    const reason = "the child is no longer stored, so its outcome is unknown";
+    const { workflowId } = child;
+    const end = encodeCommand({ type: "Terminate", workflowId, runId: run.runId, reason });
+    settleChild(run, { key, status: "terminated", end }, changes);
+  } else {
+    const end = recordsOf(found, changes)(found.historyLength - 1).command;
+    settleChild(run, { key, status: found.status, end }, changes);
+  }
+  return APPLIED;
+}
+
+function adoptRunning(
+  run: MachineRun,
+  { key, child: { policy }, restart }: ChildAdopt,
+  found: RunView,
+  changes: BatchChanges,
+): CommandResult {
+  const child = changes.runs.get(found.workflowId);
+  const link = parentOf(found, changes);
+  if (child === undefined || link === undefined) return NOT_REACHED;
+  if (changes.runs.get(link.workflowId)?.hasRunId(link.runId) === true) return NOT_REACHED;
+  if (restart !== null && isEndedByParent(found, changes)) return NOT_REACHED;
+  dropClosing(link, link.key, changes);
+  moveChild(child, { parent: run, key, policy }, changes);
+  return APPLIED;
+}
+
+function restartChild(
+  run: MachineRun,
+  { key, child }: ChildAdopt,
+  restart: RunStart,
+  changes: BatchChanges,
+): void {
+  const { workflowId } = child;
+  const parent = { workflowId: run.workflowId, runId: run.runId, runNumber: run.runNumber, key };
+  const start = { ...restart, workflowId, parent, forkedFrom: undefined };
+  const origin = originOf(run, changes);
+  if (origin !== undefined) dropClosing(origin, key, changes);
+  const head = readHead(changes, workflowId);
+  // The fork's handle has the number of the former run. It follows this chain to the new one.
+  const chainFrom = Math.min(child.runNumber, head.chainFrom ?? Infinity, head.runNumber + 1);
+  const entry = entryOf(start, changes.machineTime);
+  const { runNumber } = startRun(entry, { ...head, chainFrom }, changes);
+  awaitChild(run, { key, child: { ...child, runNumber } }, changes);
+}
+
+/** Drops the close policy of a former parent if it has not been carried out yet: it would end the fork's child. */
+function dropClosing(parent: RunName, key: string, changes: BatchChanges): void {
+  const row = outboxKey(parent, key);
+  if (changes.get(row) !== undefined) changes.removeReadable(row);
+}
+
+/** The last run of the child; undefined if it is no longer stored. Its id and number may have been reused since. */
+function findChild(
+  run: MachineRun,
+  { key, child }: ChildAdopt,
+  changes: BatchChanges,
+): RunView | undefined {
+  const found = findMeantRun(changes, { ...child, follow: true });
+  if (found === undefined || found.firstSeq > 0) return undefined;
+  const { parent, forkedFrom } = startOf(found, changes) ?? {};
+  if (parent?.key !== key || forkedFrom !== undefined) return undefined;
+  if (parent.workflowId === run.workflowId) return found;
+  const origin = originOf(run, changes);
+  const isOfAncestor =
+    parent.workflowId === origin?.workflowId ||
+    origin?.dice.some(({ runId }) => Buffer.compare(runId, parent.runId) === 0) === true;
+  return isOfAncestor ? found : undefined;
+}
+
+function originOf({ workflowId }: MachineRun, changes: BatchChanges): ForkOrigin | undefined {
+  return startOf(findRun(changes, workflowId, null), changes)?.forkedFrom;
+}
+
+function startOf(run: RunView | undefined, changes: BatchChanges): RunStart | undefined {
+  const command = run === undefined ? undefined : decoded(recordsOf(run, changes)(0));
+  return command?.type === "RunStart" ? command : undefined;
+}
+
+/** True if a parent has terminated the run, or has cancelled it and it has not ended in another way. */
+function isEndedByParent(run: RunView, changes: BatchChanges): boolean {
+  const { status, cancelRequested, historyLength } = run;
+  const isCancelled = cancelRequested && (status === "cancelled" || status === "running");
+  if (status !== "terminated" && !isCancelled) return false;
+  const type = isCancelled ? "Cancel" : "Terminate";
+  const recordOf = recordsOf(run, changes);
+  for (let seq = historyLength - 1; seq > 0; seq -= 1) {
+    const command = decoded(recordOf(seq));
+    if (command.type === type) return isReasonOfParent(command.reason);
+  }
+  return false;
+}
+
+function decoded({ command }: { readonly command: Uint8Array }): Command {
+  return decodeCommand(command, { group: 0, index: 0 });
+}

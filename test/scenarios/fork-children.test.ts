@@ -1,0 +1,175 @@
+/** Goal: a fork takes over the children that were open when its run ended. Method: one node and three, in every mode. */
+import { type ChildOptions, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
+import { describe, expect } from "vitest";
+import {
+  errorOf,
+  MODES,
+  openIn,
+  type ScenarioRuntime,
+  scenario,
+  scenariosAreWhole,
+} from "./modes.ts";
+
+/** Returns the payload of the signal "go" and the number of its parent. Cleaning up takes an hour. */
+const mail = defineWorkflow({ name: "mail", version: 1 }, async (ctx, to: string) => {
+  try {
+    return `${to} ${String(await ctx.waitForSignal("go"))} ${ctx.parent?.runNumber}`;
+  } catch (error) {
+    await ctx.scope("undo", (scoped) => scoped.sleep("1h"), { shield: true });
+    throw error;
+  }
+});
+
+/** Starts a child, and fails until it is mended; then it signals the child and returns its result. */
+function selling(isMended: boolean, options: ChildOptions): WorkflowDefinition<undefined, string> {
+  return defineWorkflow({ name: "sale", version: 1 }, async (ctx, _input: undefined) => {
+    const child = await ctx.startChild(mail, "ada", options);
+    await ctx.step("note", () => child.workflowId);
+    if (!isMended) throw new Error("a bug");
+    await child.signal("go", "sent");
+    return child.waitForCompletion();
+  });
+}
+
+async function failSale(runtime: ScenarioRuntime): Promise<void> {
+  const run = await runtime.startWorkflow("sale", undefined, { workflowId: "sale" });
+  expect(await errorOf(run.waitForCompletion())).toMatchObject({ cause: { message: "a bug" } });
+  await runtime.sleep("1s");
+}
+
+/** Statuses of the runs of a workflow, the oldest first. */
+async function statusesOf(runtime: ScenarioRuntime, workflowName: string): Promise<string[]> {
+  const { runs } = await runtime.listRuns({ workflowName });
+  return runs.toSorted((one, other) => one.runNumber - other.runNumber).map(({ status }) => status);
+}
+
+describe.each(MODES)("$mode", (mode) => {
+  const closings = [
+    { policy: "terminate", after: "0s", result: "ada sent 2", runs: ["terminated", "completed"] },
+    { policy: "cancel", after: "0s", result: "ada sent 2", runs: ["cancelled", "completed"] },
+    { policy: "cancel", after: "2h", result: "ada sent 2", runs: ["cancelled", "completed"] },
+    { policy: "abandon", after: "2h", result: "ada sent 1", runs: ["completed"] },
+  ] as const;
+  for (const { policy, after, result, runs } of closings) {
+    scenario(mode, `fork: takes over a child with ${policy}, after ${after}`, async () => {
+      const options = { parentClosePolicy: policy };
+      await using runtime = await openIn(mode, [selling(false, options), mail]);
+      await failSale(runtime);
+      await runtime.restart({ workflows: [selling(true, options), mail] });
+      await runtime.sleep(after);
+      const noted = runtime.executions("note");
+      const fork = await runtime.getRun("sale").fork();
+      await runtime.restart();
+      expect(await fork.waitForCompletion()).toBe(result);
+      expect(await statusesOf(runtime, "mail")).toEqual(runs);
+      expect(runtime.executions("note")).toBe(noted);
+    });
+  }
+
+  scenario(mode, "fork: receives the end of a child that has ended meanwhile", async () => {
+    const sale = (isMended: boolean): WorkflowDefinition<undefined, unknown[]> =>
+      defineWorkflow({ name: "sale", version: 1 }, async (ctx, _input: undefined) => {
+        const start = (workflowId: string) =>
+          ctx.startChild(mail, workflowId, { workflowId, parentClosePolicy: "abandon" });
+        const children = [await start("a"), await start("b"), await start("c")];
+        if (!isMended) throw new Error("a bug");
+        const codeOf = ({ code }: { code: string }): string => code;
+        return Promise.all(children.map((child) => child.waitForCompletion().catch(codeOf)));
+      });
+    await using runtime = await openIn(mode, [sale(false), mail]);
+    await failSale(runtime);
+    await runtime.getRun("a").signal("go", "early");
+    await runtime.getRun("b").terminate();
+    await runtime.getRun("c").cancel();
+    await runtime.restart({ workflows: [sale(true), mail] });
+    const fork = await runtime.getRun("sale").fork({ workflowId: "other" });
+    expect(await fork.waitForCompletion()).toEqual([
+      "a early 1",
+      "ERR_WORKFLOW_TERMINATED",
+      "ERR_WORKFLOW_CANCELLED",
+    ]);
+    expect(await runtime.countRuns({ workflowName: "mail" })).toBe(3);
+  });
+
+  scenario(mode, "fork: a fork that fails again closes its child, and is forked too", async () => {
+    await using runtime = await openIn(mode, [selling(false, {}), mail]);
+    await failSale(runtime);
+    await errorOf((await runtime.getRun("sale").fork()).waitForCompletion());
+    await runtime.restart({ workflows: [selling(true, {}), mail] });
+    await runtime.sleep("1s");
+    expect(await (await runtime.getRun("sale").fork()).waitForCompletion()).toBe("ada sent 3");
+    expect(await statusesOf(runtime, "mail")).toEqual(["terminated", "terminated", "completed"]);
+  });
+
+  scenario(mode, "fork: restarts a child that was cancelled with its parent", async () => {
+    const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) =>
+      ctx.runChild(mail, "ada", { workflowId: "mail" }),
+    );
+    await using runtime = await openIn(mode, [sale, mail]);
+    const run = await runtime.startWorkflow(sale, undefined, { workflowId: "sale" });
+    await runtime.sleep("1m");
+    await run.cancel();
+    await errorOf(run.waitForCompletion());
+    const fork = await run.fork();
+    await runtime.sleep("1m");
+    await runtime.getRun("mail").signal("go", "again");
+    expect(await fork.waitForCompletion()).toBe("ada again 2");
+  });
+
+  scenario(mode, "fork: does not restart a child that a cancelled scope gave up", async () => {
+    let isMended = false;
+    const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) => {
+      await ctx
+        .scope("short", (scoped) => scoped.runChild(mail, "ada", { cancellation: "abandon" }), {
+          timeout: "1m",
+        })
+        .catch(() => null);
+      const check = (): string => {
+        if (!isMended) throw new Error("a bug");
+        return "sold";
+      };
+      return ctx.step("check", check, { retry: { maximumAttempts: 1 } });
+    });
+    await using runtime = await openIn(mode, [sale, mail]);
+    await errorOf(runtime.runWorkflow(sale, undefined, { workflowId: "sale" }));
+    await runtime.sleep("1s");
+    isMended = true;
+    expect(await (await runtime.getRun("sale").fork()).waitForCompletion()).toBe("sold");
+    expect(await statusesOf(runtime, "mail")).toEqual(["terminated"]);
+  });
+
+  scenario(mode, "fork: a queued fork restarts its child when its turn comes", async () => {
+    const queue = defineQueue({ name: "q", concurrency: 1 });
+    const sale = defineWorkflow({ name: "sale", version: 1, queue }, async (ctx) =>
+      ctx.runChild(mail, "ada", { workflowId: "mail" }),
+    );
+    await using runtime = await openIn(mode, [sale, mail]);
+    const run = await runtime.startWorkflow(sale, undefined, { workflowId: "sale" });
+    await runtime.sleep("1m");
+    await run.terminate();
+    await runtime.getQueue("q").pause();
+    const fork = await run.fork({ queued: true });
+    await runtime.sleep("1h");
+    expect(await statusesOf(runtime, "mail")).toEqual(["terminated"]);
+    await runtime.getQueue("q").resume();
+    await runtime.sleep("1m");
+    await runtime.getRun("mail").signal("go", "late");
+    expect(await fork.waitForCompletion()).toBe("ada late 2");
+  });
+
+  scenario(mode, "fork: handles of copied starts keep their generated workflow ids", async () => {
+    const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) => {
+      const other = await ctx.startWorkflow(mail, "ada");
+      const noted = await ctx.step("note", () => other.workflowId);
+      await ctx.step("last", () => 1);
+      return noted === other.workflowId;
+    });
+    await using runtime = await openIn(mode, [sale, mail]);
+    expect(await runtime.runWorkflow(sale, undefined, { workflowId: "sale" })).toBe(true);
+    for (const from of ["step:last#0", "step:last#0"]) {
+      expect(await (await runtime.getRun("sale").fork({ from })).waitForCompletion()).toBe(true);
+    }
+  });
+});
+
+scenariosAreWhole();
