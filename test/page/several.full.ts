@@ -104,6 +104,21 @@ test("marked runs are paused, go on, are terminated and start again; how many is
   await page.context().close();
 });
 
+test("marked runs that have failed are forked into their queue", async () => {
+  const declined = orderOf(75_001, "declined");
+  await place(runtime, declined);
+  await expect(runtime.getRun(declined.orderId).waitForCompletion()).rejects.toThrow();
+  const { page } = await openPage(browser, `${server.url}?q=${declined.orderId}`);
+  await row(page, declined.orderId).getByRole("checkbox").check();
+  const bar = page.getByRole("region", { name: "Marked runs" });
+  await bar.getByRole("button", { name: "Go on" }).click();
+  const sent = page.waitForRequest("**/fork**");
+  await page.getByRole("dialog").getByRole("button", { name: /^Go on with/ }).click();
+  expect((await sent).postDataJSON()).toEqual({ queued: true });
+  await bar.getByText("Go on: done for 1 run").waitFor();
+  await page.context().close();
+});
+
 test("a workflow shows how its runs went, where their time goes, and starts one with an earlier input", async () => {
   await runtime.runWorkflow("count_stock", "porto", { workflowId: "stock-porto" });
   const { page, complaints } = await openPage(browser, `${server.url}?page=workflows`);

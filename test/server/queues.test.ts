@@ -44,3 +44,20 @@ test("a queue is described, paused, limited and resumed; a run says that it wait
     expect.stringContaining("limits.concurrency"),
   ]);
 });
+
+test("a fork waits in its queue if it is asked to", async () => {
+  const { runtime } = served;
+  const run = await runtime.startWorkflow(mail, undefined, { workflowId: "forked" });
+  await run.signal("note");
+  await run.terminate();
+  await runtime.getQueue("a / mail").pause();
+  const waitingFor: unknown[] = [];
+  for (const queued of [true, false]) {
+    const workflowId = `queued-${queued}`;
+    expect((await served.post("/runs/forked/fork", { workflowId, queued })).status).toBe(201);
+    waitingFor.push((await served.get<RunAnswer>(`/runs/${workflowId}`)).body.waitingFor);
+  }
+  expect(waitingFor).toEqual(["queue", "operation"]);
+  const wrong = await served.post("/runs/forked/fork", { queued: "yes" });
+  expect([wrong.status, JSON.stringify(wrong.body)]).toEqual([400, expect.stringContaining("queued")]);
+});
