@@ -113,7 +113,10 @@ test("marked runs that have failed are forked into their queue", async () => {
   const bar = page.getByRole("region", { name: "Marked runs" });
   await bar.getByRole("button", { name: "Go on" }).click();
   const sent = page.waitForRequest("**/fork**");
-  await page.getByRole("dialog").getByRole("button", { name: /^Go on with/ }).click();
+  await page
+    .getByRole("dialog")
+    .getByRole("button", { name: /^Go on with/ })
+    .click();
   expect((await sent).postDataJSON()).toEqual({ queued: true });
   await bar.getByText("Go on: done for 1 run").waitFor();
   await page.context().close();

@@ -59,5 +59,8 @@ test("a fork waits in its queue if it is asked to", async () => {
   }
   expect(waitingFor).toEqual(["queue", "operation"]);
   const wrong = await served.post("/runs/forked/fork", { queued: "yes" });
-  expect([wrong.status, JSON.stringify(wrong.body)]).toEqual([400, expect.stringContaining("queued")]);
+  expect([wrong.status, JSON.stringify(wrong.body)]).toEqual([
+    400,
+    expect.stringContaining("queued"),
+  ]);
 });

@@ -66,7 +66,6 @@ import { UpdateGate, type UpdateGateOptions } from "./update-gate.ts";
 export interface GroupCallsOptions extends CallFrame, AskCallsOptions {
   readonly ids: IdSource;
   readonly historyLimits: HistoryLimits;
-  readonly registry: ForkCallOptions["registry"];
   readonly engine: AskCallsOptions["engine"] & {
     retry(run: RunName): boolean;
     readonly insight: Pick<RunInsight, "standstill">;

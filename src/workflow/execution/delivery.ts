@@ -76,11 +76,7 @@ export class Delivery {
         this.#sent(event.seq, command);
         return;
       case "Admit":
-        this.#executor.consume(event);
-        this.#executor.admitted();
-        this.#orBlock(() => {
-          this.#call.call();
-        });
+        this.#admitted(event);
         return;
       case "RunComplete":
       case "RunFail":
@@ -121,6 +117,14 @@ export class Delivery {
       default:
         unreachable(command);
     }
+  }
+
+  #admitted(event: RunEvent): void {
+    this.#executor.consume(event);
+    this.#executor.admitted();
+    this.#orBlock(() => {
+      this.#call.call();
+    });
   }
 
   #keyed(event: RunEvent, command: KeyedCommand): void {
