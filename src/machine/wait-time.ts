@@ -6,6 +6,7 @@
  */
 import { type Command, START_KEY } from "../model/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
+import { RUN_FLAGS } from "../model/run-flags.ts";
 import { decodeRunEvent, decodeRunEvents } from "../model/run-record.ts";
 import { historyKey, type RunName } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
@@ -32,7 +33,8 @@ function readExecutingSince(run: Run, lastSeq: number, state: RowSource): number
   if (start?.type !== "RunStart") return run.startedAt;
   const { place, forkedFrom } = start;
   const isDelayed = forkedFrom === undefined && beginning(start, 0, 0) > 0;
-  if (place === undefined && !isDelayed) return run.startedAt;
+  const isQueued = place !== undefined || (run.flags & RUN_FLAGS.queuedFork) !== 0;
+  if (!isQueued && !isDelayed) return run.startedAt;
   // The copied events of a fork have the wait of another run.
   for (let seq = (forkedFrom?.copiedThrough ?? 0) + 1; seq <= lastSeq; seq += 1) {
     const event = eventAt(seq);

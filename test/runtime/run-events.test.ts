@@ -164,5 +164,16 @@ describe.each([{ isRestarted: false }, { isRestarted: true }])(
       });
       expect(times).toEqual([[0, 60]]);
     });
+
+    test("the time of a fork in a queue is wait", async () => {
+      const times = await timesOf(async (runtime) => {
+        const source = await runtime.startWorkflow(queued, 60_000);
+        for await (const { index } of source.history({ follow: true })) if (index === 1) break;
+        await source.terminate();
+        await runtime.startWorkflow(queued, 10_000);
+        await source.fork({ queued: true });
+      });
+      expect(times).toEqual([[10, 60]]);
+    });
   },
 );
