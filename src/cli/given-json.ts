@@ -1,26 +1,39 @@
 /** Values on the command line: JSON, or `-` for JSON on stdin. */
 import { buffer } from "node:stream/consumers";
 import type { Value } from "../server/answers.ts";
-import { fileText } from "../util/file-text.ts";
+import { REPLACEMENT, strictText } from "../util/file-text.ts";
+import { parseJson, positionIn } from "../util/json-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
 const SHOWN_MAX = 60;
 
-/** The value of an argument; undefined when it is not given. @throws {CommandError} when it is no JSON. */
+/**
+ * The value of an argument; undefined when it is not given.
+ *
+ * @throws {CommandError} when it is not JSON, or has an integer that would be rounded.
+ * @throws {InvalidArgumentError} when stdin is not UTF-8.
+ */
 export async function givenJson(
   given: string | undefined,
   field: string,
 ): Promise<Value | undefined> {
   if (given === undefined) return undefined;
-  const source = given === "-" ? fileText(await buffer(process.stdin)) : given;
-  try {
-    return JSON.parse(source) as Value;
-  } catch {
-    const found = source.length > SHOWN_MAX ? `${source.slice(0, SHOWN_MAX)}…` : source;
-    // A shell takes the quotes of a text away.
-    const expected = `JSON, such as '{"cents":5}' or '"text"'`;
-    throw new CommandError(`${field}: expected ${expected}, found ${found || "none"}`, EXIT.usage);
+  const refuse = (expected: string, found: string): never => {
+    throw new CommandError(`${field}: expected ${expected}, found ${found}`, EXIT.usage);
+  };
+  // Node has decoded the arguments already, so the replacement is the only trace of an invalid byte.
+  if (given.includes(REPLACEMENT)) {
+    const at = positionIn(given, given.indexOf(REPLACEMENT));
+    refuse("UTF-8", `an invalid byte at ${at} (write \\ufffd if you mean that character)`);
   }
+  const source = given === "-" ? strictText(await buffer(process.stdin), field) : given;
+  const parsed = parseJson(source);
+  if (parsed.type === "value") return parsed.value as Value;
+  if (parsed.type === "rounded") return refuse(parsed.expected, parsed.found);
+  // The text is shown because the shell may have removed its quotes.
+  const shown = source.length > SHOWN_MAX ? `${source.slice(0, SHOWN_MAX)}…` : source;
+  const found = source.trim() === "" ? "none" : `${parsed.found}: ${shown.trimEnd()}`;
+  return refuse(`JSON, such as '{"cents":5}' or '"text"'`, found);
 }
 
 /** A key for the header idempotency-key. @throws {CommandError} */

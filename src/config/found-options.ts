@@ -3,9 +3,9 @@ import { parse } from "yaml";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
-import { plainName } from "../util/plain-name.ts";
+import { nearestName, plainName } from "../util/plain-name.ts";
 import { parseSwitch } from "../util/switch-text.ts";
-import { nearestName, OPTION_KINDS, type OptionKind } from "./option-kinds.ts";
+import { OPTION_KINDS, type OptionKind } from "./option-kinds.ts";
 
 /** One option, and the place that gave it: `raftwork.yaml:4`, `RAFTWORK_DATA_DIR`. */
 export interface FoundOption {

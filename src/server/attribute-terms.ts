@@ -5,6 +5,7 @@
 import type { RunFilter } from "../api/description.ts";
 import type { WantedAttribute, WantedRange, WantedValue } from "../api/wanted.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { isRoundedInteger } from "../util/json-text.ts";
 
 const TERM = /^(.+?)(\^=|>=|<|=)(.*)$/su;
 const TIME = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/u;
@@ -66,7 +67,8 @@ function isRange(wanted: WantedAttribute): wanted is AnyRange {
 function valuesOf(text: string): readonly WantedValue[] {
   const values: WantedValue[] = [text];
   const bound = boundOf(text);
-  if (typeof bound !== "string") values.push(bound);
+  // The rounded number would be the id of something else.
+  if (typeof bound !== "string" && !isRoundedInteger(text)) values.push(bound);
   if (text === "true" || text === "false") values.push(text === "true");
   return values;
 }

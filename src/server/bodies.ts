@@ -1,11 +1,13 @@
 /** Reads and checks what callers send. */
 import * as v from "valibot";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
+import { strictText } from "../util/file-text.ts";
+import { parseJson } from "../util/json-text.ts";
 
 /**
  * The body of a request as its schema has it. One that is empty is taken as `{}`.
  *
- * @throws {InvalidArgumentError} when it is no JSON, or does not fit.
+ * @throws {InvalidArgumentError} when it is not JSON in UTF-8, has an integer that would be rounded, or does not fit.
  * @throws {PayloadTooLargeError} when it has more than `limitBytes`; the rest is not read.
  */
 export async function bodyOf<T>(
@@ -14,14 +16,9 @@ export async function bodyOf<T>(
   limitBytes: number,
 ): Promise<T> {
   const text = await textOf(request, limitBytes);
-  let given: unknown;
-  try {
-    given = text === "" ? {} : JSON.parse(text);
-  } catch {
-    const found = "a text that is none";
-    throw new InvalidArgumentError({ field: "the body", expected: "JSON", found });
-  }
-  return checked(schema, given, "the body");
+  const parsed = parseJson(text === "" ? "{}" : text);
+  if (parsed.type !== "value") throw new InvalidArgumentError({ field: "the body", ...parsed });
+  return checked(schema, parsed.value, "the body");
 }
 
 /** @throws {InvalidArgumentError} naming the first field that is wrong. */
@@ -53,5 +50,5 @@ async function textOf(request: Request, limitBytes: number): Promise<string> {
     }
     chunks.push(chunk);
   }
-  return Buffer.concat(chunks).toString();
+  return strictText(Buffer.concat(chunks), "the body");
 }

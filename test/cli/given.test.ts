@@ -3,6 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ApiClient } from "../../src/cli/api-client.ts";
 import { history } from "../../src/cli/history.ts";
@@ -38,6 +39,22 @@ test.each([
   ["--since", () => list({ url, limit: "1", since: "2 fortnights" }), "2 fortnights"],
 ])("%s is refused by its name and value", async (flag, command, found) => {
   await expect(command()).rejects.toThrow(new RegExp(`${flag}\\b.*${found}`));
+  expect(asked).toEqual([]);
+});
+
+test.each([
+  ['{"payment":9007199254740993}', 'write it as a string: "9007199254740993"'],
+  ['{"a":1,}', "a trailing comma at line 1, column 7"],
+  ['"M\ufffdller"', "expected UTF-8, found an invalid byte at line 1, column 3"],
+])("the input %s is refused before anything is sent", async (input, message) => {
+  await expect(run("order", input, { url })).rejects.toThrow(message);
+  expect(asked).toEqual([]);
+});
+
+test("input from stdin that is not UTF-8 is refused with its position", async () => {
+  const stdin = Readable.from([Buffer.from('{"name":"M\xfcller"}', "latin1")]);
+  vi.spyOn(process, "stdin", "get").mockReturnValue(stdin as never);
+  await expect(run("order", "-", { url })).rejects.toThrow("0xfc at line 1, column 11");
   expect(asked).toEqual([]);
 });
 

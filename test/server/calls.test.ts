@@ -2,7 +2,7 @@
 import { defineWorkflow, query, signal, update } from "raftwork";
 import type { StartedAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { openServed, type Served } from "./support/served.ts";
+import { got, openServed, type Served } from "./support/served.ts";
 
 const cart = defineWorkflow(
   {
@@ -140,4 +140,18 @@ test.each([
   const answer = await served.post(path, body);
   expect(answer.body).toMatchObject({ status, code });
   expect(answer.status).toBe(status);
+});
+
+test.each([
+  ["9007199254740993", 'write it as a string: "9007199254740993"'],
+  ['"M\xfcller"', "UTF-8, got the byte 0xfc at line 1, column 53"],
+  ["[1,]", "a trailing comma at line 1, column 53"],
+])("the input %s is refused, not changed", async (input, detail) => {
+  const { status, body } = await got(`${served.server.url}api/v1/runs`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: Buffer.from(`{"workflow":"cart","workflowId":"inexact","input":${input}}`, "latin1"),
+  });
+  expect([status, body]).toMatchObject([400, { detail: expect.stringContaining(detail) }]);
+  expect((await served.get("/runs/inexact")).status).toBe(404);
 });

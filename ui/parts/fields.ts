@@ -1,4 +1,5 @@
 /** Reads the fields of a form. */
+import { parseJson } from "../../src/util/json-text.ts";
 
 /** The text of a field, without blanks around it; "" when there is none. */
 export function textField(form: FormData, name: string): string {
@@ -10,13 +11,14 @@ export function textField(form: FormData, name: string): string {
 export function jsonField(form: FormData, name: string): unknown {
   const text = textField(form, name);
   if (text === "") return undefined;
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    const isMeantAsText = !/^[[{"]/.test(text);
-    const help = isMeantAsText ? ` A text needs quotes: ${JSON.stringify(text)}` : "";
-    throw new JsonError(`This is not valid JSON.${help}`);
-  }
+  const parsed = parseJson(text);
+  if (parsed.type === "value") return parsed.value;
+  if (parsed.type === "rounded") throw new JsonError(`This integer is too long: ${parsed.found}`);
+  const isMeantAsText = !/^[[{"]/.test(text);
+  const help = isMeantAsText
+    ? `A text needs quotes: ${JSON.stringify(text)}`
+    : `It has ${parsed.found}.`;
+  throw new JsonError(`This is not valid JSON. ${help}`);
 }
 
 /** A pattern that only this text fits. */
