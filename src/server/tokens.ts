@@ -9,8 +9,9 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypt
 import { readFile, stat } from "node:fs/promises";
 import * as v from "valibot";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { fileText } from "../util/file-text.ts";
+import { fileText, REPLACEMENT } from "../util/file-text.ts";
 import type { Logger } from "../util/logger.ts";
+import { nearestName } from "../util/plain-name.ts";
 import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
 import { role } from "./answer-schemas.ts";
 import type { Role } from "./answers.ts";
@@ -32,10 +33,10 @@ export const SESSION_MS: number = 12 * 3_600_000;
 const TOKEN_BYTES = 32;
 
 const entry = v.strictObject({
-  name: v.pipe(v.string(), v.nonEmpty(), v.maxLength(100)),
-  role,
+  name: v.pipe(v.string(), v.nonEmpty("a name"), v.maxLength(100, "at most 100 characters")),
+  role: v.pipe(v.string(), v.trim(), v.toLowerCase(), role),
   sha256: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/i, "64 hexadecimal digits")),
-  expires: v.optional(v.string()),
+  expires: v.nullish(v.pipe(v.string(), v.trim())),
 });
 const entries = v.array(entry);
 
@@ -128,6 +129,11 @@ export class Tokens {
       throw new InvalidArgumentError({ field, expected: "a file that can be read", found });
     }
     this.#known = await tokensOf(text, field);
+    for (const { name } of this.#known) {
+      // The name only labels the caller in the audit log, so the token stays valid.
+      if (!name.includes(REPLACEMENT)) continue;
+      this.#logger.warn({ file: this.#path, token: name }, "the name of a token is not UTF-8");
+    }
     this.#lookedAt = Date.now();
   }
 
@@ -140,30 +146,53 @@ export class Tokens {
 /** Errors do not repeat what is in the file: it has secrets. @throws {InvalidArgumentError} naming the entry that is wrong. */
 async function tokensOf(text: string, field: string): Promise<readonly KnownToken[]> {
   const expected = "a list of { name, role, sha256, expires }";
-  const { parseDocument } = await import("yaml");
-  const document = parseDocument(text, { prettyErrors: false });
+  const { isNode, parseDocument, visit } = await import("yaml");
+  const document = parseDocument(text, { prettyErrors: false, merge: true });
+  const refuse = (found: string, offset: number = 0): never => {
+    const line = text.slice(0, offset).split("\n").length;
+    throw new InvalidArgumentError({ field, expected, found: `line ${line}: ${found}` });
+  };
   const [problem] = document.errors;
-  if (problem !== undefined) {
-    const line = text.slice(0, problem.pos[0]).split("\n").length;
-    const found = `no YAML in line ${line}: ${problem.code}`;
-    throw new InvalidArgumentError({ field, expected, found });
-  }
+  if (problem !== undefined) refuse(`not YAML (${problem.code})`, problem.pos[0]);
+  visit(document, {
+    // Every field is text, also the name 007.
+    Scalar(_key, node) {
+      if (["number", "boolean"].includes(typeof node.value)) node.value = node.source;
+    },
+    Alias(_key, node) {
+      if (node.resolve(document) === undefined) refuse("an unknown alias", node.range?.[0]);
+    },
+  });
   const result = v.safeParse(entries, document.toJS() ?? []);
   if (!result.success) {
-    const [issue] = result.issues;
-    const { message } = issue;
-    const wanted = message.includes(" but received ") ? (issue.expected ?? "none") : message;
-    const found = `another value than ${wanted} at ${v.getDotPath(issue) ?? "the whole"}`;
-    throw new InvalidArgumentError({ field, expected, found });
+    // A misspelt key is also reported as a missing one.
+    const issue = result.issues.find((one) => one.expected === "never") ?? result.issues[0];
+    const keys = issue.path?.map(({ key }) => key) ?? [];
+    const node = document.getIn(keys, true) ?? document.getIn(keys.slice(0, 1), true);
+    return refuse(issueText(issue), isNode(node) ? node.range?.[0] : 0);
   }
   return result.output.map(({ expires, sha256, ...token }) => {
-    const expiresAt = expires === undefined ? null : endOfTime(expires);
+    const expiresAt = expires ? endOfTime(expires) : null;
     if (Number.isNaN(expiresAt)) {
       const found = `${JSON.stringify(expires)} for ${token.name}`;
       throw new InvalidArgumentError({ field, expected: `${TIME_FORMS} in expires`, found });
     }
     return { ...token, sha256: sha256.toLowerCase(), expiresAt };
   });
+}
+
+function issueText({ path, expected, message, input }: v.BaseIssue<unknown>): string {
+  if (path === undefined) return 'no list; each entry starts with "- "';
+  if (path[1] === undefined) return "an entry without fields";
+  const key = String(path[1].key);
+  if (expected === "never") {
+    // Any other unknown key could be a token that was pasted in the wrong place.
+    const nearest = nearestName(key, Object.keys(entry.entries));
+    if (nearest === null) return "an unknown field";
+    return `the unknown field ${JSON.stringify(key)}; did you mean ${nearest}?`;
+  }
+  if (input === undefined || input === null) return `an entry without ${key}`;
+  return `${key} must be ${message.includes(" but received ") ? expected : message}`;
 }
 
 function isValid({ expiresAt }: KnownToken): boolean {

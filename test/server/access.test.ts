@@ -122,6 +122,49 @@ test.each([
   expect(message).not.toContain(hash.slice(0, 12));
 });
 
+/** The entry of the token with role read, as people type it. */
+function typedEntry(fields: string): string {
+  return `- sha256: ${/[0-9a-f]{64}/.exec(tokens.read.line)?.[0]}\n  ${fields.replaceAll("\n", "\n  ")}`;
+}
+
+test.each([
+  ["name: ci\nrole: read\nexpires:", "ci"],
+  ['name: ci\nrole: read\nexpires: ""', "ci"],
+  ["name: 007\nrole: READ", "007"],
+  ["name: ci\n<<: { role: read }", "ci"],
+])("a token may be written as %j", async (fields, name) => {
+  const file = join(directory, "typed.yaml");
+  writeFileSync(file, typedEntry(fields));
+  const known = await Tokens.open(file, silentLogger);
+  expect(await known.find(tokens.read.token)).toMatchObject({
+    name,
+    role: "read",
+    expiresAt: null,
+  });
+});
+
+test.each([
+  ["name: ci\nrole: read\nexpiry: 2030-01-01", /line 4: .*"expiry"; did you mean expires\?/],
+  ["name: ci\nrol: read", /line 3: .*did you mean role\?/],
+  ["name: ci", /line 1: an entry without role$/],
+  ["name: ci\nrole: boss", /line 3: role must be .*"operate"/],
+  ["name: ci\nrole: *reader", /line 3: an unknown alias$/],
+  ["name: ci\nrole: read\nrw_secret:", /line 4: an unknown field$/],
+])("a token written as %j is refused with line and cause", async (fields, message) => {
+  const file = join(directory, "mistyped.yaml");
+  writeFileSync(file, typedEntry(fields));
+  await expect(Tokens.open(file, silentLogger)).rejects.toThrow(message);
+});
+
+test("a token whose name is not UTF-8 stays valid, with a warning", async () => {
+  const file = join(directory, "latin.yaml");
+  writeFileSync(file, typedEntry("name: M\xfcller\nrole: read"), "latin1");
+  const warn = vi.fn();
+  const known = await Tokens.open(file, { ...silentLogger, warn });
+  expect(await known.find(tokens.read.token)).not.toBeNull();
+  expect(warn).toHaveBeenCalledWith(expect.anything(), "the name of a token is not UTF-8");
+});
+
 test("who may not see values sees none", async () => {
   const input = { secret: "s3cret" };
   const start = { workflow: "waits", workflowId: "w-1", input, memo: input };
