@@ -61,19 +61,25 @@ function isIterable(history: unknown): boolean {
   );
 }
 
+/** Editors may add a byte-order mark, blank lines, indentation and other line ends. */
 function parse(text: string): RunEvent[] {
-  const [header, ...lines] = text.trimEnd().split(/\r?\n/);
-  if (header !== HEADER) {
-    throw unfit(JSON.stringify(HEADER), JSON.stringify(header?.slice(0, 40) ?? ""));
+  const [header, ...lines] = text
+    .split(/\r*\n|\r/)
+    .map((line, at) => ({ fields: line.trim().split(/\s+/), number: at + 1 }))
+    .filter(({ fields }) => fields[0] !== "");
+  const found = header?.fields.join(" ") ?? "";
+  if (found !== HEADER) {
+    const cause = found.includes("\0") ? "UTF-16 that was read as UTF-8" : describeValue(found);
+    throw unfit(JSON.stringify(HEADER), cause);
   }
   return checked(lines.map(eventOf));
 }
 
-function eventOf(line: string, seq: number): RunEvent {
-  const [time, size, bytes = ""] = line.split(" ");
+function eventOf({ fields, number }: { fields: string[]; number: number }, seq: number): RunEvent {
+  const [time, size, bytes = ""] = fields;
   const [machineTime, historyBytes] = [Number(time), Number(size)];
   if (!Number.isSafeInteger(machineTime) || !Number.isSafeInteger(historyBytes)) {
-    throw unfit(`line ${seq + 2} to begin with two numbers`, JSON.stringify(line.slice(0, 40)));
+    throw unfit(`line ${number} to begin with two numbers`, describeValue(fields.join(" ")));
   }
   const command = decodeCommand(new Uint8Array(Buffer.from(bytes, "base64")), {
     group: 0,

@@ -65,6 +65,21 @@ describe("replayHistory", () => {
     expect(steps).toBe(before);
   });
 
+  test.each<[string, (text: string) => string]>([
+    ["a byte-order mark", (text) => `\ufeff${text}`],
+    ["trailing spaces", (text) => text.replaceAll("\n", " \t\n")],
+    ["indentation and blank lines", (text) => `\n${text}`.replaceAll("\n", "\n\n    ")],
+    ["CR as line end", (text) => text.replaceAll("\n", "\r")],
+  ])("a recording may have %s", async (_name, saved) => {
+    const text = saved(await recorded());
+    expect(await replayHistory(order(), text)).toEqual({ events: 7, mismatches: [] });
+  });
+
+  test("a recording in UTF-16 that was read as UTF-8 is refused with that cause", async () => {
+    const text = Buffer.from(`\ufeff${await recorded()}`, "utf16le").toString();
+    await expect(replayHistory(order(), text)).rejects.toThrow("UTF-16 that was read as UTF-8");
+  });
+
   test.each([5, null, {}, [5]])("what is no history is refused: %j", async (given) => {
     await expect(recordHistory(given as never)).rejects.toMatchObject({ field: "the history" });
     await expect(replayHistory(order(), given as never)).rejects.toMatchObject({
