@@ -1,21 +1,4 @@
-/**
- * `npm run bench -- --workload L1|W1|W2|W3|W4|W6|G1|G2 --nodes 1 [--seconds 3] [--json]`
- * `npm run bench -- --workload W1|W2|W3|W4|W5|W6|G1|G2 --nodes 3 [--seconds 3] [--kills 50] [--json]`
- * `npm run bench -- --workload W7 --nodes 3 --disturbed-by none|busy|stops|quota [--seconds 20] [--json]`
- * `npm run bench -- --history 10000 [--json]`
- * `npm run bench -- --sleepers 100000 [--json]`
- * `npm run bench -- --runs 100000 [--json]`
- * `npm run bench -- --queued 100000 [--json]`
- * `npm run bench -- --opening 10000 [--json]`
- * `npm run bench -- --page 50 [--json]`
- *
- * With --json stdout has one JSON line for each figure and nothing else. Runs as in production (NODE_ENV) unless told otherwise.
- * Three nodes are three processes on this machine. The Raft host is inline unless `--raft-host thread` is given; nodes may poll for the
- * disk unless `--busy-poll off` is given.
- *
- * Three nodes can be compared with those of another version, `--beside FOLDER`, a clone that is built: each of `--turns` turns measures that
- * one, then this one.
- */
+/** Runs one benchmark. `npm run bench -- --help` lists them. */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { measureCluster } from "./cluster.ts";
@@ -32,6 +15,32 @@ import { measurePage } from "./page.ts";
 import { measureQueued } from "./queued.ts";
 import { runSleepers } from "./sleepers.ts";
 import { workloads } from "./workflows.ts";
+
+const USAGE = `Usage: npm run bench -- BENCHMARK [options]
+
+Benchmarks (default: --workload L1 --nodes 1):
+  --workload L1|W1|W2|W3|W4|W6|G1|G2 --nodes 1
+  --workload W1|W2|W3|W4|W6|G1|G2 --nodes 3   three processes on this machine
+  --workload W5 --nodes 3 [--kills 50]        failover
+  --workload W7 --nodes 3 [--disturbed-by none|busy|stops|quota]
+  --history 10000                             a run with that many steps
+  --sleepers 100000                           that many sleeping runs
+  --runs 100000                               listing that many runs
+  --queued 100000                             that many runs in a queue
+  --opening 10000                             opening a node with that many runs
+  --page 50                                   opening a run of that many MiB on the page
+
+Options:
+  --seconds 3                  duration of a workload
+  --raft-host inline|thread    default: inline
+  --busy-poll on|off           default: on
+  --beside FOLDER              with --nodes 3: also measure the built clone in FOLDER
+  --turns 1                    number of repetitions
+  --json                       print one JSON line for each figure, and nothing else
+  -h, --help                   print this text
+
+NODE_ENV is "production" unless it is set. docs/performance.md has the results.
+`;
 
 process.env["NODE_ENV"] ??= "production";
 
@@ -53,8 +62,14 @@ const { values } = parseArgs({
     beside: { type: "string" },
     turns: { type: "string", default: "1" },
     json: { type: "boolean", default: false },
+    help: { type: "boolean", short: "h", default: false },
   },
 });
+
+if (values.help) {
+  process.stdout.write(USAGE);
+  process.exit(0);
+}
 
 // Nodes are opened without these options, here and in processes of their own.
 process.env["RAFTWORK_RAFT_HOST"] = oneOf("raft-host", ["inline", "thread"]);
