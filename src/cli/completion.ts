@@ -14,13 +14,33 @@ const IDS_MAX = 50;
 /** Shells would take other ids apart. */
 const PLAIN = /^[\w.,:@%+=/-]+$/;
 
+/**
+ * The script of the library declares global read-only constants, so it cannot be loaded twice, and it repeats the part of a word before
+ * a colon. Bash splits words at colons and passes only the last part as $2, which is all that a completion replaces.
+ */
+const BASH = `__raftwork_complete() {
+  local line=\${COMP_LINE:0:COMP_POINT} words value rest
+  read -ra words <<< "\${line//[\\"\\']/}"
+  [[ $line == *[[:space:]] ]] && words+=("")
+  local word=\${words[\${#words[@]}-1]}
+  local kept=\${word%"$2"}
+  COMPREPLY=()
+  while IFS=$'\\t' read -r value rest; do
+    [[ $value == "$word"* ]] && COMPREPLY+=("\${value#"$kept"}")
+  done <<< "$(raftwork complete -- "\${words[@]:1}" 2>/dev/null | sed '$d')"
+  [[ \${COMPREPLY[0]-} ]] || COMPREPLY=()
+}
+complete -F __raftwork_complete raftwork
+`;
+
 /** Prints what a shell has to load. @throws {CommandError} */
 export function printCompletion(shell: string): void {
   if (!SHELLS.includes(shell)) {
     const expected = `one of ${SHELLS.join(", ")}`;
     throw new CommandError(`completion: expected ${expected}, found ${shell}`, EXIT.usage);
   }
-  script(shell, "raftwork", "raftwork");
+  if (shell === "bash") process.stdout.write(BASH);
+  else script(shell, "raftwork", "raftwork");
 }
 
 /** Adds the command that shells call for each completion; `words` are those of the line so far. */
