@@ -1,4 +1,5 @@
 /** Numbers on the command line. */
+import { durationOfText } from "../util/duration.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
 /** A number; undefined when it is not given. @throws {CommandError} naming the flag and what was found. */
@@ -21,6 +22,13 @@ export function givenWhole(
   if (given === undefined) return undefined;
   const expected = `a whole number from ${min}`;
   return checked(given, flag, expected, (value) => Number.isSafeInteger(value) && value >= min);
+}
+
+/** A duration such as `1 min` or `1m30s` in the form that the server takes. Any other text is passed on, and refused there. */
+export function givenDuration(given: string): string;
+export function givenDuration(given: string | undefined): string | undefined;
+export function givenDuration(given: string | undefined): string | undefined {
+  return given === undefined ? undefined : `${durationOfText(given) ?? given}`;
 }
 
 function checked(

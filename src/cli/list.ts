@@ -1,6 +1,6 @@
 /** `raftwork list`: runs, the newest first. */
 import type { RunRow, RunsAnswer } from "../server/answers.ts";
-import { parseDuration } from "../util/duration.ts";
+import { durationOfText, parseDuration } from "../util/duration.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
 import { briefOf, type Mark, standingOf } from "../view/standing.ts";
 import { lengthText } from "../view/words.ts";
@@ -87,12 +87,9 @@ export function queryOf(flags: SelectionFlags): Parameters {
 
 /** `2h` is two hours ago, anything else a time. */
 function timeOf(since: string): number {
-  const length = /^\s*(\d+(?:\.\d+)?)\s*(ms|s|m|h|d|w)\s*$/i.exec(since);
-  const [, count, unit = ""] = length ?? [];
+  const length = durationOfText(since.toLowerCase());
   const time =
-    length === null
-      ? parseTime(since)
-      : Date.now() - parseDuration(`${count}${unit.toLowerCase()}` as `${number}h`, "--since");
+    length === undefined ? parseTime(since) : Date.now() - parseDuration(length, "--since");
   if (!Number.isNaN(time)) return time;
   const expected = `a length such as 2h, or ${TIME_FORMS}`;
   throw new CommandError(`--since: expected ${expected}, found ${since}`, EXIT.usage);

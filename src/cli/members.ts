@@ -2,6 +2,7 @@
 import type { LeftAnswer, TransferredAnswer } from "../server/cluster-answers.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
+import { givenDuration } from "./given-number.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
 import { oneLine } from "./table.ts";
@@ -22,7 +23,7 @@ export async function removeMember(nodeId: string, flags: MemberFlags): Promise<
 /** Has another node lead, the named one if there is a name. @throws {CommandError} */
 export async function transfer(to: string | undefined, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
-  const body = { to, drain: flags.drain };
+  const body = { to, drain: givenDuration(flags.drain) };
   const answer = await client.ask<TransferredAnswer>("/cluster/transfer", {
     body,
     timeoutMs: null,
@@ -38,7 +39,7 @@ export async function leave(flags: MemberFlags): Promise<void> {
     const message = `cluster leave: expected the address of the node that is to leave, found several (${found})`;
     throw new CommandError(message, EXIT.usage);
   }
-  const body = { drain: flags.drain };
+  const body = { drain: givenDuration(flags.drain) };
   const answer = await client.ask<LeftAnswer>("/cluster/leave", { body, timeoutMs: null });
   write(flags, answer, `${oneLine(answer.nodeId)}  has left its cluster`);
 }

@@ -3,7 +3,7 @@ import type { QueueAnswer, QueueLimitsAnswer } from "../server/queue-answers.ts"
 import { lengthText } from "../view/words.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { givenWhole } from "./given-number.ts";
+import { givenDuration, givenWhole } from "./given-number.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
 import { oneLine, tableLines } from "./table.ts";
@@ -87,7 +87,9 @@ function one(
   const most = givenWhole(concurrency, `--${prefix}concurrency`, 1);
   return {
     ...(most === undefined ? null : { concurrency: most }),
-    ...(parts === null ? null : { rate: { limit: Number(parts[1]), per: parts[2] ?? "" } }),
+    ...(parts === null
+      ? null
+      : { rate: { limit: Number(parts[1]), per: givenDuration(parts[2] ?? "") } }),
   };
 }
 

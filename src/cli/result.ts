@@ -3,6 +3,7 @@ import type { ResultAnswer } from "../server/answers.ts";
 import { parseDuration } from "../util/duration.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
+import { givenDuration } from "./given-number.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
 
@@ -61,5 +62,5 @@ export async function printResult(
 
 /** A plain number is one of ms. */
 function asLength(text: string): `${number}ms` {
-  return (/^\d+$/.test(text) ? `${text}ms` : text) as `${number}ms`;
+  return (/^\d+$/.test(text) ? `${text}ms` : givenDuration(text)) as `${number}ms`;
 }

@@ -2,7 +2,7 @@
 import type { StartedAnswer, StartRunRequest, Value } from "../server/answers.ts";
 import { ApiClient, type ServerFlags } from "./api-client.ts";
 import { givenJson } from "./given-json.ts";
-import { givenNumber } from "./given-number.ts";
+import { givenDuration, givenNumber } from "./given-number.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { printResult } from "./result.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
@@ -43,8 +43,8 @@ export async function run(
     input: await givenJson(input, "input"),
     ifRunning,
     ifClosed,
-    runTimeout,
-    startDelay,
+    runTimeout: givenDuration(runTimeout),
+    startDelay: givenDuration(startDelay),
     queueKey: flags.queueKey,
     priority: givenNumber(flags.priority, "--priority"),
     attributes: await valuesOf(flags.attributes, "--attributes"),

@@ -48,6 +48,32 @@ export function parseTimeLeft(value: Duration, field: string): number {
     : wholeMs(milliseconds, value, field);
 }
 
+/** What {@link durationOfText} accepts, for errors. */
+export const DURATION_FORMS = "a duration such as 500ms, 1.5s, 1m30s, 2h or 30d";
+
+/** Each group is one unit of {@link UNIT_MS}, in the same order. */
+const PART =
+  /(\d+(?:\.\d+)?)(?:(ms|msecs?|milliseconds?)|(s|secs?|seconds?)|(m|mins?|minutes?)|(h|hrs?|hours?)|(d|days?)|(w|weeks?))(?![a-z])/giy;
+
+/**
+ * Reads a duration as people type it in a file or a flag: also `1 min`, `30 days` and `1m30s`. Returns undefined for any other text.
+ * Code keeps the narrow grammar of {@link Duration}: a workflow that was refused a value must be refused it again in replay.
+ */
+export function durationOfText(given: string): Duration | undefined {
+  const text = given.replaceAll(/\s/g, "");
+  if (GRAMMAR.test(text)) return text as Duration;
+  const parts = [...text.matchAll(PART)];
+  // A capital M often means months.
+  const hasMonths = /\dM(?![a-zA-Z])/.test(text);
+  if (text === "" || hasMonths || parts.map(([part]) => part).join("") !== text) return undefined;
+  const unitsMs = [...UNIT_MS.values()];
+  let totalMs = 0;
+  for (const [, count, ...units] of parts) {
+    totalMs += Number(count) * (unitsMs[units.findIndex(Boolean)] ?? Number.NaN);
+  }
+  return `${Number(totalMs.toFixed(6))}ms`;
+}
+
 /** Returns the ms since 1970 of a Date of any realm, and anything else unchanged. */
 export function timeToMs(time: unknown): unknown {
   return types.isDate(time) ? time.getTime() : time;

@@ -69,6 +69,18 @@ test("a length may have a blank before its unit", () => {
   expect(since).toBeLessThanOrEqual(Date.now() - 7_200_000);
 });
 
+test("durations of flags may have several units and long names", async () => {
+  const bodies: unknown[] = [];
+  vi.stubGlobal("fetch", (_url: URL, { body }: { body: string }) => {
+    bodies.push(JSON.parse(body));
+    return Promise.resolve(Response.json({ workflowId: "a" }));
+  });
+  await run("order", undefined, { url, runTimeout: "1m30s", startDelay: "1 min", quiet: true });
+  expect(bodies).toMatchObject([{ runTimeout: "90000ms", startDelay: "60000ms" }]);
+  const since = Number(queryOf({ since: "1h 30min" })["startedAfter"]);
+  expect(since).toBeLessThanOrEqual(Date.now() - 5_400_000);
+});
+
 test("a queue may be called anything", async () => {
   for (const name of ["~mail", "..", "a/b"]) await pauseQueue("pause", name, { url });
   expect(asked).toEqual([
