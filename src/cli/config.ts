@@ -1,10 +1,17 @@
 /** `raftwork config print` and `raftwork config check`. */
+import { accessSync, constants, existsSync, opendirSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { readConfig } from "../config/index.ts";
 import { OPTION_KINDS, SECRET_OPTIONS } from "../config/option-kinds.ts";
-import { checkOptions } from "../runtime/options.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import { storedNodeId } from "../runtime/host/written-options.ts";
+import { type CheckedOptions, checkOptions } from "../runtime/options.ts";
+import { Tokens } from "../server/tokens.ts";
+import { readTls } from "../transport/tls.ts";
+import { silentLogger } from "../util/logger.ts";
+import { asTerminalText } from "../util/terminal-text.ts";
 import type { ConfigFlags } from "./main.ts";
 import { serveOptionsOf } from "./server-options.ts";
-import { asTerminalText } from "./terminal-text.ts";
 
 /** One line of `config print`. */
 interface Row {
@@ -15,7 +22,8 @@ interface Row {
 
 /** Prints each option that is given, with the place that it comes from. */
 export async function printConfig(given: ConfigFlags, isJson: boolean): Promise<void> {
-  const { found } = await readConfig(given);
+  const { found, warnings } = await readConfig(given);
+  warnings.forEach(warn);
   const rows: Row[] = [...OPTION_KINDS.keys()].flatMap((option) => {
     const one = found.get(option);
     if (one === undefined) return [];
@@ -30,12 +38,50 @@ export async function printConfig(given: ConfigFlags, isJson: boolean): Promise<
   process.stdout.write(`${lines.join("\n")}\n`);
 }
 
-/** Says whether a node would take the options. @throws {InvalidArgumentError} */
+/**
+ * Checks the options, the files that they name, and the data directory, without changing anything.
+ *
+ * @throws {InvalidArgumentError} when a node would not start with them.
+ */
 export async function checkConfig(given: ConfigFlags): Promise<void> {
-  const { options, server, found } = await readConfig(given);
-  checkOptions(options, process.env);
-  await serveOptionsOf(server);
+  const { options, server, found, warnings } = await readConfig(given);
+  warnings.forEach(warn);
+  const checked = checkOptions(options, process.env);
+  checked.warnings.forEach(warn);
+  const tokensFile = (await serveOptionsOf(server))?.auth?.tokensFile;
+  if (tokensFile !== undefined) {
+    const logger = {
+      ...silentLogger,
+      warn: (fields: object, message: string) => warn(`${message}: ${JSON.stringify(fields)}`),
+    };
+    await Tokens.open(tokensFile, logger);
+  }
+  if (checked.cluster?.tls !== undefined) await readTls(checked.cluster.tls);
+  checkDirectory(checked);
   process.stdout.write(`${found.size} options are given, and a node would take them.\n`);
+}
+
+/** The directory must be usable or possible to create, and must not belong to another node. */
+function checkDirectory({ dataDir, nodeId }: CheckedOptions): void {
+  let existing = resolve(dataDir);
+  while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
+  try {
+    // Fails for a file.
+    opendirSync(existing).closeSync();
+    accessSync(existing, constants.W_OK | constants.X_OK);
+  } catch (cause) {
+    const expected = "a directory that this user can write to or create";
+    const found = `${JSON.stringify(dataDir)}: ${(cause as NodeJS.ErrnoException).code} at ${existing}`;
+    throw new InvalidArgumentError({ field: "dataDir", expected, found }, { cause });
+  }
+  const owner = storedNodeId(dataDir);
+  if (owner === null || owner === nodeId) return;
+  const expected = `${JSON.stringify(owner)}, the node that owns ${dataDir}`;
+  throw new InvalidArgumentError({ field: "nodeId", expected, found: JSON.stringify(nodeId) });
+}
+
+function warn(warning: string): void {
+  process.stderr.write(`warning: ${asTerminalText(warning)}\n`);
 }
 
 function shown(value: unknown): string {

@@ -1,5 +1,6 @@
 /** `raftwork describe`: where a run stands, drawn on a time axis, with its variables. */
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
+import { asTerminalText } from "../util/terminal-text.ts";
 import { standingOf } from "../view/standing.ts";
 import { timelineOf } from "../view/timeline.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -8,7 +9,6 @@ import { styleOf } from "./list.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen } from "./screen.ts";
 import { cutText, oneLine, tableLines } from "./table.ts";
-import { asTerminalText } from "./terminal-text.ts";
 
 /** What `describe` is given. */
 export interface DescribeFlags extends ServerFlags, OutputFlags {

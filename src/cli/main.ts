@@ -8,7 +8,7 @@ import { CommandError, EXIT } from "./command-error.ts";
 import { addPlaceCommands } from "./place-commands.ts";
 import { addRunCommands } from "./run-commands.ts";
 import { addScheduleCommands } from "./schedule-commands.ts";
-import { asTerminalText } from "./terminal-text.ts";
+import { asTerminalText } from "../util/terminal-text.ts";
 import type { TokenFlags } from "./token.ts";
 
 /** What a command that reads the configuration is given. */

@@ -1,7 +1,7 @@
 /** Screen is where commands write: it knows whether that is a terminal, how wide it is, and whether it has colours. */
 import { styleText } from "node:util";
+import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { asTerminalText } from "./terminal-text.ts";
 
 /** How a piece of text is to look. */
 export type Style = "plain" | "soft" | "strong" | "good" | "look" | "bad";

@@ -1,5 +1,6 @@
 /** Where commands look for a server. */
 import { resolve } from "node:path";
+import { expandHome } from "../runtime/host/written-options.ts";
 import { notedServer } from "../server/server-note.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import { contextNamed, readContexts } from "./contexts.ts";
@@ -69,7 +70,7 @@ async function ofContext(
 }
 
 async function ofNode(dataDir: string): Promise<ServerAddresses> {
-  const noted = await notedServer(dataDir);
+  const noted = (await notedServer(dataDir)) ?? (await notedServer(expandHome(dataDir)));
   if (noted !== null) return addresses(noted, `--data-dir ${dataDir}`);
   const expected = "the data directory of a node that runs and has a server";
   throw new CommandError(

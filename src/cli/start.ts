@@ -4,16 +4,20 @@ import { pathToFileURL } from "node:url";
 import { type AnyWorkflow, definitionDetails } from "../api/definition.ts";
 import { readConfig } from "../config/index.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
+import { checkOptions } from "../runtime/options.ts";
 import { WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import { serve } from "../server/serve.ts";
 import type { ServeOptions } from "../server/serve-options.ts";
+import { asTerminalText } from "../util/terminal-text.ts";
 import type { ConfigFlags } from "./main.ts";
 import { serveOptionsOf } from "./server-options.ts";
-import { asTerminalText } from "./terminal-text.ts";
 
 /** Opens the node; it stays open until SIGTERM or SIGINT. */
 export async function start(module: string, given: ConfigFlags): Promise<void> {
-  const { options, server } = await readConfig(given);
+  const { options, server, warnings } = await readConfig(given);
+  // Before the node opens: a warning may explain why it does not.
+  const { logger } = checkOptions(options, process.env);
+  for (const warning of warnings) logger.warn({ warning }, "check this option");
   const served = await serveOptionsOf(server);
   const workflows = await workflowsOf(module);
   const runtime = await WorkflowRuntime.open({

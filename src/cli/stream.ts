@@ -1,10 +1,10 @@
 /** `raftwork stream`: what the steps of a run write while they work. */
 import type { RunAnswer } from "../server/answers.ts";
 import type { StreamPartAnswer } from "../server/stream-answers.ts";
+import { asTerminalText } from "../util/terminal-text.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
-import { asTerminalText } from "./terminal-text.ts";
 
 /** What `stream` is given. */
 export interface StreamFlags extends ServerFlags, OutputFlags {

@@ -1,7 +1,7 @@
 /** Tables in plain text: columns with two blanks between them, no boxes. */
 import stringWidth from "string-width";
+import { asTerminalText } from "../util/terminal-text.ts";
 import type { Screen, Style } from "./screen.ts";
-import { asTerminalText } from "./terminal-text.ts";
 
 /** A cell that has a look of its own. */
 export interface StyledCell {

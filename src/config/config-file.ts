@@ -2,13 +2,22 @@
 import { readFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
-import { isMap, isScalar, isSeq, LineCounter, type Node, parseDocument } from "yaml";
+import {
+  type Document,
+  isMap,
+  isNode,
+  isScalar,
+  LineCounter,
+  type Node,
+  parseDocument,
+  visit,
+} from "yaml";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { fileText } from "../util/file-text.ts";
 import { plainName } from "../util/plain-name.ts";
-import { type FoundOptions, unknownOption } from "./found-options.ts";
-import { OPTION_KINDS, type OptionKind } from "./option-kinds.ts";
+import { type FoundOptions, type OptionSource, unknownOption } from "./found-options.ts";
+import { OPTION_KINDS } from "./option-kinds.ts";
 
 /** Names that are looked for when no file is named. */
 export const CONFIG_FILES = [
@@ -20,8 +29,6 @@ export const CONFIG_FILES = [
 ] as const;
 
 const MODULES: ReadonlySet<string> = new Set([".js", ".mjs", ".cjs", ".ts", ".mts"]);
-/** Of these options the text counts, not what YAML takes it for. */
-const TEXT_KINDS: ReadonlySet<OptionKind> = new Set(["text", "switch", "list", "nodes"]);
 /** A file of options has a few hundred bytes; one that is larger than this is another file. */
 const FILE_BYTES_MAX = 1024 * 1024;
 
@@ -47,7 +54,11 @@ async function readModule(path: string, options: FoundOptions): Promise<void> {
     const found = describeValue(exported);
     refuse(path, { expected: "a module whose default export has the options", found });
   }
-  addObject(exported as Record<string, unknown>, "", { options, lineOf: () => basename(path) });
+  addObject(exported as Record<string, unknown>, "", {
+    options,
+    source: "module",
+    lineOf: () => basename(path),
+  });
 }
 
 /** JSON with blanks in place of comments, so that lines and columns stay. */
@@ -59,7 +70,7 @@ function withoutComments(text: string): string {
 
 function readText(text: string, name: string, options: FoundOptions): void {
   const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines });
+  const document = parseDocument(text, { lineCounter: lines, merge: true });
   const [error] = document.errors;
   if (error !== undefined) {
     const [problem = ""] = error.message.split("\n");
@@ -74,29 +85,46 @@ function readText(text: string, name: string, options: FoundOptions): void {
     const offset = node?.range?.[0];
     return offset === undefined ? name : `${name}:${lines.linePos(offset).line}`;
   };
-  const written = (path: readonly string[]): unknown => writtenIn(document.getIn(path, true));
-  addObject(document.toJS() as Record<string, unknown>, "", { options, lineOf, written });
+  const aliases = new Set<string | undefined>();
+  const typed = valuesOf(document, name);
+  visit(document, {
+    // The kind of an option says how its text is read, not YAML: a node may be called 007, and 100.000 is ambiguous.
+    Scalar(_key, node) {
+      if (["number", "boolean"].includes(typeof node.value)) node.value = node.source;
+    },
+    Alias(_key, node) {
+      aliases.add(node.source);
+    },
+  });
+  const isTemplate = (key: string): boolean => {
+    const node = document.get(key, true);
+    return key.startsWith("x-") || (isNode(node) && aliases.has(node.anchor));
+  };
+  const target = { options, source: "file", lineOf, typed, isTemplate } as const;
+  addObject(valuesOf(document, name), "", target);
 }
 
-/** A value whose numbers and switches are the texts that stand in the file: a node may be called `007`. */
-function writtenIn(node: unknown): unknown {
-  if (isScalar(node)) {
-    const { value, source } = node;
-    return value === null || typeof value === "string" ? value : (source ?? value);
+/** Resolves aliases and merge keys. */
+function valuesOf(document: Document, name: string): Record<string, unknown> {
+  try {
+    return document.toJS() as Record<string, unknown>;
+  } catch (cause) {
+    const found = cause instanceof Error ? cause.message : String(cause);
+    return refuse(name, { expected: "YAML or JSON", found, cause });
   }
-  if (isSeq(node)) return node.items.map(writtenIn);
-  if (!isMap(node)) return undefined;
-  return Object.fromEntries(node.items.map(({ key, value }) => [writtenIn(key), writtenIn(value)]));
 }
 
 interface Target {
   readonly options: FoundOptions;
+  readonly source: OptionSource;
   /** Keys of the file that lead to the level, as they are spelt. */
   readonly keys?: readonly string[];
-  /** Where a key of the file stands. */
+  /** File and line of a key. */
   readonly lineOf: (path: readonly string[]) => string;
-  /** What stands at a key, as text; a module has values. */
-  readonly written?: (path: readonly string[]) => unknown;
+  /** The same level with YAML's own numbers and booleans, for options of kind `data`. */
+  readonly typed?: Record<string, unknown> | undefined;
+  /** True for a top-level key that only holds values for aliases. */
+  readonly isTemplate?: (key: string) => boolean;
 }
 
 /** Adds the options of one level; `prefix` is the path of the option that has it. */
@@ -107,14 +135,17 @@ function addObject(given: Record<string, unknown>, prefix: string, target: Targe
     const from = target.lineOf([...keys, key]);
     const name = plainName(`${prefix}${key}`);
     const path = paths.find((one) => plainName(one) === name);
+    const typed = target.typed?.[key];
     if (path !== undefined) {
-      const isText = TEXT_KINDS.has(OPTION_KINDS.get(path) ?? "data") && value !== null;
-      const text = isText ? target.written?.([...keys, key]) : undefined;
-      target.options.add(path, text ?? value, from);
+      const isData = OPTION_KINDS.get(path) === "data";
+      target.options.add(path, isData ? (typed ?? value) : value, from, target.source);
       continue;
     }
     const group = paths.find((one) => plainName(one).startsWith(`${name}.`));
-    if (group === undefined) unknownOption(`${prefix}${key}`, from, paths);
+    if (group === undefined) {
+      if (prefix === "" && (key === "$schema" || target.isTemplate?.(key))) continue;
+      unknownOption(`${prefix}${key}`, from, paths);
+    }
     const depth = name.split(".").length;
     const inner = `${group.split(".").slice(0, depth).join(".")}.`;
     if (value === null || value === undefined) continue;
@@ -122,7 +153,8 @@ function addObject(given: Record<string, unknown>, prefix: string, target: Targe
       const found = describeValue(value);
       refuse(from, { expected: `options below ${inner.slice(0, -1)}`, found });
     }
-    addObject(value as Record<string, unknown>, inner, { ...target, keys: [...keys, key] });
+    const below = { ...target, keys: [...keys, key], typed: typed as Target["typed"] };
+    addObject(value as Record<string, unknown>, inner, below);
   }
 }
 

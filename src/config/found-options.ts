@@ -1,11 +1,18 @@
-/** FoundOptions gathers options from several places; whoever comes first has his way. It remembers where each came from. */
-import { parse } from "yaml";
-import { describeValue } from "../api/options.ts";
+/** FoundOptions collects options from several sources; the first one that has an option decides. It remembers where each came from. */
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
 import { InvalidArgumentError } from "../errors/index.ts";
+import {
+  choosePath,
+  type Environment,
+  expandText,
+  hasData,
+  unquoted,
+} from "../runtime/host/written-options.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
-import { nearestName, plainName } from "../util/plain-name.ts";
-import { parseSwitch } from "../util/switch-text.ts";
-import { OPTION_KINDS, type OptionKind } from "./option-kinds.ts";
+import { nearestName } from "../util/plain-name.ts";
+import { OPTION_KINDS } from "./option-kinds.ts";
+import { checkUnambiguous, mapTexts, optionValue, unitWarning } from "./option-values.ts";
 
 /** One option, and the place that gave it: `raftwork.yaml:4`, `RAFTWORK_DATA_DIR`. */
 export interface FoundOption {
@@ -13,30 +20,79 @@ export interface FoundOption {
   readonly from: string;
 }
 
-const PATHS: ReadonlyMap<string, string> = new Map(
-  [...OPTION_KINDS.keys()].map((path) => [plainName(path), path]),
-);
+/** `shell` is a flag or an environment variable. Variables are not expanded in a `module`: JavaScript has its own syntax for that. */
+export type OptionSource = "shell" | "file" | "module";
+
+/** Options for which any text is valid, so a node may be running with the literal one. */
+const NAMES: ReadonlySet<string> = new Set([
+  "nodeId",
+  "labels",
+  "cluster.name",
+  "cluster.initialNodes",
+  "cluster.discovery",
+]);
+/** `$NAME` that is not set, or a `$(NAME)` that Kubernetes did not know. */
+const UNEXPANDED = /\$\(?[A-Z_][A-Z\d_]+\b\)?/;
 
 /** Options by path. */
 export class FoundOptions {
   readonly found: Map<string, FoundOption> = new Map();
+  /** Values that are accepted, but probably not what was meant. */
+  readonly warnings: string[] = [];
+  readonly #environment: Environment;
+  /** Errors that are only warnings for a node that has data, so that it can still start. */
+  readonly #deferred: InvalidArgumentError[] = [];
 
-  /** The option's path for a name in any spelling; null when there is none. */
-  static pathOf(name: string): string | null {
-    return PATHS.get(plainName(name)) ?? null;
+  constructor(environment: Environment) {
+    this.#environment = environment;
   }
 
-  /** Takes a value unless one is there; `null` and `undefined` count as not given. @throws {InvalidArgumentError} */
-  add(path: string, given: unknown, from: string): void {
+  /** Adds a value unless the option has one; `null` and `undefined` count as not given. @throws {InvalidArgumentError} */
+  add(path: string, given: unknown, from: string, source: OptionSource): void {
     if (this.found.has(path) || given === undefined || given === null) return;
     const kind = OPTION_KINDS.get(path) ?? "data";
-    const place = { path, kind, from };
-    const value = typeof given === "string" ? fromText(given, place) : fromValue(given, place);
+    const field = `${path} (${from})`;
+    const expand = (text: string): string => {
+      if (source === "module") return text;
+      if (source === "shell" && kind !== "data") unquoted(text, field);
+      const result = expandText(text, { field, environment: this.#environment });
+      const [left] = UNEXPANDED.exec(result) ?? [];
+      if (left !== undefined) {
+        this.warnings.push(
+          `${field}: ${left} was not expanded; set the variable and write \${NAME}`,
+        );
+      }
+      return result;
+    };
+    let expanded: unknown;
+    if (kind === "path" && typeof given === "string") {
+      const written = given.trim();
+      const isInUse = path === "dataDir" ? hasData : (file: string) => existsSync(resolve(file));
+      const context = { field, isInUse, warnings: this.warnings };
+      expanded = choosePath(written, () => expand(written), context);
+    } else if (NAMES.has(path)) {
+      expanded = this.#deferring(() => mapTexts(given, expand)) ?? given;
+    } else expanded = mapTexts(given, expand);
+    // `${NAME:-}` leaves the option to the next source.
+    if (expanded === "" && given !== "") return;
+    const value = optionValue(expanded, kind, field);
+    this.#deferring(() => checkUnambiguous(expanded, value, field));
+    const warning = unitWarning(path, value, field);
+    if (warning !== null) this.warnings.push(warning);
     this.found.set(path, { value, from });
   }
 
-  /** The options as WorkflowRuntime.open takes them, and apart from them those of the server. */
-  toOptions(): { readonly options: RuntimeOptions; readonly server: object } {
+  /**
+   * Returns the options as WorkflowRuntime.open takes them, and separately those of the server. Call it once, after the last source.
+   *
+   * @throws {InvalidArgumentError} for a deferred error, if the data directory is known to be new.
+   */
+  finish(): { readonly options: RuntimeOptions; readonly server: object } {
+    const dataDir = this.found.get("dataDir")?.value;
+    for (const error of this.#deferred) {
+      if (typeof dataDir === "string" && !hasData(dataDir)) throw error;
+      this.warnings.push(`${error.message}. The value is used as it is written`);
+    }
     const options: Record<string, unknown> = {};
     for (const [path, { value }] of this.found) {
       const names = path.split(".");
@@ -48,71 +104,21 @@ export class FoundOptions {
     const { server = {}, ...own } = options;
     return { options: own, server: server as object };
   }
+
+  #deferring<T>(check: () => T): T | undefined {
+    try {
+      return check();
+    } catch (error) {
+      if (!(error instanceof InvalidArgumentError)) throw error;
+      this.#deferred.push(error);
+      return undefined;
+    }
+  }
 }
 
-/** Says that there is no such option, and which one may have been meant. */
+/** Refuses an unknown option, and suggests the nearest name. */
 export function unknownOption(name: string, from: string, names: Iterable<string>): never {
   const nearest = nearestName(name, names);
   const expected = nearest === null ? "the name of an option" : `an option, perhaps ${nearest}`;
   throw new InvalidArgumentError({ field: `${name} (${from})`, expected, found: "an unknown one" });
-}
-
-interface TextPlace {
-  readonly path: string;
-  readonly kind: OptionKind;
-  readonly from: string;
-}
-
-/** Text as a value of the option's kind. Texts and durations are checked where all options are. */
-function fromText(given: string, { path, kind, from }: TextPlace): unknown {
-  const text = given.trim();
-  const refuse = (expected: string): never => {
-    const field = `${path} (${from})`;
-    throw new InvalidArgumentError({ field, expected, found: describeValue(given) });
-  };
-  switch (kind) {
-    case "number": {
-      const value = text === "" ? Number.NaN : Number(text.replaceAll(/[_,](?=\d{3})/g, ""));
-      return Number.isFinite(value) ? value : refuse("a number");
-    }
-    case "duration":
-      return /^\d+$/.test(text) ? Number(text) : text.replaceAll(/\s/g, "");
-    case "switch":
-      return parseSwitch(text) ?? refuse("true or false");
-    case "list":
-      return listOf(text);
-    case "nodes":
-      return listOf(text).map((one) => {
-        const at = one.indexOf("=");
-        if (at <= 0) refuse("a list of nodeId=host:port");
-        return { nodeId: one.slice(0, at).trim(), address: one.slice(at + 1).trim() };
-      });
-    case "data":
-      return dataOf(text, refuse);
-    default:
-      return text;
-  }
-}
-
-/** A list of nodes may be one of texts, or have an address for each name. */
-function fromValue(given: unknown, place: TextPlace): unknown {
-  if (place.kind !== "nodes" || typeof given !== "object" || given === null) return given;
-  if (!Array.isArray(given)) {
-    return Object.entries(given).map(([nodeId, address]) => ({ nodeId, address }));
-  }
-  return given.flatMap((one: unknown) => (typeof one === "string" ? fromText(one, place) : [one]));
-}
-
-/** A value of its own within a text. */
-function dataOf(text: string, refuse: (expected: string) => never): unknown {
-  try {
-    return parse(text);
-  } catch {
-    return refuse("a value as JSON or YAML");
-  }
-}
-
-function listOf(text: string): string[] {
-  const parts = text.split(/[,\n]/).map((part) => part.trim());
-  return parts.filter((part) => part !== "");
 }

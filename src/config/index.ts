@@ -11,6 +11,7 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { expandHome, unquoted } from "../runtime/host/written-options.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import { CONFIG_FILES, readConfigFile } from "./config-file.ts";
 import { type FoundOption, FoundOptions, unknownOption } from "./found-options.ts";
@@ -50,6 +51,8 @@ export interface LoadedConfig {
   readonly options: RuntimeOptions;
   readonly server: ServerConfig;
   readonly found: ReadonlyMap<string, FoundOption>;
+  /** Values that are accepted but probably not what was meant, such as `retention.age: 30`. */
+  readonly warnings: readonly string[];
 }
 
 /** Variables with this prefix that are no options. */
@@ -66,26 +69,30 @@ const SERVICE_LINK =
 
 /**
  * Options from the environment (`RAFTWORK_LISTEN_PORT` for `listen.port`) and from a file; the environment comes first. What code gives
- * beside them has the last word: `{ ...(await loadConfig()), dataDir }`.
+ * beside them has the last word: `{ ...(await loadConfig()), dataDir }`. Implausible values become process warnings.
  *
  * @throws {InvalidArgumentError} for an unknown name, with the nearest one, and for what cannot be read, with its line.
  */
 export async function loadConfig(sources: ConfigSources = {}): Promise<RuntimeOptions> {
-  return (await readConfig(sources)).options;
+  const { options, warnings } = await readConfig(sources);
+  for (const warning of warnings) process.emitWarning(warning, { code: "RAFTWORK_CONFIG" });
+  return options;
 }
 
-/** As {@link loadConfig}, with the place that each option came from. */
+/** As {@link loadConfig}, with the place that each option came from. Warnings are returned, not emitted. */
 export async function readConfig(sources: ConfigSources = {}): Promise<LoadedConfig> {
   const { environment = process.env, directory = process.cwd() } = sources;
-  const options = new FoundOptions();
+  const options = new FoundOptions(environment);
   for (const [path, text] of Object.entries(sources.flags ?? {})) {
-    options.add(path, text, flagOf(path));
+    options.add(path, text, flagOf(path), "shell");
   }
   readEnvironment(environment, options);
-  const named = sources.file ?? environment["RAFTWORK_CONFIG"];
+  const named =
+    sources.file ??
+    (unquoted(environment["RAFTWORK_CONFIG"] ?? "", "RAFTWORK_CONFIG") || undefined);
   const file = named ?? CONFIG_FILES.find((name) => existsSync(join(directory, name)));
-  if (file !== undefined) await readConfigFile(resolve(directory, file), options);
-  return { ...options.toOptions(), found: options.found };
+  if (file !== undefined) await readConfigFile(resolve(directory, expandHome(file)), options);
+  return { ...options.finish(), found: options.found, warnings: options.warnings };
 }
 
 /** Gives its argument back; for editors that complete the options of a configuration module. */
@@ -104,7 +111,7 @@ function readEnvironment(
     const path = paths.get(name);
     // A service that is called raftwork-server would give RAFTWORK_SERVER_PORT such a value.
     if (path !== undefined && !/^(tcp|udp|sctp):\/\//.test(value)) {
-      options.add(path, value, name);
+      options.add(path, value, name, "shell");
     } else if (!OTHER_VARIABLES.has(name) && !SERVICE_LINK.test(name)) {
       unknownOption(name, "environment", paths.keys());
     }

@@ -1,36 +1,48 @@
 /** The options that a file or the environment may give, and how each is read from text. What each means stands at RuntimeOptions, and at ServeOptions for those of the server. */
 
 /**
- * How the text of an option becomes its value. `nodes` is a list of `nodeId=host:port`; `data` is a value of its own, written as
+ * How the text of an option becomes its value. `choice` and `signals` ignore case; `nodes` is a list of `nodeId=host:port`; `data` is a value of its own, written as
  * JSON or YAML.
  */
-export type OptionKind = "text" | "number" | "switch" | "duration" | "list" | "nodes" | "data";
+export type OptionKind =
+  | "text"
+  | "path"
+  | "choice"
+  | "signals"
+  | "number"
+  | "bytes"
+  | "switch"
+  | "duration"
+  | "list"
+  | "nodes"
+  | "data";
 
 /** Kinds by the path of the option, as `listen.port`. */
 export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, OptionKind>([
   ["nodeId", "text"],
-  ["dataDir", "text"],
-  ["logLevel", "text"],
-  ["replay", "text"],
-  ["nonDurableAwait", "text"],
-  ["verifyDeterminism", "text"],
+  ["dataDir", "path"],
+  ["logLevel", "choice"],
+  ["logFormat", "choice"],
+  ["replay", "choice"],
+  ["nonDurableAwait", "choice"],
+  ["verifyDeterminism", "choice"],
   ["turnTimeout", "duration"],
-  ["onStuckTurn", "text"],
+  ["onStuckTurn", "choice"],
   ["idleEviction", "duration"],
   ["maxResidentRuns", "number"],
-  ["maxResidentBytes", "number"],
+  ["maxResidentBytes", "bytes"],
   ["stepConcurrency", "number"],
   ["labels", "list"],
   ["retention.age", "duration"],
   ["retention.runs", "number"],
-  ["payloadBytesMax", "number"],
+  ["payloadBytesMax", "bytes"],
   ["historyEventsMax", "number"],
-  ["historyBytesMax", "number"],
-  ["inFlightBytesMax", "number"],
+  ["historyBytesMax", "bytes"],
+  ["inFlightBytesMax", "bytes"],
   ["callTimeout", "duration"],
   ["lockTimeout", "duration"],
-  ["closeOn", "list"],
-  ["raftHost", "text"],
+  ["closeOn", "signals"],
+  ["raftHost", "choice"],
   ["watchdog", "duration"],
   ["busyPoll", "switch"],
   ["listen.host", "text"],
@@ -39,12 +51,12 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["cluster.name", "text"],
   ["cluster.initialNodes", "nodes"],
   ["cluster.join", "list"],
-  ["cluster.policy", "text"],
+  ["cluster.policy", "choice"],
   ["cluster.discovery", "data"],
   ["cluster.bootstrapExpect", "number"],
-  ["cluster.tls.ca", "text"],
-  ["cluster.tls.cert", "text"],
-  ["cluster.tls.key", "text"],
+  ["cluster.tls.ca", "path"],
+  ["cluster.tls.cert", "path"],
+  ["cluster.tls.key", "path"],
   ["cluster.tls.mutual", "switch"],
   ["cluster.tls.serverName", "text"],
   ["cluster.tls.watchMs", "number"],
@@ -53,12 +65,12 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["server.port", "number"],
   ["server.basePath", "text"],
   ["server.publicUrl", "text"],
-  ["server.tls", "text"],
-  ["server.certFile", "text"],
-  ["server.keyFile", "text"],
-  ["server.auth.tokensFile", "text"],
-  ["server.auth.anonymous", "text"],
-  ["server.values", "text"],
+  ["server.tls", "choice"],
+  ["server.certFile", "path"],
+  ["server.keyFile", "path"],
+  ["server.auth.tokensFile", "path"],
+  ["server.auth.anonymous", "choice"],
+  ["server.values", "choice"],
   ["server.dashboard", "switch"],
 ]);
 

@@ -18,7 +18,16 @@ import {
   type NodeListenOptions,
 } from "./host/cluster-options.ts";
 import { checkHostChoice, type HostChoice } from "./host/host-choice.ts";
-import { defaultLogger, guardedLogger, type LogLevel } from "./host/logging.ts";
+import { defaultLogger, guardedLogger, type LogFormat, type LogLevel } from "./host/logging.ts";
+import { isTerminal } from "./host/standard-error.ts";
+import {
+  choosePath,
+  type Environment,
+  expandText,
+  hasData,
+  literalNodeId,
+  unquoted,
+} from "./host/written-options.ts";
 import type { ExecutionOptions } from "./node-core.ts";
 
 /** How long ended runs are kept: until the first of these bounds. */
@@ -33,11 +42,11 @@ export interface RetentionOptions {
 export interface RuntimeOptions {
   /** Names this node; the data directory belongs to it. @defaultValue "node-1" */
   nodeId?: string | undefined;
-  /** Where everything is kept; made when it is not there. @defaultValue the environment variable RAFTWORK_DATA_DIR */
+  /** Where everything is stored; created if it is missing. A leading `~` is the home directory. @defaultValue the environment variable RAFTWORK_DATA_DIR */
   dataDir?: string | undefined;
   /** What this node can run. More can be registered later. */
   workflows?: readonly AnyWorkflow[] | undefined;
-  /** Who writes what the node has to tell: an object with the methods of pino. @defaultValue JSON lines to stderr */
+  /** Receives the log lines of the node: an object with the methods of pino. @defaultValue lines to stderr, see `logFormat` */
   logger?: Logger | undefined;
   /**
    * The least important lines that the default logger writes; refused beside `logger`. Who has changed what over HTTP is written at every
@@ -46,6 +55,12 @@ export interface RuntimeOptions {
    * @defaultValue from "warn" on; what workflows and steps log from "info" on, unless NODE_ENV is "production"
    */
   logLevel?: LogLevel | undefined;
+  /**
+   * How the default logger writes: readable lines, or one JSON object per line. Refused beside `logger`.
+   *
+   * @defaultValue the environment variable RAFTWORK_LOG_FORMAT; without it "text" if stderr is a terminal and NODE_ENV is not "production", otherwise "json"
+   */
+  logFormat?: "text" | "json" | undefined;
   /**
    * When a run's function is called again and fed its history: `onEviction`, when it had left memory; `always`, after every event,
    * which finds code that is not deterministic, in tests.
@@ -166,6 +181,9 @@ export interface CheckedOptions extends HostChoice {
   readonly closeOn: ReadonlyArray<"SIGTERM" | "SIGINT">;
   /** Least important level of lines that are written; null when the user's logger decides. */
   readonly logLevel: LogLevel | null;
+  readonly logFormat: LogFormat;
+  /** Problems of the options that do not prevent the start. */
+  readonly warnings: readonly string[];
   /** Null: the node is alone. */
   readonly cluster: CheckedCluster | null;
   /** Sources of nodes that may be there. */
@@ -179,6 +197,7 @@ const KEYS = {
     "workflows",
     "logger",
     "logLevel",
+    "logFormat",
     "replay",
     "nonDurableAwait",
     "verifyDeterminism",
@@ -218,14 +237,19 @@ export function checkOptions(
   options: RuntimeOptions | undefined,
   environment: Readonly<Record<string, string | undefined>>,
 ): CheckedOptions {
-  const given = optionsObject("WorkflowRuntime.open", options, KEYS);
-  const { nodeId = "node-1" } = given;
-  assertWellFormed(nodeId, "nodeId");
+  const written = optionsObject("WorkflowRuntime.open", options, KEYS);
+  if (written.nodeId !== undefined) assertWellFormed(written.nodeId, "nodeId");
+  const warnings: string[] = [];
+  const dataDir = checkDataDir(written.dataDir, environment, warnings);
+  const given = withStoredNodeId(written, dataDir, environment, warnings);
+  const logFormat = checkLogFormat(given, environment);
   return {
-    nodeId,
-    dataDir: checkDataDir(given.dataDir ?? environment["RAFTWORK_DATA_DIR"]),
+    nodeId: given.nodeId ?? "node-1",
+    dataDir,
+    warnings,
+    logFormat,
     workflows: checkArray("workflows", given.workflows),
-    ...checkLoggers(given, environment["NODE_ENV"] === "production"),
+    ...checkLoggers(given, logFormat, environment["NODE_ENV"] === "production"),
     execution: checkExecution(given, environment["NODE_ENV"] === "production"),
     retention: checkRetention(given.retention),
     limits: checkSizes(given),
@@ -329,13 +353,45 @@ function checkCount(field: string, value: number, min: number = 0): number {
   });
 }
 
-function checkDataDir(dataDir: string | undefined): string {
-  if (typeof dataDir === "string" && dataDir !== "" && !dataDir.includes("\u0000")) return dataDir;
-  throw new InvalidArgumentError({
-    field: "dataDir",
-    expected: "a directory, here or in the environment variable RAFTWORK_DATA_DIR",
-    found: describeValue(dataDir),
-  });
+function checkDataDir(
+  given: string | undefined,
+  environment: Environment,
+  warnings: string[],
+): string {
+  const variable = "RAFTWORK_DATA_DIR";
+  const dataDir = given ?? environment[variable];
+  if (typeof dataDir !== "string" || dataDir === "" || dataDir.includes("\u0000")) {
+    throw new InvalidArgumentError({
+      field: "dataDir",
+      expected: `a directory, here or in the environment variable ${variable}`,
+      found: describeValue(dataDir),
+    });
+  }
+  const field = dataDir === given ? "dataDir" : variable;
+  const expand = (): string =>
+    dataDir === given ? dataDir : expandText(unquoted(dataDir, field), { field, environment });
+  return choosePath(dataDir, expand, { field, isInUse: hasData, warnings });
+}
+
+/** If the directory belongs to a node that is literally called `${HOSTNAME}`, puts that id in place of its expansion. */
+function withStoredNodeId(
+  given: RuntimeOptions,
+  dataDir: string,
+  environment: Environment,
+  warnings: string[],
+): RuntimeOptions {
+  const nodeId =
+    given.nodeId === undefined ? null : literalNodeId(dataDir, given.nodeId, environment);
+  if (nodeId === null) return given;
+  warnings.push(
+    `nodeId: the node keeps the literal id ${nodeId}, which its data directory has, instead of ${given.nodeId}`,
+  );
+  const { cluster } = given;
+  if (!Array.isArray(cluster?.initialNodes)) return { ...given, nodeId };
+  const initialNodes = cluster.initialNodes.map((node: { nodeId: string }) =>
+    node?.nodeId === given.nodeId ? { ...node, nodeId } : node,
+  );
+  return { ...given, nodeId, cluster: { ...cluster, initialNodes } };
 }
 
 function checkArray<T>(field: string, value: readonly T[] | undefined): readonly T[] {
@@ -351,21 +407,46 @@ function checkArray<T>(field: string, value: readonly T[] | undefined): readonly
  */
 function checkLoggers(
   { logger: given, logLevel }: RuntimeOptions,
+  format: LogFormat,
   isProduction: boolean,
 ): Pick<CheckedOptions, "logger" | "userLogger" | "auditLogger"> {
-  const logger = checkLogger(given, logLevel);
+  const logger = checkLogger(given, logLevel, format);
   const isChosen = given !== undefined || logLevel !== undefined || isProduction;
   const isWritten = given === undefined && logLevel !== "silent";
   return {
     logger,
-    userLogger: isChosen ? logger : defaultLogger("info"),
-    auditLogger: isWritten ? defaultLogger("info") : logger,
+    userLogger: isChosen ? logger : defaultLogger("info", format),
+    auditLogger: isWritten ? defaultLogger("info", format) : logger,
   };
 }
 
-function checkLogger(logger: Logger | undefined, logLevel: LogLevel | undefined): Logger {
+/** Beside a logger of the user's it is "json": the report of a stuck turn goes to stderr then, too. */
+function checkLogFormat(
+  { logger, logFormat }: RuntimeOptions,
+  environment: Environment,
+): LogFormat {
+  if (logger !== undefined) {
+    if (logFormat === undefined) return "json";
+    const expected = "absent beside logger, which has a format of its own";
+    throw new InvalidArgumentError({
+      field: "logFormat",
+      expected,
+      found: describeValue(logFormat),
+    });
+  }
+  if (logFormat !== undefined) return oneOf("logFormat", logFormat, ["text", "json"]);
+  const variable = environment["RAFTWORK_LOG_FORMAT"]?.trim().toLowerCase();
+  if (variable) return oneOf("RAFTWORK_LOG_FORMAT", variable as LogFormat, ["text", "json"]);
+  return environment["NODE_ENV"] !== "production" && isTerminal() ? "text" : "json";
+}
+
+function checkLogger(
+  logger: Logger | undefined,
+  logLevel: LogLevel | undefined,
+  format: LogFormat,
+): Logger {
   const level = oneOf("logLevel", logLevel, ["warn", "debug", "info", "error", "silent"]);
-  if (logger === undefined) return defaultLogger(level);
+  if (logger === undefined) return defaultLogger(level, format);
   if (logLevel !== undefined) {
     throw new InvalidArgumentError({
       field: "logLevel",

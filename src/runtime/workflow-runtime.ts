@@ -166,6 +166,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    */
   static async open(options?: RuntimeOptions): Promise<WorkflowRuntime> {
     const checked = checkOptions(options, process.env);
+    for (const warning of checked.warnings) checked.logger.warn({ warning }, "check this option");
     const registry = new Registry();
     for (const workflow of checked.workflows) registry.add(workflow);
     const random = new SeededRandom(randomSeed());

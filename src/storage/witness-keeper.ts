@@ -29,16 +29,23 @@ const WITNESS_KEY = "WITNESS";
 export async function readWitness(backend: StorageBackend): Promise<WitnessRecord | undefined> {
   const sealed = await backend.witness.read();
   if (sealed === undefined) return undefined;
-  const value = unseal(WITNESS_KEY, sealed);
-  try {
-    if (value !== undefined) return decodeWitness(value);
-  } catch (cause) {
-    if (!(cause instanceof MalformedBytesError)) throw cause;
-  }
+  const record = witnessOf(sealed);
+  if (record !== undefined) return record;
   throw new StorageCorruptedError({
     dataDir: backend.location,
     found: `the file WITNESS (${sealed.length} bytes) cannot be read`,
   });
+}
+
+/** Decodes the content of the file; undefined when it is damaged. */
+export function witnessOf(sealed: Uint8Array): WitnessRecord | undefined {
+  const value = unseal(WITNESS_KEY, sealed);
+  try {
+    return value && decodeWitness(value);
+  } catch (cause) {
+    if (cause instanceof MalformedBytesError) return undefined;
+    throw cause;
+  }
 }
 
 /** What WitnessKeeper needs. */

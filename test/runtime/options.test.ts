@@ -205,7 +205,7 @@ describe("execution", () => {
 
   test("the default logger writes every error, odd ones too, and never throws", () => {
     const lines: string[] = [];
-    const logger = defaultLogger("warn", { write: (line) => lines.push(line) });
+    const logger = defaultLogger("warn", "json", { write: (line) => lines.push(line) });
     const { proxy, revoke } = Proxy.revocable({}, {});
     revoke();
     const unreadable = Object.defineProperty(new Error("hidden"), "message", {
@@ -230,7 +230,7 @@ describe("execution", () => {
   test("logLevel: says which lines the default logger writes", () => {
     const written = (level: LogLevel): string[] => {
       const lines: string[] = [];
-      const logger = defaultLogger(level, { write: (line) => lines.push(line) });
+      const logger = defaultLogger(level, "json", { write: (line) => lines.push(line) });
       for (const name of ["debug", "info", "warn", "error"] as const) logger[name]({}, name);
       return lines.map((line) => (JSON.parse(line) as { msg: string }).msg);
     };

@@ -121,6 +121,14 @@ function open(options: RuntimeOptions = {}): Promise<WorkflowRuntime> {
   });
 }
 
+test("with logFormat text, the thread reports an endless loop in a readable line", async () => {
+  const script = SPINS.replace('"spins"', '"spins\\u202e"');
+  const life = new Life({ turnTimeout: 300, logFormat: "text" }, script);
+  expect(await life.line("does not return")).toMatch(
+    /^[\d:.]{12} ERROR a turn .* workflowId=spins\\u202e .*code=ERR_WORKFLOW_STUCK$/,
+  );
+});
+
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
   test("scenario 125: an endless loop is told within turnTimeout; from the next start its run is blocked, and others go on", async () => {
     const life = new Life({ turnTimeout: 300, replay }, SPINS);

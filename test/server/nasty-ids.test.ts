@@ -2,9 +2,9 @@
 import { defineWorkflow } from "raftwork";
 import type { HistoryAnswer, RunsAnswer, StartedAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { asTerminalText } from "../../src/cli/terminal-text.ts";
 import type { Logger } from "../../src/util/logger.ts";
 import { pathPart } from "../../src/util/path-part.ts";
+import { asTerminalText } from "../../src/util/terminal-text.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 const echo = defineWorkflow({ name: "echo", version: 1 }, async (_ctx, input: unknown) => input);

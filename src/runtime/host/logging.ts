@@ -1,19 +1,27 @@
-/** Loggers of a runtime: pino, JSON lines to stderr, unless the user gives one. */
+/** Loggers of a runtime: pino, writing JSON or readable lines to stderr, unless the user gives one. */
 import { type DestinationStream, pino } from "pino";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
 import { catchRejection } from "../../util/thenable.ts";
+import { textLine } from "./log-text.ts";
 import { standardError } from "./standard-error.ts";
 
 /** How much is written. */
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 
+/** Readable lines, or one JSON object per line. */
+export type LogFormat = "text" | "json";
+
 /**
  * A logger that writes at once, so that the last line before an exit is not lost. It never throws, whatever it is to write: it is
  * called where nobody could catch that. `destination` is stderr unless a test wants to read the lines.
  */
-export function defaultLogger(level: LogLevel, destination?: DestinationStream): Logger {
-  return new LateLogger(level, () => pinoLogger(level, destination));
+export function defaultLogger(
+  level: LogLevel,
+  format: LogFormat,
+  destination?: DestinationStream,
+): Logger {
+  return new LateLogger(level, () => pinoLogger(level, format, destination));
 }
 
 const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error", "silent"];
@@ -59,9 +67,12 @@ class LateLogger implements Logger {
   }
 }
 
-function pinoLogger(level: LogLevel, destination?: DestinationStream): Logger {
+/** Keys that do not collide with fields of the user's, as `level` and `msg` would. */
+const LEVEL_KEY = "raftwork.level";
+const MESSAGE_KEY = "raftwork.message";
+
+function pinoLogger(level: LogLevel, format: LogFormat, destination?: DestinationStream): Logger {
   const options = {
-    name: "raftwork",
     level,
     serializers: { err: written },
     hooks: {
@@ -74,7 +85,21 @@ function pinoLogger(level: LogLevel, destination?: DestinationStream): Logger {
       },
     },
   };
-  return pino(options, destination ?? standardError().lines);
+  if (format === "json") {
+    return pino({ ...options, name: "raftwork" }, destination ?? standardError().lines);
+  }
+  // pino still serializes the fields: it copes with cycles, bigints and errors.
+  const write = (json: string): void => {
+    const entry = JSON.parse(json) as Record<string, unknown>;
+    const { [LEVEL_KEY]: label, [MESSAGE_KEY]: message = "", ...fields } = entry;
+    const text = typeof message === "string" ? message : JSON.stringify(message);
+    const line = textLine(label as string, text, fields);
+    if (destination === undefined) standardError().lines.write(line, true);
+    else destination.write(line);
+  };
+  const formatters = { level: (label: string) => ({ [LEVEL_KEY]: label }) };
+  const bare = { base: null, timestamp: false, messageKey: MESSAGE_KEY, formatters };
+  return pino({ ...options, ...bare }, { write });
 }
 
 /** An error for a line. pino's own serializer marks the error itself, which a frozen one does not let it, and reads what may throw. */

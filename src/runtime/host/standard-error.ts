@@ -6,7 +6,9 @@
  */
 import { constants, fstatSync, openSync, writeSync } from "node:fs";
 import { setTimeout } from "node:timers";
+import { isatty } from "node:tty";
 import type { DestinationStream } from "pino";
+import { textLine } from "./log-text.ts";
 
 const STDERR = 2;
 /** Of lines that wait. */
@@ -26,6 +28,8 @@ export class PatientLines implements DestinationStream {
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
   #dropped = 0;
+  /** Dropped lines are reported in the format of the newest line. */
+  #isText = false;
   /** What was not taken will be tried again. */
   #isTimed = false;
 
@@ -33,7 +37,9 @@ export class PatientLines implements DestinationStream {
     this.#write = write;
   }
 
-  write(line: string): void {
+  /** `isText` says that the line is not JSON. */
+  write(line: string, isText: boolean = false): void {
+    this.#isText = isText;
     const bytes = Buffer.from(line);
     const isFull = this.#waitingBytes > 0 && this.#waitingBytes + bytes.length > WAITING_BYTES_MAX;
     if (isFull) this.#dropped += 1;
@@ -93,7 +99,8 @@ export class PatientLines implements DestinationStream {
     const msg = "lines were dropped: nobody took them";
     const { pid } = process;
     const line = { level: 40, time: Date.now(), pid, name: "raftwork", lines, msg };
-    this.#add(Buffer.from(`${JSON.stringify(line)}\n`));
+    const text = this.#isText ? textLine("warn", msg, { lines }) : `${JSON.stringify(line)}\n`;
+    this.#add(Buffer.from(text));
   }
 }
 
@@ -104,6 +111,11 @@ interface StandardError {
 }
 
 let shared: StandardError | null = null;
+
+/** True if standard error is a terminal. Unlike `process.stderr.isTTY`, it does not open a stream. */
+export function isTerminal(): boolean {
+  return isatty(STDERR);
+}
 
 /** The standard error of this process. */
 export function standardError(): StandardError {

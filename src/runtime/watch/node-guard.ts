@@ -17,6 +17,8 @@ export interface NodeGuardOptions {
   readonly logger: Logger;
   /** Nothing is told on stderr. */
   readonly isSilent: boolean;
+  /** Of the line on stderr. @defaultValue "json" */
+  readonly logFormat?: "text" | "json" | undefined;
   /** The thread of the Raft host looks at {@link NodeGuard.turns}. @defaultValue false */
   readonly isSeenByHost?: boolean | undefined;
 }

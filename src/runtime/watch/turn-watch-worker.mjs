@@ -92,7 +92,8 @@ export class TurnLook {
         msg: "a turn of this run does not return; the process hangs",
       };
       try {
-        writeSync(stderr, `${JSON.stringify(line)}\n`);
+        const isText = this.#data.logFormat === "text";
+        writeSync(stderr, `${isText ? textOf(line) : JSON.stringify(line)}\n`);
       } catch {
         // Whoever reads stderr has gone, or does not keep up. The process is ended all the same, and other turns are watched.
       }
@@ -103,6 +104,19 @@ export class TurnLook {
       if (process.pid === FIRST_PROCESS) exitFromWithin();
     }
   }
+}
+
+/** The line in the format of host/log-text.ts, which this file cannot import. */
+function textOf({ level: _level, pid: _pid, name: _name, time, msg, ...fields }) {
+  const clock = `${new Date(time).toTimeString().slice(0, 8)}.${String(time % 1000).padStart(3, "0")}`;
+  const pairs = Object.entries(fields).map(([key, value]) => {
+    const isBare = typeof value === "string" && /^[^\s"=]+$/.test(value);
+    return `${key}=${isBare ? value : JSON.stringify(value)}`;
+  });
+  return `${clock} ERROR ${msg}  ${pairs.join(" ")}`.replaceAll(
+    /[\p{Cc}\p{Bidi_Control}]/gu,
+    (found) => `\\u${found.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }
 
 /**

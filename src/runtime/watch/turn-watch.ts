@@ -22,6 +22,8 @@ export interface TurnWatchOptions {
   readonly nodeId: string;
   /** The thread tells nothing on stderr. */
   readonly isSilent: boolean;
+  /** Of the line on stderr. @defaultValue "json" */
+  readonly logFormat?: "text" | "json" | undefined;
   readonly logger: Logger;
   /** A turn that had been written down has returned after all. */
   readonly onReturned: () => void;
@@ -31,7 +33,10 @@ export interface TurnWatchOptions {
 
 /** What the thread has to know that looks at the turns. */
 export interface TurnWatchData
-  extends Pick<TurnWatchOptions, "turnTimeoutMs" | "onStuckTurn" | "suspectsPath" | "nodeId"> {
+  extends Pick<
+    TurnWatchOptions,
+    "turnTimeoutMs" | "onStuckTurn" | "suspectsPath" | "nodeId" | "logFormat"
+  > {
   readonly shared: SharedArrayBuffer;
   readonly layout: Readonly<Record<string, number>>;
   /** Where it tells of them; null for nowhere. */
@@ -86,6 +91,7 @@ export class TurnWatch {
       onStuckTurn,
       suspectsPath,
       nodeId,
+      logFormat: options.logFormat,
       // It must not wait for whoever reads it, before it ends the process.
       stderr: isSilent ? null : standardError().fd,
     };

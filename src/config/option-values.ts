@@ -1,0 +1,158 @@
+/** Converts the text of an option to its value, and finds values that were probably meant differently. Ranges are checked by the runtime. */
+import { parse } from "yaml";
+import { describeValue } from "../api/options.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import { DURATION_FORMS, durationOfText } from "../util/duration.ts";
+import { plainName } from "../util/plain-name.ts";
+import { parseSwitch } from "../util/switch-text.ts";
+import { OPTION_KINDS, type OptionKind } from "./option-kinds.ts";
+
+/** Choices that are not simply their lower case, by plain name. */
+const CHOICES: ReadonlyMap<string, string> = new Map([
+  ["oneviction", "onEviction"],
+  ["terminatedelsewhere", "terminatedElsewhere"],
+  ["warning", "warn"],
+]);
+/** `4MiB`, `4 MB`, `512B`, or `4Mi` as in Kubernetes. `4M` is left out: tools disagree on what it means. */
+const SIZE = /^([\d._,]+)\s*(?:b|([kmg])(i|ib|b))$/i;
+/** Deeper than any option: `cluster.discovery` is a list of objects with lists. */
+const DEPTH_MAX = 4;
+
+/** The value of an option. @throws {InvalidArgumentError} */
+export function optionValue(given: unknown, kind: OptionKind, field: string): unknown {
+  if (typeof given === "string") return fromText(given, kind, field);
+  if (kind === "data") return discoveryOf(given, field);
+  if (kind === "signals" && Array.isArray(given)) {
+    return mapTexts(given, (name) => name.toUpperCase());
+  }
+  if (kind !== "nodes" || typeof given !== "object" || given === null) return given;
+  // Nodes may be a list of texts, or a map from id to address.
+  if (!Array.isArray(given)) {
+    return Object.entries(given).map(([nodeId, address]) => ({ nodeId, address }));
+  }
+  return given.flatMap((one: unknown) =>
+    typeof one === "string" ? fromText(one, kind, field) : [one],
+  );
+}
+
+function fromText(given: string, kind: OptionKind, field: string): unknown {
+  const text = given.trim();
+  const refuse = (expected: string): never => {
+    throw new InvalidArgumentError({ field, expected, found: describeValue(given) });
+  };
+  switch (kind) {
+    case "number":
+      return numberOf(text) ?? refuse("a number");
+    case "bytes":
+      return numberOf(text) ?? sizeOf(text, field) ?? refuse("bytes, or a size such as 4MiB");
+    case "duration":
+      return numberOf(text) ?? durationOfText(text) ?? refuse(DURATION_FORMS);
+    case "switch":
+      return parseSwitch(text) ?? refuse("true or false");
+    case "choice":
+      return CHOICES.get(plainName(text)) ?? text.toLowerCase();
+    case "list":
+      return listOf(text);
+    case "signals":
+      return listOf(text.toUpperCase());
+    case "nodes":
+      return listOf(text).map((one) => {
+        const at = one.indexOf("=");
+        if (at <= 0) refuse("a list of nodeId=host:port");
+        return { nodeId: one.slice(0, at).trim(), address: one.slice(at + 1).trim() };
+      });
+    case "data":
+      return discoveryOf(dataOf(text, refuse), field);
+    default:
+      return text;
+  }
+}
+
+function numberOf(text: string): number | undefined {
+  const value = text === "" ? Number.NaN : Number(text.replaceAll(/[_,](?=\d{3})/g, ""));
+  return Number.isFinite(value) ? value : undefined;
+}
+
+function sizeOf(text: string, field: string): number | undefined {
+  const [, digits = "", prefix = "", base = ""] = SIZE.exec(text) ?? [];
+  const count = numberOf(digits);
+  if (count === undefined) return undefined;
+  checkUnambiguous(digits, count, field);
+  const power = prefix === "" ? 0 : "kmg".indexOf(prefix.toLowerCase()) + 1;
+  return Math.round(count * (/^i/i.test(base) ? 1024 : 1000) ** power);
+}
+
+function dataOf(text: string, refuse: (expected: string) => never): unknown {
+  try {
+    return parse(text, { merge: true });
+  } catch {
+    return refuse("a value as JSON or YAML");
+  }
+}
+
+/** Converts the fields of discovery sources that are not text. */
+function discoveryOf(given: unknown, field: string): unknown {
+  const sourceOf = (source: unknown): unknown => {
+    if (!isData(source)) return source;
+    const result = { ...source };
+    for (const [key, kind] of [
+      ["port", "number"],
+      ["refresh", "duration"],
+    ] as const) {
+      const value = source[key];
+      if (typeof value === "string") result[key] = fromText(value, kind, `${key} of ${field}`);
+    }
+    return result;
+  };
+  return Array.isArray(given) ? given.map(sourceOf) : sourceOf(given);
+}
+
+function listOf(text: string): string[] {
+  const parts = text.split(/[,\n]/).map((part) => part.trim());
+  return parts.filter((part) => part !== "");
+}
+
+/** Applies `map` to each text and key in a value. Objects with methods, which a module may give, are left as they are. */
+export function mapTexts(value: unknown, map: (text: string) => string, depth = 0): unknown {
+  if (typeof value === "string") return map(value);
+  if (depth === DEPTH_MAX) return value;
+  const inner = (one: unknown): unknown => mapTexts(one, map, depth + 1);
+  if (Array.isArray(value)) return value.map(inner);
+  if (!isData(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [map(key), inner(one)]));
+}
+
+function isData(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  const hasMethods = Object.values(value).some((one) => typeof one === "function");
+  return Object.getPrototypeOf(value) === Object.prototype && !hasMethods;
+}
+
+/** @throws {InvalidArgumentError} for a number such as `100.000`: in many countries that dot separates thousands. */
+export function checkUnambiguous(written: unknown, value: unknown, field: string): void {
+  if (typeof written !== "string" || typeof value !== "number") return;
+  const text = written.trim();
+  if (!/^[1-9]\d{0,2}\.\d{3}$/.test(text)) return;
+  const found = `${text}, which can mean ${value} or ${text.replace(".", "")}; write one of these`;
+  throw new InvalidArgumentError({ field, expected: "an unambiguous number", found });
+}
+
+/** A warning for a number that is too small to be meant as milliseconds or bytes; otherwise null. */
+export function unitWarning(path: string, value: unknown, field: string): string | null {
+  if (path === "cluster.discovery") {
+    const sources: unknown[] = [value].flat();
+    const refreshes = sources.filter(isData).map((source) => source["refresh"]);
+    const warnings = refreshes.map((one) => unitWarning("refresh", one, `refresh of ${field}`));
+    return warnings.find((warning) => warning !== null) ?? null;
+  }
+  if (typeof value !== "number" || value <= 0) return null;
+  const kind = path === "refresh" ? "duration" : OPTION_KINDS.get(path);
+  const warning = (unit: string, meant: string): string =>
+    `${field}: ${value} means ${value} ${unit}; did you mean ${value}${meant}?`;
+  if (kind === "bytes") return value < 1024 ? warning("bytes", "MiB") : null;
+  // Up to a year in days, or a month in seconds.
+  if (path === "retention.age") {
+    return value < 3_600_000 ? warning("ms", value <= 366 ? "d" : "s") : null;
+  }
+  return kind === "duration" && value < 500 ? warning("ms", "s") : null;
+}

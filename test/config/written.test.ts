@@ -1,0 +1,227 @@
+// Goal: options mean what their author meant, or a message says why not; a node that has data keeps its directory and its id. Method: a
+// file, variables and real nodes in a working directory of the test's own.
+import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { hostname, tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
+import { checkConfig } from "../../src/cli/config.ts";
+import { type LoadedConfig, loadConfig, readConfig } from "../../src/config/index.ts";
+import { type RuntimeOptions, WorkflowRuntime } from "../../src/index.ts";
+import { checkOptions } from "../../src/runtime/options.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
+
+const startedIn = process.cwd();
+let directory = "";
+
+beforeEach(() => {
+  directory = realpathSync(mkdtempSync(join(tmpdir(), "raftwork-written-")));
+  process.chdir(directory);
+  vi.stubEnv("HOME", join(directory, "house"));
+});
+
+afterEach(() => {
+  vi.unstubAllEnvs();
+  vi.restoreAllMocks();
+  process.chdir(startedIn);
+  rmSync(directory, { recursive: true });
+});
+
+/** `$[NAME]` in these tests stands for the same with braces, which linters take for a mistake in a string. */
+function braces(text: string): string {
+  return text.replaceAll(/\$\[([^\]]*)\]/g, "$${$1}");
+}
+
+/** Reads a file that is saved in Latin-1. */
+function read(yaml: string, environment: Record<string, string> = {}): Promise<LoadedConfig> {
+  writeFileSync("raftwork.yaml", braces(yaml), "latin1");
+  return readConfig({ environment });
+}
+
+/** Opens and closes a node, and returns its id and the warnings about its options. */
+async function opened(options: RuntimeOptions): Promise<{ nodeId: string; warnings: unknown[] }> {
+  const lines: LogLine[] = [];
+  const logger = recordingLogger(lines);
+  await using runtime = await WorkflowRuntime.open({ ...options, raftHost: "inline", logger });
+  return {
+    nodeId: runtime.nodeId,
+    warnings: lines.flatMap(({ fields }) => fields["warning"] ?? []),
+  };
+}
+
+test.each<[string, object]>([
+  ["payloadBytesMax: 4MiB", { payloadBytesMax: 4 * 2 ** 20 }],
+  ["payloadBytesMax: 1.5 mb", { payloadBytesMax: 1_500_000 }],
+  ["maxResidentBytes: 2Gi", { maxResidentBytes: 2 ** 31 }],
+  ["historyBytesMax: 0", { historyBytesMax: 0 }],
+  ["idleEviction: 1 min", { idleEviction: "60000ms" }],
+  ["idleEviction: 1m30s", { idleEviction: "90000ms" }],
+  ["idleEviction: 1.1 Seconds 5ms", { idleEviction: "1105ms" }],
+  ["idleEviction: 1e3", { idleEviction: 1000 }],
+  ["lockTimeout: 30ms", { lockTimeout: "30ms" }],
+  [
+    "retention: { age: 30 days, runs: '100,000' }",
+    { retention: { age: "2592000000ms", runs: 1e5 } },
+  ],
+  ["logLevel: INFO\nreplay: on-eviction", { logLevel: "info", replay: "onEviction" }],
+  ["logLevel: Warning\ncloseOn: [sigterm]", { logLevel: "warn", closeOn: ["SIGTERM"] }],
+  ["$schema: ./schema.json", {}],
+  ["nodeId: &id 007\nlabels: [gpu, *id]", { nodeId: "007", labels: ["gpu", "007"] }],
+  ["base: &base { nodeId: a, labels: b }\n<<: *base\nnodeId: c", { nodeId: "c", labels: ["b"] }],
+  ["x-all:\n  a: &a { port: 7400 }\nlisten:\n  <<: *a", { listen: { port: 7400 } }],
+  ["# M\xfcller\nnodeId: a", { nodeId: "a" }],
+  ["nodeId: $[HOSTNAME]", { nodeId: hostname() }],
+  ["nodeId: $ZONE-$[UNSET:-7]-$$[ZONE]", { nodeId: braces("west-7-$[ZONE]") }],
+  ["nodeId: $[UNSET:-]", {}],
+  ["listen:\n  port: $[PORT]\nlabels:\n- $[ZONE]", { listen: { port: 7400 }, labels: ["west"] }],
+  [
+    "cluster.discovery: [{ type: dns, name: $ZONE, port: $PORT, refresh: 1 min }]",
+    { cluster: { discovery: [{ type: "dns", name: "west", port: 7400, refresh: "60000ms" }] } },
+  ],
+])("%j is accepted without a warning", async (yaml, wanted) => {
+  const { options, warnings } = await read(yaml, { ZONE: "west", PORT: "7400" });
+  expect({ options, warnings }).toEqual({ options: wanted, warnings: [] });
+});
+
+test.each([
+  ["retention: { age: 30 }", "retention.age (raftwork.yaml:1): 30 means 30 ms; did you mean 30d?"],
+  ["retention: { age: 86400 }", "did you mean 86400s?"],
+  ["callTimeout: 10", "did you mean 10s?"],
+  ["maxResidentBytes: 512", "512 means 512 bytes; did you mean 512MiB?"],
+  ["cluster.discovery: { type: dns, refresh: 5 }", "did you mean 5s?"],
+  ["nodeId: $(POD_NAME)", "$(POD_NAME) was not expanded"],
+])("%s is accepted with a warning", async (yaml, warning) => {
+  expect((await read(yaml)).warnings).toEqual([expect.stringContaining(warning)]);
+});
+
+test("loadConfig emits the warnings, and a number stays milliseconds", async () => {
+  const emit = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const environment = { RAFTWORK_RETENTION_AGE: "30" };
+  expect(await loadConfig({ environment })).toEqual({ retention: { age: 30 } });
+  expect(emit.mock.calls).toEqual([[expect.stringContaining("30d?"), { code: "RAFTWORK_CONFIG" }]]);
+});
+
+test.each([
+  ["retention: { runs: 100.000 }", "100.000, which can mean 100 or 100000"],
+  ["payloadBytesMax: 1.024 KiB", "1.024, which can mean"],
+  ["payloadBytesMax: 4M", "a size such as 4MiB"],
+  ["retention: { age: 6M }", "a duration such as"],
+  ["retention: { age: 1 month }", "a duration such as"],
+  ["retention: { age: 1h30 }", "a duration such as"],
+  ["nodeId: M\xfcller", /raftwork.yaml:2.* UTF-8.*character 2/],
+  ["nodeId: $[POD]", "POD is not set"],
+  ["listen.port: $[PORT]", "PORT is not set"],
+  ["nodeId: $[POD?]", "for a literal"],
+  ["<<: *base", "alias"],
+  ["base: &unused { nodeId: a }", "an unknown one"],
+])("%s is refused", async (yaml, message) => {
+  await expect(read(`dataDir: new\n${yaml}`)).rejects.toThrow(message);
+});
+
+test.each(["RAFTWORK_DATA_DIR", "RAFTWORK_NODE_ID", "RAFTWORK_LISTEN_PORT", "RAFTWORK_CONFIG"])(
+  "quotes around %s are refused with their cause",
+  async (name) => {
+    await expect(read("dataDir: new", { [name]: '"7"' })).rejects.toThrow(
+      new RegExp(`${name}.* without quotes.*--env-file`),
+    );
+  },
+);
+
+test("a runtime refuses quotes around RAFTWORK_DATA_DIR without loadConfig, too", () => {
+  expect(() => checkOptions({}, { RAFTWORK_DATA_DIR: '"/data"' })).toThrow("--env-file");
+});
+
+test("~ is the home directory, in a file and in code", async () => {
+  const { options, server } = await read("dataDir: ~/orders\nserver.auth.tokensFile: ~/tokens");
+  expect(options.dataDir).toBe(join(directory, "house/orders"));
+  expect(server.auth?.tokensFile).toBe(join(directory, "house/tokens"));
+  await opened({ dataDir: "~/mail" });
+  expect([existsSync("house/mail/WITNESS"), existsSync("~")]).toEqual([true, false]);
+});
+
+test("a module's own discovery object is passed on as it is", async () => {
+  const module =
+    "globalThis.own = { port: 'x', start() {} }; export default { cluster: { discovery: [own] } };";
+  writeFileSync("raftwork.config.mjs", module);
+  const { cluster } = await loadConfig({ environment: {} });
+  expect([cluster?.discovery].flat()[0]).toBe(Reflect.get(globalThis, "own"));
+});
+
+describe("a node that has data", () => {
+  test.each(["~/orders", '"/data"', "$[ZONE]/data", "$[UNSET]/data", "M\ufffdller"].map(braces))(
+    "keeps the literal directory %s, with a warning",
+    async (written) => {
+      const literal = join(directory, written);
+      await opened({ dataDir: literal });
+      const environment = { RAFTWORK_DATA_DIR: written, ZONE: "west" };
+      const { options, warnings } = await readConfig({ environment });
+      const kept = { dataDir: literal, warnings: [expect.stringContaining("taken literally")] };
+      expect({ ...options, warnings }).toEqual(kept);
+      expect(checkOptions({}, environment)).toMatchObject(kept);
+    },
+  );
+
+  test("keeps a literal id, also when code names the directory", async () => {
+    const nodeId = braces("$[HOSTNAME]");
+    await opened({ dataDir: "old", nodeId });
+    const { options } = await read("nodeId: $[HOSTNAME]");
+    expect(await opened({ ...options, dataDir: "old" })).toEqual({
+      nodeId,
+      warnings: [expect.stringContaining("keeps the literal id")],
+    });
+    expect(await opened({ ...options, dataDir: "new" })).toEqual({
+      nodeId: hostname(),
+      warnings: [],
+    });
+    const cluster = { initialNodes: [{ nodeId: hostname(), address: "127.0.0.1:1" }] };
+    const checked = checkOptions({ ...options, dataDir: "old", listen: { port: 1 }, cluster }, {});
+    expect(checked.cluster?.options.initialNodes).toMatchObject([{ nodeId }]);
+    await expect(opened({ dataDir: "old", nodeId: "other-id" })).rejects.toThrow("other-id");
+  });
+
+  test("starts with values that a new node is refused, with warnings", async () => {
+    await opened({ dataDir: "old", nodeId: '"amber"' });
+    const yaml = "dataDir: old\nlabels: $[UNSET]\nretention: { runs: 100.000 }";
+    const { options, warnings } = await read(yaml, { RAFTWORK_NODE_ID: '"amber"' });
+    expect(options).toMatchObject({ labels: [braces("$[UNSET]")], retention: { runs: 100 } });
+    expect(warnings).toHaveLength(3);
+    expect((await opened(options)).nodeId).toBe('"amber"');
+  });
+});
+
+describe("config check", () => {
+  const check = (yaml: string): Promise<void> => {
+    for (const name of Object.keys(process.env)) {
+      if (name.startsWith("RAFTWORK_")) vi.stubEnv(name, undefined);
+    }
+    writeFileSync("raftwork.yaml", yaml);
+    return checkConfig({ file: undefined, flags: {} });
+  };
+  const tls = "nodeId: a\nlisten.port: 0\ncluster.tls: { ca: ca.pem, cert: a.pem, key: a.key }";
+
+  test.each([
+    ["dataDir: new\nserver.auth.tokensFile: missing.yaml", /tokensFile.*ENOENT/],
+    ["dataDir: new\nserver.auth.tokensFile: raftwork.yaml", /tokensFile.*no list/],
+    [`dataDir: new\n${tls}`, /tls.ca.*ENOENT/],
+    ["dataDir: raftwork.yaml/data", /dataDir.*ENOTDIR/],
+  ])("refuses %j, as a start would", async (yaml, message) => {
+    await expect(check(yaml)).rejects.toThrow(message);
+  });
+
+  test("refuses the directory of another node", async () => {
+    await opened({ dataDir: "old", nodeId: "amber" });
+    await expect(check("dataDir: old\nnodeId: birch")).rejects.toThrow(
+      '"amber", the node that owns',
+    );
+  });
+
+  test("prints warnings, and creates nothing", async () => {
+    vi.spyOn(process.stdout, "write").mockReturnValue(true);
+    const stderr = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+    mkdirSync("disk");
+    await check("dataDir: disk/new\nretention: { age: 30 }");
+    expect(stderr.mock.calls).toEqual([
+      [expect.stringMatching(/^warning: .*did you mean 30d\?\n$/)],
+    ]);
+    expect(existsSync("disk/new")).toBe(false);
+  });
+});
