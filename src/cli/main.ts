@@ -4,11 +4,11 @@ import { Command, CommanderError, Option } from "commander";
 import { flagOf, OPTION_KINDS } from "../config/option-kinds.ts";
 import { RaftworkError } from "../errors/index.ts";
 import { ownVersion } from "../util/own-version.ts";
+import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import { addPlaceCommands } from "./place-commands.ts";
 import { addRunCommands } from "./run-commands.ts";
 import { addScheduleCommands } from "./schedule-commands.ts";
-import { asTerminalText } from "../util/terminal-text.ts";
 import type { TokenFlags } from "./token.ts";
 
 /** What a command that reads the configuration is given. */
@@ -61,7 +61,9 @@ function program(): Command {
       await printConfig(configFlags(command), options.json === true);
     });
   withConfig(
-    config.command("check").description("exit with 2 and say why when a node would not take them"),
+    config
+      .command("check")
+      .description("check the options and their files; exit code 2 if a node would not start"),
   ).action(async (_options: unknown, command: Command) => {
     const { checkConfig } = await import("./config.ts");
     await checkConfig(configFlags(command));
@@ -96,6 +98,7 @@ async function main(): Promise<void> {
   const raftwork = program();
   // Shells call `raftwork complete -- WORDS` when somebody presses the tabulator.
   const [, , command, , ...words] = process.argv;
+  handleOutputErrors(command);
   if (command === "complete") {
     const { addCompletion } = await import("./completion.ts");
     await addCompletion(raftwork, words);
@@ -103,11 +106,23 @@ async function main(): Promise<void> {
   await raftwork.parseAsync();
 }
 
-// Whoever reads has enough, as `head` has: that is no failure.
-process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  if (error.code !== "EPIPE") throw error;
-  process.exit(EXIT.done);
-});
+/** Commands that only read, and whose output can be long or endless. */
+const STREAMING: ReadonlySet<string | undefined> = new Set(["list", "history", "stream"]);
+
+/**
+ * A reader that closes its pipe, as `head` does, is no failure. Commands that only read end then. All others finish their work without
+ * output, and a node keeps running.
+ */
+function handleOutputErrors(command: string | undefined): void {
+  process.stderr.on("error", () => {});
+  process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+    if (error.code !== "EPIPE" && command !== "start" && !process.exitCode) {
+      process.stderr.write(`The output cannot be written: ${error.message}\n`);
+      process.exitCode = EXIT.failed;
+    }
+    if (STREAMING.has(command)) process.exit();
+  });
+}
 
 main().catch((error: unknown) => {
   if (error instanceof CommanderError) {

@@ -56,14 +56,51 @@ test("a reader that has enough is no failure", async () => {
   expect(await shell.run(line)).toBe("Usage: raftwork [options] [command]\n");
 });
 
-test("bash completes commands and ids", async () => {
-  await served.runtime.startWorkflow(cart, 1, { workflowId: "only-one" });
-  // What the package bash-completion and a shell with a prompt have.
-  const load =
-    'compopt() { :; }; _get_comp_words_by_ref() { words=("${line[@]}"); cur=${line[-1]}; }; ' +
-    "source <(raftwork completion bash)";
+/** Runs a command whose stdout and stderr are a pipe that has no reader, and prints its exit code. */
+function withoutReader(command: string): string {
+  return `exec 3> >(:); wait $!; ${command} >&3 2>&3; echo "exit code $?"`;
+}
+
+test("a command that changes runs finishes without a reader", async () => {
+  const ids = ["unread-1", "unread-2", "unread-3", "unread-4"];
+  for (const workflowId of ids) await served.runtime.startWorkflow(cart, 1, { workflowId });
+  const output = await shell.run(withoutReader(`raftwork terminate ${ids.join(" ")} missing`));
+  expect(output).toBe("exit code 3\n");
+  for (const id of ids) {
+    expect(await served.runtime.getRun(id).describe()).toMatchObject({ status: "terminated" });
+  }
+});
+
+test("a command that follows a run ends without a reader", async () => {
+  await served.runtime.startWorkflow(cart, 1, { workflowId: "followed" });
+  expect(await shell.run(withoutReader("raftwork history followed --follow"))).toBe(
+    "exit code 0\n",
+  );
+});
+
+test("a node keeps running without a reader", async () => {
+  // After the line "is up" and two more have failed, the module ends the process with a code of its own.
+  const module = `import { defineWorkflow } from "${new URL("../../lib/index.js", import.meta.url).href}";
+    export const idle = defineWorkflow({ name: "idle", version: 1 }, async () => {});
+    process.stdout.once("error", () => setImmediate(() => {
+      process.stderr.write("unread");
+      process.stdout.write("unread", () => setImmediate(() => process.exit(42)));
+    }));`;
+  const start = "raftwork start idle.mjs --data-dir data --server-listen false";
+  const output = await shell.run(`echo '${module}' > idle.mjs; ${withoutReader(start)}`);
+  expect(output).toBe("exit code 42\n");
+});
+
+test("bash completes commands and ids, also after a colon and when loaded twice", async () => {
+  await served.runtime.startWorkflow(cart, 1, { workflowId: "only:71" });
+  const load = "source <(raftwork completion bash)";
+  // Bash passes the part of the word after the last colon.
   const completed = (line: string): Promise<string> =>
-    shell.run(`${load}; line=(${line}); __raftwork_complete; echo "\${COMPREPLY[@]}"`);
+    shell.run(
+      `readonly ShellCompDirectiveError=1; ${load}; ${load}; COMP_LINE="${line}" COMP_POINT=${line.length}; ` +
+        `__raftwork_complete raftwork "${line.split(/[ :]/).at(-1)}"; echo "\${COMPREPLY[@]}"`,
+    );
   expect(await completed("raftwork desc")).toBe("describe\n");
-  expect(await completed("raftwork describe only")).toBe("only-one\n");
+  expect(await completed("raftwork describe onl")).toBe("only:71\n");
+  expect(await completed("raftwork describe only:")).toBe("71\n");
 });
