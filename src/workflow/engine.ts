@@ -185,6 +185,17 @@ export class WorkflowEngine implements ExecutorHost {
     return active !== undefined && mayTryAgain(active);
   }
 
+  /**
+   * Whether this leader still waits for the result of a step. The state alone cannot tell: it has
+   * no record of a step during its first attempt, and none after its checkpoint.
+   */
+  awaitsStep(run: ActiveRun, key: string): boolean {
+    // A node that stops has dropped its tasks, and the next leader may still wait for the step.
+    if (this.#stopped) return true;
+    const drive = this.#slots.get(run)?.drives.get(key);
+    return drive === undefined ? run.pending(key) !== undefined : drive.hasEnded !== true;
+  }
+
   /** A definition was registered: its runs go on. */
   definitionAdded(name: string, version: number): void {
     for (const slot of this.#slots.values()) {

@@ -1,12 +1,18 @@
 /** Calls that another node has carried here because this one leads. */
-import { MalformedBytesError, UnknownCommandError } from "../../errors/index.ts";
-import { type Command, decodeCommand } from "../../model/command.ts";
+import { CancelledError, MalformedBytesError, UnknownCommandError } from "../../errors/index.ts";
+import type { ActiveRun } from "../../machine/effects.ts";
+import { type Command, decodeCommand, type StreamWrite } from "../../model/command.ts";
 import { COMMAND_LEVEL } from "../../model/command-levels.ts";
+import { failureOf } from "../../model/failure.ts";
 import { COMMAND_EXTRA_BYTES } from "../../model/limits.ts";
 import type { ProposalOutcome } from "../leading/proposals.ts";
 import type { Forwarded } from "./leader-link.ts";
 import type { CallFrame } from "./proposed-call.ts";
 import type { UpdateGate } from "./update-gate.ts";
+
+interface AcceptingFrame extends CallFrame {
+  readonly engine: { awaitsStep(run: ActiveRun, key: string): boolean };
+}
 
 /**
  * Proposes a call here, and tells what became of it. An update goes through `gate` first.
@@ -15,7 +21,7 @@ import type { UpdateGate } from "./update-gate.ts";
  */
 export async function acceptCall(
   encoded: Uint8Array,
-  frame: CallFrame,
+  frame: AcceptingFrame,
   gate: UpdateGate,
 ): Promise<Forwarded> {
   const { log, host, payloadBytesMax } = frame;
@@ -33,9 +39,22 @@ export async function acceptCall(
   }
   const { term } = host;
   if (term === null) return { type: "refused" };
+  if (command.type === "StreamWrite" && isObsolete(command, frame)) {
+    const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
+    return { type: "failed", failure: failureOf(error) };
+  }
   // Under the term that it was validated in, however long that took.
   const propose = (): Promise<Forwarded> => proposeIn(term, encoded, frame);
   return command.type === "Update" ? gate.pass(command, propose) : propose();
+}
+
+/**
+ * Whether chunks come from a lost attempt of a step that has ended since. The state refuses them
+ * only if it knows the step: while that is pending, or if any of its attempts has written.
+ */
+function isObsolete({ workflowId, key }: StreamWrite, { host, engine }: AcceptingFrame): boolean {
+  const run = host.machine.activeRun(workflowId);
+  return run !== undefined && !engine.awaitsStep(run, key);
 }
 
 function proposeIn(term: number, encoded: Uint8Array, frame: CallFrame): Promise<Forwarded> {

@@ -31,7 +31,7 @@ import {
   WaitTimeoutError,
   WorkflowNotFoundError,
 } from "../../errors/index.ts";
-import type { RunEndedEffect } from "../../machine/effects.ts";
+import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import type { CallCommand, Outcome } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -68,6 +68,7 @@ export interface GroupCallsOptions extends CallFrame, AskCallsOptions {
   readonly historyLimits: HistoryLimits;
   readonly engine: AskCallsOptions["engine"] & {
     retry(run: RunName): boolean;
+    awaitsStep(run: ActiveRun, key: string): boolean;
     readonly insight: Pick<RunInsight, "standstill">;
   };
 }

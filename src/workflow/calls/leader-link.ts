@@ -15,7 +15,7 @@ export type Forwarded =
   | TooNew
   /** Nothing of it happened: the leader has smaller limits than the node that was called. */
   | { readonly type: "tooLarge"; readonly limitBytes: number }
-  /** Nothing of it happened: the run does not take this update. */
+  /** Nothing of it happened: the run does not take this update, or the step that wrote these chunks has ended. */
   | { readonly type: "failed"; readonly failure: Failure }
   /** The leader has too much in flight. */
   | { readonly type: "overloaded"; readonly limitBytes: number; readonly inFlightBytes: number };

@@ -43,6 +43,8 @@ export interface Drive {
   readonly isAnnounced: boolean;
   /** Nothing of it is under way: the state has all that the next drive needs. Asked of a run that is paused. */
   readonly isAtRest: boolean;
+  /** The outcome has been proposed, or the task was abandoned. Only steps have it. */
+  readonly hasEnded?: boolean;
   /** A human has been told that it takes long. */
   isKnownSlow: boolean;
   /** Begins, or goes on where the state says that an earlier leader stopped. */

@@ -111,6 +111,10 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
     return this.#announced !== null;
   }
 
+  get hasEnded(): boolean {
+    return this.#state === "proposed" || this.#state === "over";
+  }
+
   get isAtRest(): boolean {
     const known = this.slot.run.pending(this.#operation.key);
     if (this.#state === "retryDelay") return (known?.attempt ?? 0) >= this.attempts;
