@@ -10,9 +10,15 @@ const LOOK_MS = 5;
 /** Who is behind by no more entries than this has caught up. */
 const CAUGHT_UP_ENTRIES = 256;
 
-/** Whether a peer has almost all of the log, as its leader knows it. */
-export function isCaughtUp({ state, match }: ProgressStatus, { lastIndex }: Status): boolean {
-  return state === "replicate" && lastIndex - match <= CAUGHT_UP_ENTRIES;
+/**
+ * Whether a peer has almost all entries through `commit`. The leader's last index is no measure:
+ * under load, even the fastest follower is behind it by all entries in flight.
+ */
+export function isCaughtUp(
+  { state, match }: ProgressStatus,
+  { commit }: Pick<Status, "commit">,
+): boolean {
+  return state === "replicate" && commit - match <= CAUGHT_UP_ENTRIES;
 }
 
 /** Whether a peer could lead in this leader's place at once: a voter that answers and has caught up, and not one with a silent host. */

@@ -46,12 +46,20 @@ export interface MembershipOptions {
 
 /** The leader looks at the members this often, in ms. */
 const LOOK_MS = 50;
+/**
+ * A learner has caught up when it has what was committed this many checks ago, which is a second.
+ * Under load, a limit in entries alone is never met by a node that is slightly slower or farther
+ * away than the majority.
+ */
+const CATCH_UP_CHECKS = 20;
 
 /** The members of one group, as their leader sees to them. */
 export class Membership {
   readonly #options: MembershipOptions;
   readonly #looking: Repeating;
   #isBusy = false;
+  /** The commit index at the latest checks of this leader, the oldest first. */
+  #commits: readonly number[] = [];
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -69,6 +77,7 @@ export class Membership {
 
   #look(): void {
     const { group, logger } = this.#options;
+    if (!group.leads && this.#commits.length > 0) this.#commits = [];
     if (!group.leads || this.#isBusy) return;
     const command = this.#missing(group.members());
     if (command === null) {
@@ -116,7 +125,8 @@ export class Membership {
     const wanted = new Set(members.map(({ replicaId }) => replicaId));
     const status = replica.status();
     if (status === null) return;
-    const changes = nextChanges(status, wanted);
+    this.#commits = [...this.#commits.slice(-CATCH_UP_CHECKS), status.commit];
+    const changes = nextChanges(status, wanted, this.#commits[0] ?? status.commit);
     if (changes.length === 0) return;
     const isItself = changes.some(({ type, peerId }) => type === "remove" && peerId === status.id);
     const successor = isItself ? successorOf(status, ({ id }) => wanted.has(id)) : null;
@@ -130,8 +140,15 @@ export class Membership {
   }
 }
 
-/** The next step from the configuration in force to the replicas that are wanted; empty when there is none to be made now. */
-function nextChanges(status: Status, wanted: ReadonlySet<number>): ConfChangeSingle[] {
+/**
+ * The next step from the configuration in force to the replicas that are wanted; empty when there is none to be made now.
+ * A learner is promoted once it has caught up with `recentCommit`.
+ */
+function nextChanges(
+  status: Status,
+  wanted: ReadonlySet<number>,
+  recentCommit: number,
+): ConfChangeSingle[] {
   const { confState, progress, applied, pendingConfIndex } = status;
   const { voters, learners, votersOutgoing } = confState;
   // One change at a time. A busy leader never has applied all that is committed: to wait for that would be to wait for a quiet moment.
@@ -148,7 +165,7 @@ function nextChanges(status: Status, wanted: ReadonlySet<number>): ConfChangeSin
   for (const learner of progress) {
     const { id, isLearner, recentlyActive } = learner;
     if (!isLearner || !wanted.has(id)) continue;
-    if (!isCaughtUp(learner, status) || !recentlyActive) continue;
+    if (!isCaughtUp(learner, { commit: recentCommit }) || !recentlyActive) continue;
     // It takes the place of one that leaves in the same change: between two changes the quorum would be larger than before,
     // and a node that loses its disk once more in that moment would leave the group without one for ever.
     const change: ConfChangeSingle = { type: "addVoter", peerId: id };

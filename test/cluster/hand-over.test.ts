@@ -28,6 +28,8 @@ describe("a peer can lead at once", () => {
   ])("$name: $can", ({ change, can }) => {
     const progress = { ...GOOD, ...change };
     expect(canLead(progress, leader([progress]))).toBe(can);
+    // Entries in flight make no difference.
+    expect(canLead(progress, { ...leader([progress]), lastIndex: 5000 })).toBe(can);
   });
 });
 

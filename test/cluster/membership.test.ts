@@ -22,6 +22,8 @@ interface Situation {
   readonly members: readonly number[];
   readonly confState: Partial<ConfState>;
   readonly status?: Partial<Status>;
+  /** Entries that are committed per ms, and by how long replica 3 is behind. The leader then checks for 3 s. */
+  readonly load?: { readonly entriesPerMs: number; readonly behindMs: number };
   /** What is different about a replica; usually it has everything and answers. */
   readonly progress?: Readonly<Record<number, Partial<ProgressStatus>>>;
 }
@@ -33,6 +35,15 @@ function statusOf({ confState: parts, status, progress = {} }: Situation): Statu
     progressOf({ id, isLearner: learners.includes(id), ...progress[id] }),
   );
   return leaderStatus({ confState, progress: members, ...status });
+}
+
+/** The situation at a moment of its load. */
+function underLoad(situation: Situation, nowMs: number): Situation {
+  if (situation.load === undefined) return situation;
+  const { entriesPerMs, behindMs } = situation.load;
+  const commit = 100_000 + nowMs * entriesPerMs;
+  const progress = { 3: { match: commit - behindMs * entriesPerMs } };
+  return { ...situation, status: { commit, lastIndex: commit + 1000 }, progress };
 }
 
 function memberOf(replicaId: number): Member {
@@ -69,7 +80,7 @@ async function askedIn(situation: Situation): Promise<readonly Asked[]> {
       proposeMember: () => Promise.reject(new Error("the members say what they should")),
     },
     replica: {
-      status: () => statusOf(situation),
+      status: () => statusOf(underLoad(situation, scheduler.now())),
       steer: (act) => act(node as RawNode),
     },
     onlyListed: null,
@@ -78,7 +89,8 @@ async function askedIn(situation: Situation): Promise<readonly Asked[]> {
     logger: silentLogger,
   });
   membership.start();
-  await scheduler.run({ untilMs: LOOK_MS, until: () => asked.length > 0 });
+  const untilMs = situation.load === undefined ? LOOK_MS : 3000;
+  await scheduler.run({ untilMs, until: () => asked.length > 0 });
   membership.stop();
   return asked;
 }
@@ -99,6 +111,16 @@ describe("a replica that the state names", () => {
   test.each<{ when: string; change: Partial<Situation>; asked: readonly Asked[] }>([
     { when: "it has everything", change: {}, asked: PROMOTED },
     { when: "it is little behind", change: { progress: { 3: { match: 744 } } }, asked: PROMOTED },
+    {
+      when: "it keeps up with a busy leader, 2,000 entries behind",
+      change: { load: { entriesPerMs: 10, behindMs: 200 } },
+      asked: PROMOTED,
+    },
+    {
+      when: "it is two seconds behind a busy leader",
+      change: { load: { entriesPerMs: 10, behindMs: 2000 } },
+      asked: [],
+    },
     {
       when: "the leader is so busy that it has not applied all that is committed",
       change: { status: { applied: 900, pendingConfIndex: 900 } },
