@@ -16,6 +16,7 @@ export type {
 export * from "./api/client.ts";
 /** The cluster as a node sees it. */
 export type {
+  BrokenLink,
   ClusterAdmin,
   ClusterInfo,
   ClusterMember,

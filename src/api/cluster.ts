@@ -19,6 +19,17 @@ export interface ClusterMember {
   readonly isConnected: boolean;
 }
 
+/**
+ * Two running nodes of which one cannot connect to the other. `from` gets no messages from `to`. A
+ * link that is broken in both directions is listed twice.
+ */
+export interface BrokenLink {
+  /** Id of the node that cannot connect. */
+  readonly from: string;
+  /** Id of the node whose address it cannot reach. */
+  readonly to: string;
+}
+
 /** The cluster as this node knows it now. */
 export interface ClusterInfo {
   readonly clusterId: string;
@@ -27,6 +38,8 @@ export interface ClusterInfo {
   readonly leaderNodeId: string | null;
   readonly term: number;
   readonly members: readonly ClusterMember[];
+  /** Links that have been down for some seconds, including those between other nodes. A node that is down has none. */
+  readonly brokenLinks: readonly BrokenLink[];
 }
 
 /** A member with what it says of itself; null for what it has not said within a second. */

@@ -2,11 +2,16 @@
 
 import type { ClusterAnswer, MemberAnswer, WorkflowsAnswer } from "../server/cluster-answers.ts";
 import { byteText } from "../util/byte-text.ts";
+import { hasBrokenLink } from "../view/cluster.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, type ServerFlags } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeIds } from "./screen.ts";
 import { type Cell, tableLines } from "./table.ts";
+
+/** A server of an older version sends no `brokenLinks`. */
+type AnyClusterAnswer = Omit<ClusterAnswer, "brokenLinks"> &
+  Partial<Pick<ClusterAnswer, "brokenLinks">>;
 
 const MEMBER_HEADINGS = [
   { name: "NODE" },
@@ -46,7 +51,7 @@ export async function clusterInfo(flags: ServerFlags & OutputFlags): Promise<voi
   await screen.show(async () => {
     const cluster = await client.ask<ClusterAnswer>("/cluster");
     if (flags.json) return { lines: jsonLines([cluster]) };
-    const rows = cluster.members.map((member) => memberRow(member, cluster.asOf.time));
+    const rows = cluster.members.map((member) => memberRow(member, cluster));
     return { lines: tableLines(MEMBER_HEADINGS, rows, screen), notes: [cluster.standing] };
   }, flags.watch);
 }
@@ -84,18 +89,20 @@ export async function workflows(flags: ServerFlags & OutputFlags): Promise<void>
   }, flags.watch);
 }
 
-function memberRow(member: MemberAnswer, now: number): Cell[] {
+function memberRow(member: MemberAnswer, cluster: AnyClusterAnswer): Cell[] {
+  const { asOf, brokenLinks = [] } = cluster;
   const { nodeId, address, role, isLeader, isConnected, behind, version } = member;
   const { diskBytes, memoryBytes, openedAt } = member;
+  const absence = hasBrokenLink(brokenLinks, nodeId) ? "unreachable" : "gone";
   return [
     nodeId,
     address,
     role,
     isLeader ? "yes" : "no",
-    isConnected ? `${behind ?? ""}` : { text: "gone", style: "bad" },
+    isConnected ? `${behind ?? ""}` : { text: absence, style: "bad" },
     version ?? "",
     diskBytes === null ? "" : byteText(diskBytes),
     memoryBytes === null ? "" : byteText(memoryBytes),
-    openedAt === null ? "" : lengthText(now - openedAt),
+    openedAt === null ? "" : lengthText(asOf.time - openedAt),
   ];
 }

@@ -14,7 +14,7 @@ export function aloneAdmin(store: NodeStore, leads: () => boolean): HostAdmin {
       const leaderNodeId = isLeader ? nodeId : null;
       const { term } = store.group(ONLY_GROUP).initialState().hardState;
       const self = { nodeId, address: "", role: "voter", isLeader, isConnected: true } as const;
-      return { clusterId, nodeId, leaderNodeId, term, members: [self] };
+      return { clusterId, nodeId, leaderNodeId, term, members: [self], brokenLinks: [] };
     },
     remove: async (removed, options) => {
       await Promise.resolve();

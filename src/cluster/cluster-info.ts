@@ -1,5 +1,5 @@
 /** What a node can tell of its cluster without asking anybody. */
-import type { ClusterInfo, ClusterMember, MemberRole } from "../api/cluster.ts";
+import type { BrokenLink, ClusterInfo, ClusterMember, MemberRole } from "../api/cluster.ts";
 import type { Member } from "../model/members.ts";
 import type { Status } from "../raft/status.ts";
 
@@ -10,6 +10,7 @@ export interface InfoSources {
   /** Null before the log is open. */
   readonly status: Status | null;
   readonly members: readonly Member[];
+  readonly brokenLinks: readonly BrokenLink[];
   nodeIdOf(replicaId: number): string | null;
   /** Undefined when nothing newer than the state is known. */
   addressOf(nodeId: string): string | undefined;
@@ -18,7 +19,7 @@ export interface InfoSources {
 
 /** The cluster as this node knows it. */
 export function clusterInfo(sources: InfoSources): ClusterInfo {
-  const { clusterId, nodeId, status } = sources;
+  const { clusterId, nodeId, status, brokenLinks } = sources;
   const leaderNodeId = status === null ? null : sources.nodeIdOf(status.leader);
   const members = sources.members.map(
     (member): ClusterMember => ({
@@ -29,7 +30,7 @@ export function clusterInfo(sources: InfoSources): ClusterInfo {
       isConnected: member.nodeId === nodeId || sources.isConnected(member.nodeId),
     }),
   );
-  return { clusterId, nodeId, leaderNodeId, term: status?.term ?? 0, members };
+  return { clusterId, nodeId, leaderNodeId, term: status?.term ?? 0, members, brokenLinks };
 }
 
 function roleOf(replicaId: number, status: Status | null): MemberRole {

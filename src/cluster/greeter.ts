@@ -1,12 +1,13 @@
 /**
  * Greeter keeps asking where the nodes are that cannot be reached, and tells them where this one is: at the addresses that are known of
- * them, and through any other that answers. All nodes may have moved at once.
+ * them, and through any other that answers. All nodes may have moved at once. Hellos also carry the reports of link-watch.ts.
  */
 import { setMaxListeners } from "node:events";
 import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { type AddressBook, SAID_AT_MAX } from "./address-book.ts";
+import type { LinkWatch } from "./link-watch.ts";
 import { decodeHelloAnswer, encodeHello, type KnownNode, METHODS } from "./messages.ts";
 import { MissingMembers } from "./missing-members.ts";
 
@@ -23,6 +24,7 @@ export interface GreeterOptions {
   readonly logger: Logger;
   readonly self: SelfStatement;
   readonly book: AddressBook;
+  readonly links: LinkWatch;
   /** Addresses where somebody of the cluster may be. */
   readonly elsewhere: () => readonly string[];
   /** Of this node's directory. */
@@ -106,7 +108,8 @@ export class Greeter {
     // Without those that the book has forgotten.
     this.#untold = new Set(untold.map(({ nodeId }) => nodeId));
     for (const nodeId of this.#untold) this.#askNode(nodeId);
-    const { elsewhere, scheduler, book } = this.#options;
+    const { elsewhere, scheduler, book, links } = this.#options;
+    links.check();
     const members = missing.filter(({ nodeId }) => book.isMember(nodeId));
     this.#missing.look(
       members.map(({ nodeId }) => ({ nodeId, addresses: book.addressesOf(nodeId) })),
@@ -115,6 +118,8 @@ export class Greeter {
       // Those that are connected may have heard where the missing ones are now.
       this.askAll();
       for (const address of elsewhere()) this.#maybeAsk(address);
+    } else if (links.isAnyDown) {
+      this.askAll();
     }
     this.#timer = scheduler.setTimeout(() => {
       this.onNews();
@@ -138,18 +143,24 @@ export class Greeter {
   }
 
   async #ask(address: string): Promise<void> {
-    const { transport, self, book, logger } = this.#options;
+    const { transport, self, book, links, logger } = this.#options;
     this.#asking.add(address);
     try {
       const { clusterId, incarnation } = this.#options.identity();
       const said = self.saidAt;
-      const payload = encodeHello({ self, incarnation, founding: "nothing" });
+      const payload = encodeHello({
+        self,
+        incarnation,
+        founding: "nothing",
+        links: links.report(),
+      });
       const call = { payload, timeoutMs: ROUND_MS, abortSignal: this.#stopping.signal };
       const answer = decodeHelloAnswer(await transport.call({ address }, METHODS.hello, call));
       this.#missing.answered(address);
       // Another cluster has that address now; its nodes may have the names of members of this one.
       if (answer.clusterId !== "" && answer.clusterId !== clusterId) return;
       if (answer.removed && answer.clusterId === clusterId) this.onRemoved();
+      if (answer.clusterId === clusterId) links.received(answer.self.nodeId, answer.links ?? null);
       for (const known of answer.known) this.#correct(known);
       // Not when it was told what holds no more by now.
       if (said === self.saidAt) this.#untold.delete(answer.self.nodeId);

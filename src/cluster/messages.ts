@@ -31,6 +31,16 @@ export interface KnownNode {
 /** What a caller wants of the other node's {@link Word}. */
 export type FoundingWish = "nothing" | "asks" | "returns";
 
+/** The state of a node's connections to its peers, by node id. */
+export interface LinkReport {
+  /** Peers that the node has no connection to. */
+  readonly cannotReach: string[];
+  /** Peers that have no connection to the node. */
+  readonly notReachedBy: string[];
+  /** Peers that the node knows to be running. */
+  readonly running: string[];
+}
+
 /** Who asks. */
 export interface Hello {
   readonly self: KnownNode;
@@ -38,6 +48,8 @@ export interface Hello {
   readonly incarnation: number;
   /** Whether an empty caller asks for the word of the node that it calls, or gives it back. */
   readonly founding: FoundingWish;
+  /** Missing from older versions, and from a node that is still opening. */
+  readonly links?: LinkReport | null;
 }
 
 /** Who answers, and whom it knows. */
@@ -51,6 +63,8 @@ export interface HelloAnswer {
   readonly removed: boolean;
   /** Whether the caller has the word of the node that answers; `none`: that has no part in founding a cluster. */
   readonly word: "none" | "kept" | "given";
+  /** Missing from older versions. */
+  readonly links?: LinkReport | null;
 }
 
 /** A node wants to be a member. */
@@ -139,7 +153,12 @@ export function decodeHello(encoded: Uint8Array): Hello {
   const wire = decodeWith("HelloRequest", () => raftwork.HelloRequest.decode(encoded));
   const incarnation = uint64(wire.incarnation, "HelloRequest.incarnation");
   const founding = choice(FOUNDING, wire.founding, "HelloRequest.founding");
-  return { self: knownFromWire(wire.self ?? {}), incarnation, founding };
+  return {
+    self: knownFromWire(wire.self ?? {}),
+    incarnation,
+    founding,
+    links: linksFromWire(wire.links),
+  };
 }
 
 /** The bytes of an answer to a hello. */
@@ -158,6 +177,7 @@ export function decodeHelloAnswer(encoded: Uint8Array): HelloAnswer {
     known: (wire.known ?? []).map(knownFromWire),
     removed: wire.removed ?? false,
     word: choice(WORDS, wire.word, "HelloAnswer.word"),
+    links: linksFromWire(wire.links),
   };
 }
 
@@ -346,6 +366,18 @@ export function decodeForwarded(encoded: Uint8Array): Forwarded {
     default:
       return { type };
   }
+}
+
+function linksFromWire(
+  wire: raftwork.LinkReport.$Properties | null | undefined,
+): LinkReport | null {
+  if (wire === null || wire === undefined) return null;
+  const { cannotReach, notReachedBy, running } = wire;
+  return {
+    cannotReach: cannotReach ?? [],
+    notReachedBy: notReachedBy ?? [],
+    running: running ?? [],
+  };
 }
 
 function knownFromWire(wire: raftwork.KnownNode.$Properties): KnownNode {

@@ -11,6 +11,7 @@ import type { AddressBook } from "./address-book.ts";
 import type { Catalog, ClusterGroup } from "./cluster-group.ts";
 import type { MembershipPolicy } from "./cluster-node.ts";
 import { takeJoin } from "./joining.ts";
+import type { LinkWatch } from "./link-watch.ts";
 import {
   decodeGroupCall,
   decodeHello,
@@ -42,6 +43,7 @@ export interface ReceptionOptions {
   readonly store: Pick<NodeStore, "groups" | "identity">;
   readonly transport: Transport;
   readonly book: AddressBook;
+  readonly links: LinkWatch;
   readonly policy: MembershipPolicy;
   /** Nodes that the configuration of this node lists. */
   readonly listed: readonly string[];
@@ -71,20 +73,21 @@ export class Reception {
 
   /** Answers hellos from now on: nodes that form a cluster have nothing else yet. */
   answerHellos(): void {
-    const { transport, store, book, self, members, configuration, onNews } = this.#options;
+    const { transport, store, book, links, self, members, configuration, onNews } = this.#options;
     transport.handle(METHODS.hello, (payload, { from }) => {
       const caller = decodeHello(payload);
       const own = store.identity?.clusterId;
       // One of another cluster may have the name of a member of this one.
       const isForeign = own !== undefined && from.clusterId !== "" && from.clusterId !== own;
       if (!isForeign && book.heard(caller.self, caller.incarnation)) onNews();
+      if (from.clusterId === own) links.received(caller.self.nodeId, caller.links ?? null);
       // A node without a group has nothing that others could join.
       const identity = store.groups.length > 0 ? store.identity : null;
       const { clusterId, incarnation } = identity ?? { clusterId: "", incarnation: 0 };
       const removed = hasLeft(caller, members(), configuration());
       const word = this.#wordFor(caller);
       const answer = { clusterId, incarnation, self, known: book.all(), removed, word };
-      return Promise.resolve(encodeHelloAnswer(answer));
+      return Promise.resolve(encodeHelloAnswer({ ...answer, links: links.report() }));
     });
   }
 

@@ -73,6 +73,75 @@ export namespace raftwork {
     }
 
     /**
+     * Properties of a LinkReport.
+     * @deprecated Use raftwork.LinkReport.$Properties instead.
+     */
+    interface ILinkReport extends raftwork.LinkReport.$Properties {
+    }
+
+    /** Represents a LinkReport. */
+    class LinkReport {
+
+        /**
+         * Constructs a new LinkReport.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: raftwork.LinkReport.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** LinkReport cannotReach. */
+        cannotReach: string[];
+
+        /** LinkReport notReachedBy. */
+        notReachedBy: string[];
+
+        /** LinkReport running. */
+        running: string[];
+
+        /**
+         * Encodes the specified LinkReport message. Does not implicitly {@link raftwork.LinkReport.verify|verify} messages.
+         * @param message LinkReport message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: raftwork.LinkReport.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes a LinkReport message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {raftwork.LinkReport & raftwork.LinkReport.$Shape} LinkReport
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): raftwork.LinkReport & raftwork.LinkReport.$Shape;
+    }
+
+    namespace LinkReport {
+
+        /** Properties of a LinkReport. */
+        interface $Properties {
+
+            /** LinkReport cannotReach */
+            cannotReach?: (string[]|null);
+
+            /** LinkReport notReachedBy */
+            notReachedBy?: (string[]|null);
+
+            /** LinkReport running */
+            running?: (string[]|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of a LinkReport. */
+        type $Shape = raftwork.LinkReport.$Properties;
+    }
+
+    /**
      * Properties of a HelloRequest.
      * @deprecated Use raftwork.HelloRequest.$Properties instead.
      */
@@ -99,6 +168,9 @@ export namespace raftwork {
 
         /** HelloRequest founding. */
         founding: number;
+
+        /** HelloRequest links. */
+        links?: (raftwork.LinkReport.$Properties|null);
 
         /**
          * Encodes the specified HelloRequest message. Does not implicitly {@link raftwork.HelloRequest.verify|verify} messages.
@@ -132,6 +204,9 @@ export namespace raftwork {
 
             /** HelloRequest founding */
             founding?: (number|null);
+
+            /** HelloRequest links */
+            links?: (raftwork.LinkReport.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -178,6 +253,9 @@ export namespace raftwork {
         /** HelloAnswer word. */
         word: number;
 
+        /** HelloAnswer links. */
+        links?: (raftwork.LinkReport.$Properties|null);
+
         /**
          * Encodes the specified HelloAnswer message. Does not implicitly {@link raftwork.HelloAnswer.verify|verify} messages.
          * @param message HelloAnswer message or plain object to encode
@@ -219,6 +297,9 @@ export namespace raftwork {
 
             /** HelloAnswer word */
             word?: (number|null);
+
+            /** HelloAnswer links */
+            links?: (raftwork.LinkReport.$Properties|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

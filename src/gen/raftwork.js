@@ -193,6 +193,185 @@ export const raftwork = $root.raftwork = (() => {
         return KnownNode;
     })();
 
+    raftwork.LinkReport = (function() {
+
+        /**
+         * Properties of a LinkReport.
+         * @typedef {Object} raftwork.LinkReport.$Properties
+         * @property {Array.<string>|null} [cannotReach] LinkReport cannotReach
+         * @property {Array.<string>|null} [notReachedBy] LinkReport notReachedBy
+         * @property {Array.<string>|null} [running] LinkReport running
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of a LinkReport.
+         * @memberof raftwork
+         * @interface ILinkReport
+         * @augments raftwork.LinkReport.$Properties
+         * @deprecated Use raftwork.LinkReport.$Properties instead.
+         */
+
+        /**
+         * Shape of a LinkReport.
+         * @typedef {raftwork.LinkReport.$Properties} raftwork.LinkReport.$Shape
+         */
+
+        /**
+         * Constructs a new LinkReport.
+         * @memberof raftwork
+         * @classdesc Represents a LinkReport.
+         * @constructor
+         * @param {raftwork.LinkReport.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const LinkReport = function (properties) {
+            this.cannotReach = [];
+            this.notReachedBy = [];
+            this.running = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * LinkReport cannotReach.
+         * @member {Array.<string>} cannotReach
+         * @memberof raftwork.LinkReport
+         * @instance
+         */
+        LinkReport.prototype.cannotReach = $util.emptyArray;
+
+        /**
+         * LinkReport notReachedBy.
+         * @member {Array.<string>} notReachedBy
+         * @memberof raftwork.LinkReport
+         * @instance
+         */
+        LinkReport.prototype.notReachedBy = $util.emptyArray;
+
+        /**
+         * LinkReport running.
+         * @member {Array.<string>} running
+         * @memberof raftwork.LinkReport
+         * @instance
+         */
+        LinkReport.prototype.running = $util.emptyArray;
+
+        /**
+         * Encodes the specified LinkReport message. Does not implicitly {@link raftwork.LinkReport.verify|verify} messages.
+         * @function encode
+         * @memberof raftwork.LinkReport
+         * @static
+         * @param {raftwork.LinkReport.$Properties} message LinkReport message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        LinkReport.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.cannotReach != null && message.cannotReach.length)
+                for (let i = 0; i < message.cannotReach.length; ++i)
+                    writer.uint32(/* id 1, wireType 2 =*/10).string(message.cannotReach[i]);
+            if (message.notReachedBy != null && message.notReachedBy.length)
+                for (let i = 0; i < message.notReachedBy.length; ++i)
+                    writer.uint32(/* id 2, wireType 2 =*/18).string(message.notReachedBy[i]);
+            if (message.running != null && message.running.length)
+                for (let i = 0; i < message.running.length; ++i)
+                    writer.uint32(/* id 3, wireType 2 =*/26).string(message.running[i]);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes a LinkReport message from the specified reader or buffer.
+         * @function decode
+         * @memberof raftwork.LinkReport
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {raftwork.LinkReport & raftwork.LinkReport.$Shape} LinkReport
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        LinkReport.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.raftwork.LinkReport();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.cannotReach && message.cannotReach.length))
+                            message.cannotReach = [];
+                        message.cannotReach.push(reader.stringVerify());
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.notReachedBy && message.notReachedBy.length))
+                            message.notReachedBy = [];
+                        message.notReachedBy.push(reader.stringVerify());
+                        continue;
+                    }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.running && message.running.length))
+                            message.running = [];
+                        message.running.push(reader.stringVerify());
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return LinkReport;
+    })();
+
     raftwork.HelloRequest = (function() {
 
         /**
@@ -201,6 +380,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {raftwork.KnownNode.$Properties|null} [self] HelloRequest self
          * @property {number|null} [incarnation] HelloRequest incarnation
          * @property {number|null} [founding] HelloRequest founding
+         * @property {raftwork.LinkReport.$Properties|null} [links] HelloRequest links
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -257,6 +437,14 @@ export const raftwork = $root.raftwork = (() => {
         HelloRequest.prototype.founding = 0;
 
         /**
+         * HelloRequest links.
+         * @member {raftwork.LinkReport.$Properties|null|undefined} links
+         * @memberof raftwork.HelloRequest
+         * @instance
+         */
+        HelloRequest.prototype.links = null;
+
+        /**
          * Encodes the specified HelloRequest message. Does not implicitly {@link raftwork.HelloRequest.verify|verify} messages.
          * @function encode
          * @memberof raftwork.HelloRequest
@@ -278,6 +466,8 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 2, wireType 0 =*/16).uint64(message.incarnation);
             if (message.founding != null && $Object.hasOwnProperty.call(message, "founding") && message.founding !== 0)
                 writer.uint32(/* id 3, wireType 0 =*/24).uint32(message.founding);
+            if (message.links != null && $Object.hasOwnProperty.call(message, "links"))
+                $root.raftwork.LinkReport.encode(message.links, writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -346,6 +536,12 @@ export const raftwork = $root.raftwork = (() => {
                             delete message.founding;
                         continue;
                     }
+                case 4: {
+                        if (wireType !== 2)
+                            break;
+                        message.links = $root.raftwork.LinkReport.decode(reader, reader.size(), $undefined, _depth + 1, message.links);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -377,6 +573,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {Array.<raftwork.KnownNode.$Properties>|null} [known] HelloAnswer known
          * @property {boolean|null} [removed] HelloAnswer removed
          * @property {number|null} [word] HelloAnswer word
+         * @property {raftwork.LinkReport.$Properties|null} [links] HelloAnswer links
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -458,6 +655,14 @@ export const raftwork = $root.raftwork = (() => {
         HelloAnswer.prototype.word = 0;
 
         /**
+         * HelloAnswer links.
+         * @member {raftwork.LinkReport.$Properties|null|undefined} links
+         * @memberof raftwork.HelloAnswer
+         * @instance
+         */
+        HelloAnswer.prototype.links = null;
+
+        /**
          * Encodes the specified HelloAnswer message. Does not implicitly {@link raftwork.HelloAnswer.verify|verify} messages.
          * @function encode
          * @memberof raftwork.HelloAnswer
@@ -486,6 +691,8 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 5, wireType 0 =*/40).bool(message.removed);
             if (message.word != null && $Object.hasOwnProperty.call(message, "word") && message.word !== 0)
                 writer.uint32(/* id 6, wireType 0 =*/48).uint32(message.word);
+            if (message.links != null && $Object.hasOwnProperty.call(message, "links"))
+                $root.raftwork.LinkReport.encode(message.links, writer.uint32(/* id 7, wireType 2 =*/58).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -578,6 +785,12 @@ export const raftwork = $root.raftwork = (() => {
                             message.word = value;
                         else
                             delete message.word;
+                        continue;
+                    }
+                case 7: {
+                        if (wireType !== 2)
+                            break;
+                        message.links = $root.raftwork.LinkReport.decode(reader, reader.size(), $undefined, _depth + 1, message.links);
                         continue;
                     }
                 }

@@ -233,6 +233,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
       openedAt: nullableNumber,
     }),
   ),
+  brokenLinks: v.array(v.object({ from: v.string(), to: v.string() })),
   standing: v.string(),
 });
 

@@ -85,6 +85,12 @@ export interface MemberAnswer {
   readonly openedAt: number | null;
 }
 
+/** Two running nodes, by id: `from` cannot connect to `to`. */
+export interface BrokenLinkAnswer {
+  readonly from: string;
+  readonly to: string;
+}
+
 /** `GET /cluster`. */
 export interface ClusterAnswer {
   readonly asOf: AsOf;
@@ -93,6 +99,7 @@ export interface ClusterAnswer {
   readonly leaderNodeId: string | null;
   readonly term: number;
   readonly members: readonly MemberAnswer[];
+  readonly brokenLinks: readonly BrokenLinkAnswer[];
   /** "2 of 3 voters answer: the cluster works, and stops when one more is lost." */
   readonly standing: string;
 }

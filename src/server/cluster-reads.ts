@@ -1,7 +1,7 @@
 /** Routes that tell of the cluster: its members, and which workflows they have. */
-import type { ClusterInfo } from "../api/cluster.ts";
 import { COMMAND_NAME } from "../builtin/command-run.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { quorumText } from "../view/cluster.ts";
 import { clusterAnswer, figuresAnswer, workflowsAnswer } from "./answer-schemas.ts";
 import type { ClusterAnswer, WorkflowAnswer, WorkflowVersionAnswer } from "./cluster-answers.ts";
 import { type Route, route } from "./route.ts";
@@ -103,20 +103,4 @@ function messagesOf(
 async function clusterOf(node: ServedNode): Promise<ClusterAnswer> {
   const { nodeId: _asked, ...stats } = await node.runtime.cluster.stats();
   return { asOf: node.asOf(), ...stats, standing: quorumText(stats) };
-}
-
-/** Whether the cluster works, and how many more nodes it can lose. */
-export function quorumText({
-  members,
-  leaderNodeId,
-}: Pick<ClusterInfo, "members" | "leaderNodeId">): string {
-  const voters = members.filter(({ role }) => role === "voter");
-  const answering = voters.filter(({ isConnected }) => isConnected).length;
-  const spare = answering - (Math.floor(voters.length / 2) + 1);
-  if (voters.length <= 1) return "One node: it works as long as this process does.";
-  const known = `${answering} of ${voters.length} voters answer`;
-  if (spare < 0) return `${known}: nothing can be committed until more of them do.`;
-  if (leaderNodeId === null) return `${known}, and none of them leads yet.`;
-  const more = spare === 0 ? "when one more is lost" : `when ${spare + 1} more are lost`;
-  return `${known}: the cluster works, and stops ${more}.`;
 }

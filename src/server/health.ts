@@ -4,12 +4,15 @@
  */
 import * as v from "valibot";
 import { listRequest } from "../api/list-request.ts";
+import { brokenLinksText, hasMajority } from "../view/cluster.ts";
 import type { HealthAnswer, HealthCheck } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 
 /** How long a node may know of no leader and still take calls, in ms: they wait for the next one. */
 const LEADERLESS_MS = 5000;
-/** How long a probe waits for a node that has just opened, in ms. */
+/** How long a follower may take to apply what is committed and still take calls, in ms. */
+const BEHIND_MS = 5000;
+/** How long a probe waits for a node that has just opened or is behind, in ms. */
 const CATCHING_UP_MS = 1000;
 
 const check: v.GenericSchema<HealthCheck> = v.object({
@@ -29,7 +32,10 @@ export class Health {
   readonly #node: ServedNode;
   /** Whether the node has once had all that was committed when it opened. */
   #hasCaughtUp = false;
+  /** The read in flight. */
   #catchingUp: Promise<void> | null = null;
+  /** Since when reads have been failing or slow; null after one that succeeded in time. */
+  #behindAt: number | null = null;
   readonly #openedAt = Date.now();
   /** Since when no leader is known; null while one is. */
   #leaderlessAt: number | null;
@@ -52,7 +58,14 @@ export class Health {
   /** Whether calls may come, and why not. */
   async look(): Promise<HealthAnswer> {
     const { standing } = this.#node.core;
-    if (standing === "open" && !this.#hasCaughtUp) await this.#catchUp();
+    if (standing === "open") {
+      // A leader is never behind: if it is slow, no other node would serve calls better.
+      const { leads } = this.#node.core.group;
+      if (leads) this.#behindAt = null;
+      if (!this.#hasCaughtUp || this.#isBehind()) await this.#catchUp();
+      // A later probe sees the result, so an election delays no answer.
+      else if (!leads) this.#catchingUp ??= this.#readOnce();
+    }
     const checks = { node: this.#nodeCheck(), state: this.#stateCheck(), leader: this.#leader() };
     return { ready: Object.values(checks).every(({ ok }) => ok), checks };
   }
@@ -73,35 +86,66 @@ export class Health {
   }
 
   #stateCheck(): HealthCheck {
-    const ok = this.#hasCaughtUp;
-    const say = ok
-      ? "The node has everything that was committed when it opened"
-      : "The node still applies what was committed before it opened";
-    return { ok, since: ok ? null : timeText(this.#openedAt), say };
+    if (!this.#hasCaughtUp) {
+      const say = "The node still applies what was committed before it opened";
+      return { ok: false, since: timeText(this.#openedAt), say };
+    }
+    if (this.#behindAt !== null && this.#isBehind()) {
+      const say = "The node is behind, or no leader confirms that it is up to date";
+      return { ok: false, since: timeText(this.#behindAt), say };
+    }
+    const say = "The node has everything that was committed when it opened";
+    return { ok: true, since: null, say };
+  }
+
+  #isBehind(): boolean {
+    const since = this.#behindAt;
+    return since !== null && Date.now() - since >= BEHIND_MS && !this.#node.core.group.leads;
   }
 
   #leader(): HealthCheck {
     const since = this.#leaderlessAt;
-    if (since === null) return { ok: true, since: null, say: "A leader is known" };
+    if (since === null) return this.#linkToLeader();
     const ok = Date.now() - since < LEADERLESS_MS;
     return { ok, since: timeText(since), say: this.#leaderlessText() };
   }
 
+  /** A node that the leader cannot reach still gets its heartbeats, but no new entries. */
+  #linkToLeader(): HealthCheck {
+    const known = { ok: true, since: null, say: "A leader is known" };
+    if (this.#node.core.standing !== "open") return known;
+    const { nodeId, leaderNodeId, members, brokenLinks } = this.#node.core.clusterAdmin.info();
+    if (!brokenLinks.some(({ from, to }) => from === leaderNodeId && to === nodeId)) return known;
+    const address = members.find((member) => member.nodeId === nodeId)?.address ?? "its address";
+    const say = `The leader, ${leaderNodeId}, cannot reach this node at ${address}. Check the advertised address and the firewall`;
+    return { ok: false, since: null, say };
+  }
+
   #leaderlessText(): string {
     if (this.#node.core.standing !== "open") return "No leader is known";
-    const { members } = this.#node.core.clusterAdmin.info();
+    const info = this.#node.core.clusterAdmin.info();
+    const { members, brokenLinks } = info;
+    if (brokenLinks.length > 0) return `This node knows no leader. ${brokenLinksText(info)}`;
     const silent = members.filter(({ role, isConnected }) => role === "voter" && !isConnected);
     if (silent.length === 0) return "No leader is known: one is being elected";
     const names = silent.map(({ nodeId }) => nodeId).join(", ");
-    return `No quorum: these nodes do not answer: ${names}. Start them, or mend the network`;
+    const state = hasMajority(members)
+      ? "This node knows no leader"
+      : "This node reaches no quorum";
+    return `${state}: these nodes do not answer: ${names}. Start them, or repair the network`;
   }
 
   /** A read that a majority has confirmed shows that this node is up to date. */
   async #readOnce(): Promise<void> {
+    const startedAt = Date.now();
+    const wasBehind = this.#isBehind();
+    this.#behindAt ??= startedAt;
     try {
       const { calls } = this.#node.core.group;
       await calls.list(listRequest(undefined, { limit: 1 }), this.#node.bounds());
       this.#hasCaughtUp = true;
+      // The lower limit for recovery keeps a node near the limit from flapping.
+      if (Date.now() - startedAt < (wasBehind ? CATCHING_UP_MS : BEHIND_MS)) this.#behindAt = null;
     } catch {
       // No majority answers, or the node closes. The next probe tries again.
     } finally {
@@ -109,14 +153,21 @@ export class Health {
     }
   }
 
-  /** Waits for that read, but no longer than a probe should. */
-  async #catchUp(): Promise<void> {
+  /** Waits for the read in flight. If that was an old one, a new one shows how the node is now. */
+  async #readAgain(): Promise<void> {
+    if (this.#catchingUp !== null) await this.#catchingUp;
+    if (this.#hasCaughtUp && !this.#isBehind()) return;
     this.#catchingUp ??= this.#readOnce();
+    await this.#catchingUp;
+  }
+
+  /** Waits for a read, but no longer than a probe should. */
+  async #catchUp(): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<void>((resolve) => {
       timer = setTimeout(resolve, CATCHING_UP_MS);
     });
-    await Promise.race([this.#catchingUp, late]);
+    await Promise.race([this.#readAgain(), late]);
     clearTimeout(timer);
   }
 }

@@ -52,6 +52,7 @@ export class MemoryNetwork {
   readonly #streams = new Set<MemoryStream>();
   readonly #wires = new Set<MemoryWire>();
   readonly #cut = new Set<string>();
+  readonly #blocked = new Set<string>();
   readonly #paused = new Map<string, (() => void)[]>();
   #faults: AllFaults;
   #nextPort = 1;
@@ -110,6 +111,19 @@ export class MemoryNetwork {
     for (const stream of this.#streams) stream.watchStall();
   }
 
+  /**
+   * Drops everything on the streams that one place opens to another, as a firewall in front of a
+   * port does, until `healAll`. Streams that the other place opens keep working.
+   */
+  block(from: string, to: string): void {
+    this.#blocked.add(link(from, to));
+    for (const stream of this.#streams) stream.watchStall();
+  }
+
+  isBlocked(from: string, to: string): boolean {
+    return this.#blocked.size > 0 && this.#blocked.has(link(from, to));
+  }
+
   /** Cuts a place off from all others that have a wire, in both directions. */
   isolate(place: string): void {
     for (const { place: other } of this.#wires) {
@@ -124,9 +138,10 @@ export class MemoryNetwork {
     this.#cut.delete(link(from, to));
   }
 
-  /** Heals all cuts. */
+  /** Heals all cuts and blocks. */
   healAll(): void {
     this.#cut.clear();
+    this.#blocked.clear();
   }
 
   isCut(from: string, to: string): boolean {

@@ -153,10 +153,14 @@ export class MemoryStream {
     return end === this.#acceptor;
   }
 
-  /** Returns the place to which an end sends its messages. */
-  placeBeyond(end: MemoryEnd): string {
-    const other = this.other(end)?.wire ?? this.network.listenerAt(this.#address);
-    return other?.place ?? this.#address;
+  /** True when the messages that an end sends do not arrive. */
+  isCutFrom(end: MemoryEnd): boolean {
+    const { network } = this;
+    const other = this.other(end)?.wire ?? network.listenerAt(this.#address);
+    const from = end.wire.place;
+    const to = other?.place ?? this.#address;
+    if (network.isCut(from, to)) return true;
+    return end === this.#opener ? network.isBlocked(from, to) : network.isBlocked(to, from);
   }
 
   /**
@@ -214,8 +218,10 @@ export class MemoryStream {
     opener.timer = scheduler.setTimeout(() => opener.refused("no answer"), dialTimeoutMs);
   }
 
-  #isCutBetween(one: string, other: string): boolean {
-    return this.network.isCut(one, other) || this.network.isCut(other, one);
+  #isCutBetween(opener: string, acceptor: string): boolean {
+    const { network } = this;
+    if (network.isBlocked(opener, acceptor)) return true;
+    return network.isCut(opener, acceptor) || network.isCut(acceptor, opener);
   }
 }
 
@@ -269,8 +275,7 @@ export class MemoryEnd implements WireStream {
     const isAcceptor = this.#stream.isAcceptor(this);
     network.at(this.wire.place, () => {
       const other = (): MemoryEnd | null => this.#stream.other(this);
-      if (network.isCut(this.wire.place, this.#stream.placeBeyond(this)))
-        this.#stream.watchStall(true);
+      if (this.#stream.isCutFrom(this)) this.#stream.watchStall(true);
       else if (isAcceptor) this.pass(() => other()?.closed(null));
       else this.pass(() => other()?.ended());
     });
@@ -286,8 +291,7 @@ export class MemoryEnd implements WireStream {
 
   /** @internal Tells the other end that this one is closed, as soon as it can be reached. */
   tellOver(): void {
-    const { network } = this.#stream;
-    if (network.isCut(this.wire.place, this.#stream.placeBeyond(this))) {
+    if (this.#stream.isCutFrom(this)) {
       this.#stream.watchStall(true);
     } else {
       this.pass(() => this.#stream.other(this)?.closed(new Error("stream cancelled")));
@@ -343,7 +347,7 @@ export class MemoryEnd implements WireStream {
   #transmit(message: Uint8Array, isFirst: boolean): void {
     const { network, method } = this.#stream;
     const { lossRate, duplicateRate } = network.faults;
-    const isCut = network.isCut(this.wire.place, this.#stream.placeBeyond(this));
+    const isCut = this.#stream.isCutFrom(this);
     const isFrame = method === "Frames" && !isFirst;
     const isLost = isCut || (lossRate > 0 && network.random.next() < lossRate);
     if (isLost) {

@@ -154,6 +154,10 @@ export class NodeTransport implements Transport {
     this.#dialPeers();
   }
 
+  isDialledBy(nodeId: string): boolean {
+    return (this.#links.get(nodeId)?.sender.name ?? null) !== null;
+  }
+
   send(nodeId: string, messages: readonly GroupMessage[]): void {
     if (this.#closing !== null) return;
     const link = this.#links.get(nodeId);

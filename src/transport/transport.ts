@@ -201,6 +201,8 @@ export interface Transport extends AsyncDisposable {
    * @throws {InvalidArgumentError} when an address or id is invalid, or an id is there twice.
    */
   setPeers(peers: readonly Peer[]): void;
+  /** Whether a peer has opened the stream on which this node sends to it. */
+  isDialledBy(nodeId: string): boolean;
   /**
    * Queues messages. They leave with the next flush, at the latest after this turn of the event
    * loop.

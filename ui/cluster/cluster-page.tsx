@@ -1,7 +1,12 @@
 /** The members of the cluster and how they stand. */
 
-import type { MemberAnswer } from "../../src/server/cluster-answers.ts";
+import type {
+  BrokenLinkAnswer,
+  ClusterAnswer,
+  MemberAnswer,
+} from "../../src/server/cluster-answers.ts";
 import { byteText } from "../../src/util/byte-text.ts";
+import { hasBrokenLink } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { now } from "../app/clock.ts";
 import { me } from "../app/live.ts";
@@ -18,7 +23,7 @@ export function ClusterPage() {
       {known !== null && (
         <>
           <p>{known.standing}</p>
-          <Members members={known.members} />
+          <Members members={known.members} brokenLinks={known.brokenLinks} />
           <Figures />
           <p class="hint">
             Cluster {known.clusterId}, term {known.term}
@@ -32,7 +37,7 @@ export function ClusterPage() {
 interface Column {
   readonly title: string;
   /** Null when the node does not say. */
-  readonly text: (member: MemberAnswer) => string | null;
+  readonly text: (member: MemberAnswer, brokenLinks: readonly BrokenLinkAnswer[]) => string | null;
 }
 
 const COLUMNS: readonly Column[] = [
@@ -40,8 +45,9 @@ const COLUMNS: readonly Column[] = [
   { title: "Role", text: ({ isLeader, role }) => (isLeader ? "leads" : role) },
   {
     title: "Behind",
-    text: ({ isConnected, behind }) => {
-      if (!isConnected) return "does not answer";
+    text: ({ nodeId, isConnected, behind }, brokenLinks) => {
+      if (!isConnected)
+        return hasBrokenLink(brokenLinks, nodeId) ? "unreachable" : "does not answer";
       return behind === null ? null : behind.toLocaleString("en");
     },
   },
@@ -54,8 +60,10 @@ const COLUMNS: readonly Column[] = [
 ];
 
 /** A column of which no node says anything is left out. */
-function Members({ members }: { readonly members: readonly MemberAnswer[] }) {
-  const columns = COLUMNS.filter(({ text }) => members.some((member) => text(member) !== null));
+function Members({ members, brokenLinks }: Pick<ClusterAnswer, "members" | "brokenLinks">) {
+  const columns = COLUMNS.filter(({ text }) =>
+    members.some((member) => text(member, brokenLinks) !== null),
+  );
   const mayChange = me.value?.role === "admin" && members.length > 1;
   return (
     <div class="scroll" tabIndex={0} role="region" aria-label="Members">
@@ -78,7 +86,7 @@ function Members({ members }: { readonly members: readonly MemberAnswer[] }) {
             <tr key={member.nodeId} class={member.isConnected ? undefined : "gone"}>
               <th scope="row">{member.nodeId}</th>
               {columns.map(({ title, text }) => (
-                <td key={title}>{text(member) ?? "–"}</td>
+                <td key={title}>{text(member, brokenLinks) ?? "–"}</td>
               ))}
               {mayChange && (
                 <td>

@@ -71,7 +71,8 @@ export class ThreadCluster {
       const isConnected = member.nodeId === nodeId || member.isConnected;
       return { nodeId: member.nodeId, address, role, isLeader, isConnected };
     });
-    return { clusterId: view.clusterId, nodeId, leaderNodeId, term, members };
+    const { clusterId, brokenLinks } = view;
+    return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks };
   }
 
   #known({ nodeId, replicaId, address }: Member): Omit<ClusterMember, "isLeader"> {

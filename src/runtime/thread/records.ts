@@ -3,7 +3,12 @@
  * piece, because each one alone costs more than its bytes.
  */
 
-import type { ClusterMember, LeaveOptions, TransferOptions } from "../../api/cluster.ts";
+import type {
+  BrokenLink,
+  ClusterMember,
+  LeaveOptions,
+  TransferOptions,
+} from "../../api/cluster.ts";
 import type { CallOptions } from "../../api/run.ts";
 import type { CallBounds } from "../../api/service.ts";
 import type { DiscoveringNode } from "../../cluster/discovery/source.ts";
@@ -58,6 +63,7 @@ export interface ClusterView {
   readonly leaderReplicaId: number;
   readonly term: number;
   readonly members: readonly SeenMember[];
+  readonly brokenLinks: readonly BrokenLink[];
 }
 
 /** What the host's thread is sent. */

@@ -72,6 +72,7 @@ export class ThreadShow {
       }),
     );
     const { leader: leaderReplicaId = 0, term = info.term } = host.replica.status() ?? {};
-    return { clusterId: info.clusterId, leaderReplicaId, term, members };
+    const { clusterId, brokenLinks } = info;
+    return { clusterId, leaderReplicaId, term, members, brokenLinks };
   }
 }

@@ -33,7 +33,7 @@ function seen(of: Member, more: Partial<SeenMember> = {}): SeenMember {
 }
 
 function view(more: Partial<ClusterView> = {}): ClusterView {
-  return { clusterId: "c", leaderReplicaId: 0, term: 1, members: [], ...more };
+  return { clusterId: "c", leaderReplicaId: 0, term: 1, members: [], brokenLinks: [], ...more };
 }
 
 function copyOf(nodeId = "n1"): ThreadCluster {
@@ -93,6 +93,7 @@ describe("members", () => {
       leaderNodeId: "n1",
       term: 4,
       members: [{ nodeId: "n1", address: "", role: "voter", isLeader: true, isConnected: true }],
+      brokenLinks: [],
     });
   });
 

@@ -1,0 +1,73 @@
+/** The state of a cluster in sentences, for the health probe, the command line and the page. */
+import type { BrokenLinkAnswer, MemberAnswer } from "../server/cluster-answers.ts";
+
+type Member = Pick<MemberAnswer, "nodeId" | "address" | "role" | "isConnected">;
+
+/** What `ClusterInfo` and `ClusterAnswer` have in common. */
+interface Cluster {
+  readonly leaderNodeId: string | null;
+  readonly members: readonly Member[];
+  readonly brokenLinks: readonly BrokenLinkAnswer[];
+}
+
+/** Whether the cluster works, how many more nodes it can lose, and which links are broken. */
+export function quorumText(info: Cluster): string {
+  const { members, leaderNodeId, brokenLinks } = info;
+  const voters = members.filter(({ role }) => role === "voter");
+  if (brokenLinks.length > 0) return `${partitionText(voters, info)} ${brokenLinksText(info)}.`;
+  if (voters.length <= 1) return "One node: it works as long as this process does.";
+  const answering = voters.filter(({ isConnected }) => isConnected).length;
+  const spare = answering - majorityOf(voters);
+  const known = `${answering} of ${voters.length} voters answer`;
+  if (spare < 0) return `${known}: nothing can be committed until more of them do.`;
+  if (leaderNodeId === null) return `${known}, and this node knows no leader.`;
+  const more = spare === 0 ? "when one more is lost" : `when ${spare + 1} more are lost`;
+  return `${known}: the cluster works, and stops ${more}.`;
+}
+
+/** "amber and birch cannot reach each other; amber cannot reach cedar at 10.0.0.3:7400". */
+export function brokenLinksText({ members, brokenLinks }: Cluster): string {
+  const parts = brokenLinks.flatMap(({ from, to }) => {
+    if (isBroken(brokenLinks, to, from)) {
+      return from < to ? [`${from} and ${to} cannot reach each other`] : [];
+    }
+    const address = members.find(({ nodeId }) => nodeId === to)?.address;
+    return [`${from} cannot reach ${to}${address === undefined ? "" : ` at ${address}`}`];
+  });
+  return `Broken ${parts.length === 1 ? "link" : "links"}: ${parts.join("; ")}`;
+}
+
+/** Whether a node is one end of a broken link. If so, it is running. */
+export function hasBrokenLink(links: readonly BrokenLinkAnswer[], nodeId: string): boolean {
+  return links.some(({ from, to }) => from === nodeId || to === nodeId);
+}
+
+/** Whether this node gets messages from a majority of the voters. */
+export function hasMajority(members: readonly Member[]): boolean {
+  const voters = members.filter(({ role }) => role === "voter");
+  return voters.filter(({ isConnected }) => isConnected).length >= majorityOf(voters);
+}
+
+/** Makes no claim about further losses: with broken links, that depends on which node is lost. */
+function partitionText(
+  voters: readonly Member[],
+  { leaderNodeId: leader, brokenLinks }: Cluster,
+): string {
+  if (leader === null) return "This node knows no leader.";
+  const answering = voters.filter(
+    ({ nodeId, isConnected }) =>
+      (isConnected || hasBrokenLink(brokenLinks, nodeId)) &&
+      !isBroken(brokenLinks, leader, nodeId) &&
+      !isBroken(brokenLinks, nodeId, leader),
+  ).length;
+  const state = answering < majorityOf(voters) ? "it cannot commit" : "the cluster works";
+  return `${answering} of ${voters.length} voters answer the leader: ${state}.`;
+}
+
+function isBroken(links: readonly BrokenLinkAnswer[], from: string, to: string): boolean {
+  return links.some((link) => link.from === from && link.to === to);
+}
+
+function majorityOf(voters: readonly Member[]): number {
+  return Math.floor(voters.length / 2) + 1;
+}
