@@ -1,13 +1,22 @@
 /** The state of a cluster in sentences, for the health probe, the command line and the page. */
-import type { BrokenLinkAnswer, MemberAnswer } from "../server/cluster-answers.ts";
 
-type Member = Pick<MemberAnswer, "nodeId" | "address" | "role" | "isConnected">;
+interface Member {
+  readonly nodeId: string;
+  readonly address: string;
+  readonly role: string;
+  readonly isConnected: boolean;
+}
 
-/** What `ClusterInfo` and `ClusterAnswer` have in common. */
+interface Link {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** What `ClusterInfo` and `ClusterAnswer` have in common. The page cannot import the former. */
 interface Cluster {
   readonly leaderNodeId: string | null;
   readonly members: readonly Member[];
-  readonly brokenLinks: readonly BrokenLinkAnswer[];
+  readonly brokenLinks: readonly Link[];
 }
 
 /** Whether the cluster works, how many more nodes it can lose, and which links are broken. */
@@ -38,7 +47,7 @@ export function brokenLinksText({ members, brokenLinks }: Cluster): string {
 }
 
 /** Whether a node is one end of a broken link. If so, it is running. */
-export function hasBrokenLink(links: readonly BrokenLinkAnswer[], nodeId: string): boolean {
+export function hasBrokenLink(links: readonly Link[], nodeId: string): boolean {
   return links.some(({ from, to }) => from === nodeId || to === nodeId);
 }
 
@@ -64,7 +73,7 @@ function partitionText(
   return `${answering} of ${voters.length} voters answer the leader: ${state}.`;
 }
 
-function isBroken(links: readonly BrokenLinkAnswer[], from: string, to: string): boolean {
+function isBroken(links: readonly Link[], from: string, to: string): boolean {
   return links.some((link) => link.from === from && link.to === to);
 }
 
