@@ -276,9 +276,13 @@ export interface GraphStatus<State> {
   readonly executing: readonly string[];
   /** Nodes that wait for their time, for room or for `canStart`; at most 100. */
   readonly waiting: readonly GraphItem[];
+  /** Nodes that have failed for good, each with its error, dead letters included; at most 100. */
+  readonly failed: readonly GraphItem[];
+  /** Nodes that were running or waiting when the run was cancelled or ended; at most 100. */
+  readonly abandoned: readonly GraphItem[];
   /** Nodes that have failed for good and are kept by `onNodeFailure: "deadLetter"`; at most 100. */
   readonly deadLetters: readonly GraphItem[];
-  /** How many there are of each. */
+  /** Totals of the lists with these names. */
   readonly counts: {
     readonly executing: number;
     readonly waiting: number;

@@ -3,6 +3,7 @@ import { defineWorkflow, type WorkflowOptions } from "../api/definition.ts";
 import type { GraphDefinition, GraphInput, GraphOptions } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
 import type { StandardSchemaV1 } from "../api/standard-schema.ts";
+import { GRAPH_VENDOR } from "../model/names.ts";
 import { type GraphPlan, planOf } from "./graph-plan.ts";
 import { Interpreter } from "./interpreter.ts";
 import type { GraphRunContext } from "./node-context.ts";
@@ -69,7 +70,7 @@ function inputSchema(plan: GraphPlan): StandardSchemaV1<AnyGraphInput, CheckedIn
   return {
     "~standard": {
       version: 1,
-      vendor: "raftwork",
+      vendor: GRAPH_VENDOR,
       // What the interpreter passes on is checked already.
       validate: (value) => ({
         value: isRenewed(value) ? value : checkedInput(value as AnyGraphInput | undefined, plan),

@@ -1,15 +1,17 @@
 /** What a graph run tells of itself when it is asked: its state, what runs and waits, and a drawing of what ran. */
-import type { GraphConflict, GraphExecution, GraphItem } from "../api/graph.ts";
+import type { GraphConflict, GraphExecution, GraphItem, GraphStatus } from "../api/graph.ts";
 import { drawingOf, type Edges } from "./graph-drawing.ts";
 import type { GraphState } from "./graph-state.ts";
 import type { Item } from "./item.ts";
 import type { GraphRunContext } from "./node-context.ts";
+import type { NextItem } from "./outcome.ts";
 
 /** Names of the queries that a graph run answers. */
 export const QUERIES = {
   status: "raftwork:status",
   executed: "raftwork:executed",
   drawing: "raftwork:drawing",
+  configs: "raftwork:configs",
 } as const;
 
 /** Most items in each list of an answer: ten thousand of them would not fit one. */
@@ -17,19 +19,25 @@ export const LISTED_MAX = 100;
 
 /** Executions in one answer. */
 const PAGE = 1000;
+const CONFIG_CHARACTERS_MAX = 60;
+
+type Group = "executing" | "waiting" | "failed" | "abandoned";
+
+/** Executions of one node by their outcome so far. */
+type NodeCounts = Record<Group | "done", number>;
 
 /** The answer to the query for the status. */
 export interface GraphReport {
   readonly state: unknown;
   /** Executions that have ended well. */
   readonly executed: number;
-  readonly counts: {
-    readonly executing: number;
-    readonly waiting: number;
-    readonly failed: number;
-  };
+  readonly counts: GraphStatus<unknown>["counts"];
+  /** Counts by node name, for the dashboard. */
+  readonly nodes: ReadonlyArray<readonly [nodeName: string, counts: NodeCounts]>;
   readonly executing: readonly GraphItem[];
   readonly waiting: readonly GraphItem[];
+  readonly failed: readonly GraphItem[];
+  readonly abandoned: readonly GraphItem[];
   readonly deadLetters: readonly GraphItem[];
   readonly conflicts: readonly GraphConflict[];
 }
@@ -40,29 +48,72 @@ export interface Reported {
   readonly items: ReadonlyMap<string, Item>;
   readonly edges: Edges;
   readonly executed: readonly GraphExecution[];
+  readonly started: readonly NextItem[];
 }
 
 /** Lets a run answer the questions about its graph. */
 export function answerFor(ctx: GraphRunContext, run: Reported): void {
-  ctx.onQuery(QUERIES.status, () => reportOf(run));
+  // The caller says whether the run has ended: a function never sees its termination or timeout.
+  ctx.onQuery<string, boolean | undefined>(QUERIES.status, (hasEnded) =>
+    reportOf(run, hasEnded === true),
+  );
   ctx.onQuery<string, number>(QUERIES.executed, (from) => run.executed.slice(from, from + PAGE));
   ctx.onQuery(QUERIES.drawing, () => drawingOf(run.edges));
+  // The n-th entry with a name belongs to the n-th step or scope of that name in the history.
+  ctx.onQuery<string, number>(QUERIES.configs, (from) =>
+    run.started
+      .slice(from, from + PAGE)
+      .map(({ nodeName, config }) => [nodeName, config === undefined ? "" : configText(config)]),
+  );
 }
 
-function reportOf({ state, items, executed }: Reported): GraphReport {
-  const all = [...items.values()];
-  const executing = all.filter((item) => item.state === "running");
-  const failed = all.filter((item) => item.state === "dead");
-  const waiting = all.filter((item) => item.state !== "running" && item.state !== "dead");
+function configText(config: unknown): string {
+  // JSON has no big integers.
+  const json = JSON.stringify(config, (_key, value: unknown) =>
+    typeof value === "bigint" ? `${value}` : value,
+  );
+  return json.length > CONFIG_CHARACTERS_MAX ? `${json.slice(0, CONFIG_CHARACTERS_MAX)}…` : json;
+}
+
+function reportOf({ state, items, executed }: Reported, hasEnded: boolean): GraphReport {
+  const groups: Record<Group, Item[]> = { executing: [], waiting: [], failed: [], abandoned: [] };
+  const nodes = new Map<string, NodeCounts>();
+  const count = (nodeName: string, group: keyof NodeCounts): void => {
+    const own = nodes.get(nodeName) ?? {
+      done: 0,
+      executing: 0,
+      waiting: 0,
+      failed: 0,
+      abandoned: 0,
+    };
+    own[group] += 1;
+    nodes.set(nodeName, own);
+  };
+  for (const { nodeName } of executed) count(nodeName, "done");
+  for (const item of items.values()) {
+    const group = groupOf(item, hasEnded);
+    groups[group].push(item);
+    count(item.next.nodeName, group);
+  }
+  const { executing, waiting, failed, abandoned } = groups;
   return {
     state: state.value,
     executed: executed.length,
     counts: { executing: executing.length, waiting: waiting.length, failed: failed.length },
+    nodes: [...nodes],
     executing: listOf(executing),
     waiting: listOf(waiting),
-    deadLetters: listOf(failed),
+    failed: listOf(failed),
+    abandoned: listOf(abandoned),
+    deadLetters: listOf(failed.filter((item) => item.state === "dead")),
     conflicts: state.conflicts,
   };
+}
+
+function groupOf({ state }: Item, hasEnded: boolean): Group {
+  if (state === "dead" || state === "failed") return "failed";
+  if (state === "cancelled" || hasEnded) return "abandoned";
+  return state === "running" ? "executing" : "waiting";
 }
 
 function listOf(items: readonly Item[]): GraphItem[] {

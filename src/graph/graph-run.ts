@@ -41,7 +41,8 @@ async function* eventsOf(run: WorkflowRun): AsyncGenerator<HistoryEvent, void, u
 
 async function statusOf<State>(run: WorkflowRun<State>): Promise<GraphStatus<State>> {
   const { workflowId, status, pausedAt, pauseReason } = await run.describe();
-  const { executed, executing, ...report } = (await run.query(QUERIES.status)) as GraphReport;
+  const answer = (await run.query(QUERIES.status, status !== "running")) as GraphReport;
+  const { executed, executing, nodes: _nodes, ...report } = answer;
   return {
     ...report,
     workflowId,

@@ -36,6 +36,8 @@ export interface GraphRunStart {
   readonly renewal?: Renewal | undefined;
 }
 
+const DISCARDABLE: ReadonlySet<Item["state"]> = new Set(["delayed", "ready", "dead"]);
+
 /** One run of a graph. */
 export class Interpreter {
   readonly #ctx: GraphRunContext;
@@ -53,6 +55,8 @@ export class Interpreter {
   /** What led to what, for the drawing. */
   readonly #edges: Edges;
   readonly #executed: GraphExecution[] = [];
+  /** Nodes in the order in which their steps or scopes were created. */
+  readonly #started: NextItem[] = [];
   /** Executions under way, and those of them that a failing run waits for. */
   #running = 0;
   #runningToUndo = 0;
@@ -101,6 +105,7 @@ export class Interpreter {
       items: this.#items,
       edges: this.#edges,
       executed: this.#executed,
+      started: this.#started,
     });
     if (this.#start.renewal !== undefined) this.#goOn(this.#start.renewal);
     for (const next of first) this.#add(next, null);
@@ -273,8 +278,8 @@ export class Interpreter {
       if (node !== undefined && toUndo > 0) {
         this.#done.push({ node, nodeName, config, data: outcome.data });
       }
-      this.#executed.push({ ...execution, endedAt: this.#ctx.now() });
       this.#state.take(nodeName, outcome);
+      this.#executed.push({ ...execution, endedAt: this.#ctx.now() });
       this.#leave(item);
       if (this.#failure === null) {
         for (const next of outcome.next ?? []) this.#add(next, nodeName);
@@ -299,6 +304,7 @@ export class Interpreter {
     const calls = callsOf(item, this.#start.metadata);
     const { execute, flow, gate } = node;
     if (flow !== undefined) {
+      this.#started.push(item.next);
       return this.#ctx.scope(nodeName, async (scoped) => {
         const before = this.#before(nodeName);
         return outcomeOf(await flow(withCalls(scoped, calls), before.state, config), before);
@@ -311,6 +317,7 @@ export class Interpreter {
       );
       item.state = "running";
     }
+    this.#started.push(item.next);
     return this.#ctx.step<Outcome>(
       nodeName,
       async (step) => {
@@ -342,12 +349,15 @@ export class Interpreter {
   /** Decides what follows from the failure of a node: its error edge, a dead letter, or the end. */
   #failed(item: Item, node: AnyGraphNode | undefined, error: unknown): void {
     const { nodeName, config } = item.next;
-    const isOver = this.#failure !== null || this.#ctx.abortSignal.aborted;
-    if (isOver || error instanceof GraphLimitError) {
+    const reason = error instanceof Error ? error : new Error(String(error));
+    const isCancelled = this.#ctx.abortSignal.aborted;
+    item.state = isCancelled ? "cancelled" : "failed";
+    item.error = isCancelled ? null : reason.message;
+    item.since = this.#ctx.now();
+    if (this.#failure !== null || isCancelled || error instanceof GraphLimitError) {
       this.#failure ??= { error };
       return;
     }
-    const reason = error instanceof Error ? error : new Error(String(error));
     if (node?.onFailure !== undefined) {
       try {
         const nexts = node.onFailure(reason, this.#state.value, config);
@@ -359,8 +369,6 @@ export class Interpreter {
       }
     } else if (this.#start.keepsDeadLetters) {
       item.state = "dead";
-      item.error = reason.message;
-      item.since = this.#ctx.now();
       this.#ctx.logger.warn(
         { id: item.id, err: error },
         "a graph node has failed and waits for retryNode",
@@ -385,7 +393,7 @@ export class Interpreter {
   /** Takes a dead letter, or a node that waits, out of the run. */
   #discard(id: string): void {
     const item = this.#items.get(id);
-    if (item === undefined || item.state === "running" || item.state === "gated") {
+    if (item === undefined || !DISCARDABLE.has(item.state)) {
       this.#ctx.logger.warn({ id }, "there is no graph node to be discarded");
       return;
     }

@@ -10,7 +10,8 @@ export interface Item {
   readonly previous: string | null;
   /** Grows from item to item. */
   readonly age: number;
-  state: "delayed" | "ready" | "gated" | "running" | "dead";
+  /** `dead` is a dead letter, which can be retried. `failed` and `cancelled` are final: the run is ending. */
+  state: "delayed" | "ready" | "gated" | "running" | "dead" | "failed" | "cancelled";
   /** Machine time in ms at which it came into this state. */
   since: number;
   /** Machine time in ms until which it is delayed; null when it is not. */

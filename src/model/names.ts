@@ -7,6 +7,9 @@ import { NAME_BYTES_MAX } from "./limits.ts";
 
 export { NAME_BYTES_MAX };
 
+/** Vendor of the input schema of a graph. It tells a graph from other workflows. */
+export const GRAPH_VENDOR = "raftwork:graph";
+
 /** Name of the workflow that is a schedule. Listings leave its runs out unless they are asked for. */
 export const SCHEDULE_WORKFLOW = "raftwork:schedule";
 /** Begins the workflow ids of these runs. */
