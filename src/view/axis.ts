@@ -15,6 +15,13 @@ const FOLD_FROM_MS = 900;
 const FOLDS_SHARE_MAX = 0.5;
 /** Steps of the figures: 1, 2 or 5 times a power of ten up to a second, then what clocks have. */
 const STEPS = [60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200, 86_400].map((s) => s * 1000);
+/** Characters that fit the least distance between two figures. */
+const FIGURE_CHARACTERS = 12;
+const MINUTE = 60_000;
+const HOUR = 60 * MINUTE;
+const DAY = 24 * HOUR;
+/** Units to which a time is rounded, the largest first. Each step is a multiple of one. */
+const PRECISIONS = [DAY, HOUR, MINUTE, 1000, 100, 10];
 
 /** How wide the axis is, in whatever unit the caller draws: pixels or characters. */
 export interface AxisSize {
@@ -120,41 +127,53 @@ function figuresOf(segments: readonly Segment[], from: number, size: AxisSize): 
     if (!isFolded || width < size.figure / 3 || middle - last < size.figure / 2) continue;
     figures.push({ at: middle, text: lengthText(span.to - span.from), isLength: true });
   }
-  const all = [...figures, ...timeFigures(segments, from, { figures, size })].sort(
-    (one, other) => one.at - other.at,
-  );
-  // Where the end has room it says how long the whole took.
-  const end = segments.at(-1)?.to ?? from;
-  const isFree = size.width - (all.at(-1)?.at ?? 0) >= size.figure * 0.9;
-  if (isFree && end > from)
-    all.push({ at: size.width, text: lengthText(end - from), isLength: false });
-  return all;
-}
-
-function timeFigures(
-  segments: readonly Segment[],
-  from: number,
-  { figures, size }: { figures: readonly Figure[]; size: AxisSize },
-): Figure[] {
   const open = segments.filter(({ isFolded, width }) => !isFolded && width > 0);
   const msPerWidth = Math.min(...open.map((one) => (one.to - one.from) / one.width));
-  if (!(msPerWidth > 0 && msPerWidth < Infinity)) return [];
-  const step = stepOf(msPerWidth * size.figure);
-  const result: Figure[] = [];
+  const step = msPerWidth > 0 && msPerWidth < Infinity ? stepOf(msPerWidth * size.figure) : null;
+  const widthOf = (text: string): number => (text.length * size.figure) / FIGURE_CHARACTERS;
+  // Texts are centred on their places. The blanks keep them apart.
+  const overlaps = (at: number, text: string): boolean =>
+    figures.some((other) => Math.abs(other.at - at) < widthOf(`${text}  ${other.text}`) / 2);
   for (const segment of open) {
+    if (step === null) break;
     const first = Math.max(1, Math.ceil((segment.from - from) / step)) * step;
     for (let time = first; from + time <= segment.to; time += step) {
       const at = segment.at + (from + time - segment.from) / msPerWidth;
-      const text = lengthText(time);
-      const last = result.at(-1);
+      const text = offsetText(time, step);
       const isFree =
-        at <= size.width - size.figure / 4 &&
-        (last === undefined || (at - last.at >= size.figure * 0.6 && text !== last.text)) &&
-        figures.every((figure) => Math.abs(figure.at - at) >= size.figure * 0.6);
-      if (isFree) result.push({ at, text, isLength: false });
+        at <= size.width - Math.max(size.figure / 4, widthOf(text) / 2) &&
+        figures.every((figure) => Math.abs(figure.at - at) >= size.figure * 0.6) &&
+        !overlaps(at, text);
+      if (isFree) figures.push({ at, text, isLength: false });
     }
   }
-  return result;
+  figures.sort((one, other) => one.at - other.at);
+  // Where the end has room it says how long the whole took.
+  const length = (segments.at(-1)?.to ?? from) - from;
+  const text = step === null ? lengthText(length) : offsetText(length, step / 10);
+  const isFree =
+    size.width - (figures.at(-1)?.at ?? 0) >= size.figure * 0.9 &&
+    !overlaps(size.width - widthOf(text) / 2, text);
+  if (isFree && length > 0) figures.push({ at: size.width, text, isLength: false });
+  return figures;
+}
+
+/** A time since the start, precise enough to differ from one `stepMs` away: `1.25 s`, `7:50`, `2 h 30 min`. */
+function offsetText(ms: number, stepMs: number): string {
+  const precision = PRECISIONS.find((unit) => unit <= stepMs) ?? 1;
+  const time = Math.round(ms / precision) * precision;
+  if (time < 1000) return `${time} ms`;
+  if (time < 100_000 && precision < MINUTE) return `${time / 1000} s`;
+  const days = Math.floor(time / DAY);
+  const hours = Math.floor((time % DAY) / HOUR);
+  const minutes = Math.floor((time % HOUR) / MINUTE);
+  const part = (count: number, unit: string): string => (count > 0 ? `${count} ${unit} ` : "");
+  if (precision >= MINUTE) {
+    return (part(days, "d") + part(hours, "h") + part(minutes, "min")).trimEnd();
+  }
+  const padded = (count: number): string => (count < 10 ? `0${count}` : `${count}`);
+  const clock = time < HOUR ? minutes : `${hours}:${padded(minutes)}`;
+  return `${part(days, "d")}${clock}:${padded((time % MINUTE) / 1000)}`;
 }
 
 const noSegment: Segment = { from: 0, to: 0, at: 0, width: 0, isFolded: false };

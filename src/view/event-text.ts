@@ -15,8 +15,8 @@ const TEXTS: Readonly<Record<string, string>> = {
   RunContinueAsNew: "Went on as a new run",
 };
 
-/** Names an event. */
-export function eventText(event: ShownEvent): string {
+/** Names an event. `config` is that of the graph node to which it belongs, as text. */
+export function eventText(event: ShownEvent, config = ""): string {
   const { type, key, value } = event;
   if (type === "Signal") return `signal ${key ?? ""}`;
   if (type === "Update") return `update ${key ?? ""}`;
@@ -25,7 +25,7 @@ export function eventText(event: ShownEvent): string {
   if (key === null) return plain;
   if (key === "$timeout") return "The time of the run is over";
   const operation = operationName(key);
-  const name = placedName(operation);
+  const name = placedName(operation) + (config === "" ? "" : ` ${config}`);
   if (type === "AttributesSet") return `attributes ${valueText(value, VALUE_CHARACTERS_MAX)}`;
   if (type === "StepAttemptFailed") return `${name} failed${attemptText(value)}`;
   if (type === "TimerFired") return timerText(operation, name);

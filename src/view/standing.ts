@@ -42,6 +42,9 @@ export function briefOf({ mark, text, cause }: Standing): string {
 
 const BLOCKED = "Cannot go on";
 
+/** Operations that only write to the log. A run does not wait for them longer than for a commit. */
+const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", "send", "update"]);
+
 /** Says where a run stands at `now`, which is machine time in ms. */
 export function standingOf(run: StandingRun, now: number): Standing {
   const { rootCause: cause, startedAt, closedAt } = run;
@@ -87,7 +90,9 @@ function runningOf(
     return { mark: "waits", text: `Begins ${when}`, cause: null };
   }
   // The time that the whole run has is no operation of its function.
-  const operations = pendingOperations.filter(({ key }) => !key.startsWith("$"));
+  const operations = pendingOperations.filter(
+    ({ key, kind }) => !key.startsWith("$") && !WRITE_KINDS.has(kind),
+  );
   const [worst] = operations
     .filter(({ attempt }) => attempt > 0)
     .sort((one, other) => other.attempt - one.attempt);
@@ -123,7 +128,7 @@ function workText(steps: readonly PendingOperation[]): string {
 }
 
 /** What to name when a run waits for several things: what comes from outside before what comes by itself. */
-const WAITS = ["signal", "promise", "child", "condition", "update", "sleep"];
+const WAITS = ["signal", "promise", "child", "condition", "sleep"];
 
 function leftText(until: number | null, now: number): string {
   if (until === null) return "";

@@ -92,6 +92,11 @@ interface Row {
   readonly operations: Map<string | number, Operation>;
 }
 
+/** A marker of changed code takes no time, nor do new attributes, and a variable has a band. */
+function hasNoRow(kind: string): boolean {
+  return kind === "patch" || kind === "attributes" || kind === "var";
+}
+
 class Drawing {
   readonly #startedAt: number;
   readonly #rows = new Map<string, Row>();
@@ -143,6 +148,7 @@ class Drawing {
   }
 
   #addPending({ key, kind, attempt, nextAttemptAt }: PendingOperation, now: number): void {
+    if (hasNoRow(kind)) return;
     const name = operationName(key);
     const { bars } = this.#operation(name, key);
     const from = Math.min(now, bars.at(-1)?.to ?? this.#lastBefore(name.path));
@@ -159,10 +165,7 @@ class Drawing {
   #addOperation({ type, time, index, startedAt, hasFailed }: ShownEvent, key: string): void {
     const name = operationName(key);
     const { kind, path } = name;
-    // A marker of changed code took no time, nor did new attributes, and a variable has a band.
-    if (kind === "patch" || kind === "attributes" || kind === "var") {
-      return this.#passed(path, time);
-    }
+    if (hasNoRow(kind)) return this.#passed(path, time);
     const { bars } = this.#operation(name, key);
     if (type === "UpdateCompleted") {
       bars.push({ from: this.#updates.get(key) ?? time, to: time, look: "wait", index });

@@ -30,6 +30,31 @@ describe("a time axis", () => {
     expect(axisOf({ from: 0, to: 600 }, busy, size).segments).toHaveLength(1);
   });
 
+  test.each([
+    { length: 150_000, texts: "0, 20 s, 40 s, 60 s, 80 s, 1:40, 2:00, 2:20" },
+    { length: 3 * 36e5, texts: "0, 30 min, 1 h, 1 h 30 min, 2 h, 2 h 30 min, 3 h" },
+    { length: 3 * 864e5, texts: "0, 12 h, 1 d, 1 d 12 h, 2 d, 2 d 12 h, 3 d" },
+  ])("does not round the times of $length ms of work", ({ length, texts }) => {
+    const whole = { from: 0, to: length };
+    const { figures } = axisOf(whole, [whole], size);
+    expect(figures.map(({ text }) => text).join(", ")).toBe(texts);
+  });
+
+  test.each([
+    { idle: 465_000, texts: "0, 8 min, 7:50, 7:55, 8:00, 8:05, 8:10, 8:15" },
+    {
+      idle: 864e6,
+      texts: "0, 10 d, 10 d 0:00:05, 10 d 0:00:10, 10 d 0:00:15, 10 d 0:00:20, 10 d 0:00:25",
+    },
+  ])("tells times apart after a fold of $idle ms", ({ idle, texts }) => {
+    const busy = [
+      { from: 0, to: 2000 },
+      { from: idle, to: idle + 30_000 },
+    ];
+    const { figures } = axisOf({ from: 0, to: idle + 30_000 }, busy, size);
+    expect(figures.map(({ text }) => text).join(", ")).toBe(texts);
+  });
+
   test("has one figure for a run without any length", () => {
     const axis = axisOf({ from: 5, to: 5 }, [], size);
     expect(axis.figures).toEqual([{ at: 0, text: "0", isLength: false }]);
@@ -53,6 +78,8 @@ describe("a time axis", () => {
           ({ at }, index) => at - (axis.figures[index - 1]?.at ?? -size.figure),
         );
         expect(Math.min(...gaps)).toBeGreaterThanOrEqual(size.figure / 4);
+        const labels = axis.figures.filter(({ isLength }) => !isLength).map(({ text }) => text);
+        expect(labels).toEqual([...new Set(labels)]);
         for (const time of times) {
           const again = axis.place(axis.timeAt(axis.place(time)));
           expect(again).toBeCloseTo(axis.place(time), 3);

@@ -34,6 +34,18 @@ function text({ rows }: Timeline): string[] {
 }
 
 describe("rows", () => {
+  test("a variable that is being written is no wait", () => {
+    const write = {
+      key: "var:status#0",
+      kind: "var",
+      attempt: 0,
+      nextAttemptAt: null,
+      lastError: null,
+    };
+    const source = { startedAt: 0, closedAt: null, events: history(), pendingOperations: [write] };
+    expect(text(timelineOf(source, 10))).toEqual([]);
+  });
+
   test("what a forked run has copied took none of its time", () => {
     const events = history(
       { key: "step:pick#0", time: 40, startedAt: 10 },
