@@ -1,7 +1,9 @@
 // Goal: columns stand below one another whatever is in them, and nothing in them reaches the terminal as a command.
+import * as fc from "fast-check";
+import stringWidth from "string-width";
 import { expect, test } from "vitest";
 import { Screen } from "../../src/cli/screen.ts";
-import { cutText, tableLines } from "../../src/cli/table.ts";
+import { type Cell, cutText, Table, tableLines } from "../../src/cli/table.ts";
 
 function screenOf(terminal: Partial<NodeJS.Process["stdout"]>): Screen {
   return new Screen({ stdout: terminal as NodeJS.Process["stdout"] });
@@ -35,6 +37,55 @@ test("only a terminal cuts the last column", () => {
   expect(tableLines(headings, rows, pipe)[1]).toBe(
     "order-1  1  a long sentence about where it stands",
   );
+});
+
+function terminalOf(columns: number): Screen {
+  return screenOf({ isTTY: true, columns, getColorDepth: () => 1 });
+}
+
+test("a long id is cut in its middle, to 40 % of the terminal", () => {
+  const id = `order-4812${"x".repeat(200)}-fork`;
+  const rows = [
+    [id, "1", "failed"],
+    ["order-2", "2", "a long sentence about where it stands"],
+  ];
+  expect(tableLines(headings, rows, terminalOf(40))).toEqual([
+    "ID                N  TEXT",
+    "order-4812…-fork  1  failed",
+    "order-2           2  a long sentence ab…",
+  ]);
+  expect(tableLines(headings, rows, pipe)[1]).toBe(`${id}  1  failed`);
+});
+
+test("empty and repeated columns are left out only as far as the terminal needs it", () => {
+  const names = ["WORKFLOW", "RUNNING", "NODES", "QUERIES", "SIGNALS"].map((name) => ({ name }));
+  const rowsOn = (nodes: Cell) => [
+    ["order@1", "3", nodes, "", "go"],
+    ["refund@1", "0", nodes, "", "go"],
+  ];
+  const head = (nodes: Cell, columns: number) =>
+    tableLines(names, rowsOn(nodes), terminalOf(columns))[0];
+  expect(head("amber", 42)).toBe("WORKFLOW  RUNNING  NODES  QUERIES  SIGNALS");
+  expect(head("amber", 41)).toBe("WORKFLOW  RUNNING  NODES  SIGNALS");
+  expect(head("amber", 32)).toBe("WORKFLOW  RUNNING  SIGNALS");
+  expect(head({ text: "none", style: "bad" }, 32)).toBe("WORKFL…  RUNNING  NODES  SIGNALS");
+});
+
+test("no line is wider than the terminal, also of rows that come later", () => {
+  const cell = fc.string({ unit: fc.constantFrom("a", "日"), maxLength: 60, size: "max" });
+  const row = fc.array(cell, { minLength: 5, maxLength: 5 });
+  const names = ["A", "B", "C", "D", "E"].map((name) => ({ name }));
+  const fits = fc.property(
+    fc.array(row, { maxLength: 3 }),
+    row,
+    fc.integer({ min: 40, max: 120 }),
+    (rows, later, columns) => {
+      const screen = terminalOf(columns);
+      const lines = [...tableLines(names, rows, screen), new Table(names, rows, screen).row(later)];
+      expect(lines.filter((line) => stringWidth(line) > columns)).toEqual([]);
+    },
+  );
+  fc.assert(fits, { seed: 32, numRuns: 30 });
 });
 
 test("colours are for terminals that have them", () => {
