@@ -72,6 +72,7 @@ const shapePiece = v.object({
 const rowEntries = {
   workflowId: v.string(),
   runNumber: v.number(),
+  isNewest: v.boolean(),
   workflowName: v.string(),
   workflowVersion: v.number(),
   status,
@@ -122,6 +123,7 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   memo: values,
   areValuesHidden: v.boolean(),
   leaderNodeId: nullableText,
+  isGraph: v.boolean(),
   forkedFrom: v.nullable(v.object({ ...runName, index: v.number() })),
   forkedTo: v.nullable(v.object(runName)),
 });

@@ -81,6 +81,8 @@ export interface ShapePiece {
 export interface RunRow {
   readonly workflowId: string;
   readonly runNumber: number;
+  /** False when a later run has the same workflow id. */
+  readonly isNewest: boolean;
   readonly workflowName: string;
   readonly workflowVersion: number;
   readonly status: RunStatusText;
@@ -174,6 +176,8 @@ export interface RunAnswer extends RunRow {
   /** True when the caller may not see values: variables, attributes and memo are empty. */
   readonly areValuesHidden: boolean;
   readonly leaderNodeId: string | null;
+  /** True when the answering node has the workflow registered, and it is a graph. */
+  readonly isGraph: boolean;
   /** The run that it was forked from, with the index of the first event that was not copied; null when it was started. */
   readonly forkedFrom: (ForkedRunAnswer & { readonly index: number }) | null;
   /** The newest run that was forked from it; null when there is none. */

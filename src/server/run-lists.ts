@@ -55,7 +55,7 @@ export async function listRows(
   const asOf = node.asOf();
   const rows = page.runs.flatMap((run) => {
     const glance = group.reader.glance(run);
-    return glance === null ? [] : [runRow(glance, asOf.time)];
+    return glance === null ? [] : [runRow(node, glance, asOf.time)];
   });
   const withShape = async (row: RunRow): Promise<RunRow> => ({
     ...row,
@@ -112,11 +112,12 @@ function groupingOf(by: string | undefined): CountBy {
 }
 
 /** The row of a run at the time `now`. */
-export function runRow(glance: RunGlance, now: number): RunRow {
+export function runRow(node: ServedNode, glance: RunGlance, now: number): RunRow {
   const { group: _group, leaderNodeId: _leader, ...summary } = glance;
   const worstFirst = glance.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
   return {
     ...summary,
+    isNewest: node.core.group.reader.isNewest(glance),
     standing: standingOf(glance, now).text,
     pendingOperations: worstFirst.slice(0, PENDING_MAX),
   };

@@ -3,6 +3,7 @@ import type { JsonObject } from "../api/description.ts";
 import { InvalidArgumentError, WaitTimeoutError } from "../errors/index.ts";
 import type { Failure } from "../model/command.ts";
 import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/limits.ts";
+import { GRAPH_VENDOR } from "../model/names.ts";
 import { decodePayload } from "../model/payload-codec.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import {
@@ -177,10 +178,11 @@ async function describe(node: ServedNode, call: Asked): Promise<RunAnswer> {
   const { values, previews } = shownPayloads(described.variables, valueBytesMax, view);
   const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
     payload === null ? {} : shownValues(decodePayload(payload, field) as JsonObject, view);
+  const definition = node.core.registry.get(summary.workflowName, summary.workflowVersion);
   const asOf = node.asOf();
   const waitMs = node.core.group.reader.waitMs(summary, asOf.time);
   return {
-    ...runRow({ ...summary, pendingOperations }, asOf.time),
+    ...runRow(node, { ...summary, pendingOperations }, asOf.time),
     asOf,
     pendingOperations,
     queue,
@@ -193,6 +195,7 @@ async function describe(node: ServedNode, call: Asked): Promise<RunAnswer> {
     memo: objectOf(described.memo, "memo"),
     areValuesHidden: view.areHidden,
     leaderNodeId,
+    isGraph: definition?.input?.["~standard"].vendor === GRAPH_VENDOR,
     forkedFrom,
     forkedTo,
   };

@@ -153,6 +153,11 @@ export class RunReader {
     };
   }
 
+  /** False when a later run has the same workflow id. */
+  isNewest(run: RunName): boolean {
+    return this.#options.host.machine.isNewest(run);
+  }
+
   /** Events of a run from `from` on, as many as one answer takes. */
   async events(run: RunView, from: number): Promise<EventsAnswer> {
     const { runNumber, runId, endSeq } = run;
