@@ -3,6 +3,7 @@ import { effect } from "@preact/signals";
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { address, follow, linkTo } from "./app/address.ts";
+import { slowReads } from "./app/api.ts";
 import { KeyTable } from "./app/key-table.tsx";
 import { areKeysShown, listenToKeys } from "./app/keys.ts";
 import { connect, connection, isSignedOut, me, signOut } from "./app/live.ts";
@@ -23,6 +24,7 @@ const CONNECTIONS = { connecting: "Connecting", live: "Live", lost: "Reconnectin
 
 function Bar() {
   const { page } = address.value;
+  const isSlow = slowReads.value > 0 && connection.value !== "lost";
   return (
     <header class="bar">
       <a class="brand" href="./">
@@ -47,8 +49,10 @@ function Bar() {
           Sign out {me.value.name}
         </button>
       )}
-      <span class={`connection ${connection.value}`} role="status">
-        {CONNECTIONS[connection.value]}
+      <span class={`connection ${isSlow ? "lost" : connection.value}`} role="status">
+        {isSlow
+          ? `${me.value?.nodeId ?? "The node"} is slow to answer`
+          : CONNECTIONS[connection.value]}
       </span>
     </header>
   );

@@ -15,6 +15,9 @@ const FLAGS = [
   "--disable-background-networking",
   "--disable-component-update",
   "--disable-sync",
+  "--no-proxy-server",
+  // A name that is not localhost, so pages at it are no secure context.
+  "--host-resolver-rules=MAP shop.test 127.0.0.1",
 ];
 
 function chromiumPath(): string {

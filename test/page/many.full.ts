@@ -60,7 +60,7 @@ test(`${RUNS} runs: the list scrolls, and finds any of them`, async () => {
   const top = await page.locator(".lines").evaluate((list) => list.scrollTop);
   expect(top).toBeGreaterThan(20_000);
   await page.locator(".pick").first().check();
-  await page.getByRole("button", { name: /^Mark all [\d,]+ listed/ }).click();
+  await page.getByRole("button", { name: /^Mark [\d,]+ listed of 100,001$/ }).click();
   await page.getByText(/^[\d,]{3,} marked/).waitFor();
   await page.getByRole("button", { name: "Clear" }).click();
   await page.getByRole("searchbox").fill("note-77777");

@@ -3,6 +3,7 @@
  * a link shows what its sender saw, and the way back leads to where one was.
  */
 import { signal } from "@preact/signals";
+import type { RunRow } from "../../src/server/answers.ts";
 
 /** What the list of runs shows. */
 export type Show = "all" | "look" | "running" | "ended";
@@ -44,6 +45,19 @@ export function linkTo(changes: Partial<Address>): string {
   if (workflow !== null && page === "workflows") params.set("workflow", workflow);
   const text = params.toString();
   return text === "" ? location.pathname : `?${text}`;
+}
+
+/** The address of a listed run. That of the newest run has no number, so it follows later runs of the id. */
+export function runAddress({ workflowId, runNumber, isNewest }: RunRow): Partial<Address> {
+  return { page: "runs", run: workflowId, number: isNewest ? null : runNumber, at: null };
+}
+
+/** True when the address names this run. */
+export function isOpen({ workflowId, runNumber, isNewest }: RunRow): boolean {
+  const { page, run, number } = address.value;
+  return (
+    page === "runs" && run === workflowId && (number === null ? isNewest : number === runNumber)
+  );
 }
 
 /** Goes there; `isStep: false` leaves no step back to where one was. */

@@ -1,4 +1,5 @@
 /** Calls of the HTTP API below the page's own address. */
+import { signal } from "@preact/signals";
 import type { AsOf, ProblemAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { heardTime } from "./clock.ts";
@@ -19,15 +20,33 @@ export class ProblemError extends Error {
   }
 }
 
-/** Reads. @throws {ProblemError} when the server refuses, {TypeError} when there is none. */
+/** The request did not reach the node, or its response was cut off. */
+export class UnreachableError extends Error {}
+
+const SLOW_MS = 3000;
+
+/** Number of reads that have been in flight for more than three seconds. */
+export const slowReads = signal(0);
+
+/** Reads. @throws {ProblemError} when the server refuses, {UnreachableError} when there is none. */
 export async function read<T extends object>(
   path: string,
   params: Params = {},
-  signal?: AbortSignal,
+  abortSignal: AbortSignal | null = null,
 ): Promise<T> {
-  const answer = (await call(path + queryOf(params), signal ? { signal } : {})) as T;
-  if ("asOf" in answer) heardTime((answer.asOf as AsOf).time);
-  return answer;
+  let isSlow = false;
+  const timer = setTimeout(() => {
+    isSlow = true;
+    slowReads.value += 1;
+  }, SLOW_MS);
+  try {
+    const answer = (await call(path + queryOf(params), { signal: abortSignal })) as T;
+    if ("asOf" in answer) heardTime((answer.asOf as AsOf).time);
+    return answer;
+  } finally {
+    clearTimeout(timer);
+    if (isSlow) slowReads.value -= 1;
+  }
 }
 
 /** Changes something. The server takes the same key once, however often the call is repeated. */
@@ -36,7 +55,9 @@ export async function send<T>(
   body: unknown = {},
   { method = "POST", params = {} }: { method?: string; params?: Params } = {},
 ): Promise<T> {
-  const headers = { "content-type": "application/json", "idempotency-key": crypto.randomUUID() };
+  // `crypto.randomUUID` exists only on https and localhost.
+  const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
+  const headers = { "content-type": "application/json", "idempotency-key": key };
   const options = { method, headers, body: JSON.stringify(body) };
   return (await call(path + queryOf(params), options)) as T;
 }
@@ -52,19 +73,23 @@ export function errorText(error: unknown): string {
     const issues = (error.problem.issues ?? []).map(({ path, message }) => `${path}: ${message}`);
     return [error.message, ...issues].join("\n");
   }
-  if (error instanceof TypeError) return "The node does not answer.";
   return error instanceof Error ? error.message : String(error);
 }
 
 async function call(url: string, options: RequestInit): Promise<unknown> {
-  const response = await fetch(`${API}${url}`, options);
-  const text = await response.text();
+  const response = await fetch(`${API}${url}`, options).catch(unreachable);
+  const text = await response.text().catch(unreachable);
   const isJson = response.headers.get("content-type")?.includes("json") === true;
   const answer: unknown = isJson && text !== "" ? JSON.parse(text) : undefined;
   if (response.ok) return answer;
   const { status } = response;
   const plain = { type: "", status, code: "", detail: `${status} ${text}`, retryable: false };
   throw new ProblemError((answer as ProblemAnswer | undefined) ?? plain);
+}
+
+/** `fetch` reports network errors as TypeError, which elsewhere is a bug of the page. */
+function unreachable(error: unknown): never {
+  throw error instanceof TypeError ? new UnreachableError("The node does not answer.") : error;
 }
 
 function queryOf(params: Params): string {

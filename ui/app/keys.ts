@@ -3,7 +3,7 @@ import { signal } from "@preact/signals";
 import { isGraph, switchDrawing } from "../graph/graph-run.ts";
 import { events } from "../runs/open-run.ts";
 import { lines } from "../runs/run-list.ts";
-import { address, go } from "./address.ts";
+import { address, go, isOpen, runAddress } from "./address.ts";
 
 /** What each key does, for the table that `?` shows. */
 export const KEYS = [
@@ -53,9 +53,9 @@ function act(key: string): boolean {
 
 function nextRun(by: 1 | -1): void {
   const rows = lines.peek().flatMap((line) => (line.type === "run" ? [line.row] : []));
-  const at = rows.findIndex(({ workflowId }) => workflowId === address.peek().run);
+  const at = rows.findIndex(isOpen);
   const row = rows[at < 0 ? 0 : at + by];
-  if (row !== undefined) go({ run: row.workflowId, number: null, at: null }, { isStep: false });
+  if (row !== undefined) go(runAddress(row), { isStep: false });
 }
 
 /** The run that has the focus, else the one that is open. */

@@ -10,6 +10,7 @@ import { hasBrokenLink } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { now } from "../app/clock.ts";
 import { me } from "../app/live.ts";
+import { Loading } from "../parts/marks.tsx";
 import { cluster } from "./cluster-state.ts";
 import { Figures } from "./figures.tsx";
 import { MemberActions } from "./member-actions.tsx";
@@ -20,6 +21,7 @@ export function ClusterPage() {
   return (
     <main class="sheet page">
       <h1>Cluster</h1>
+      {known === null && <Loading />}
       {known !== null && (
         <>
           <p>{known.standing}</p>

@@ -1,35 +1,30 @@
 /** The graph run that is open: what ran, and what runs, waits or has failed in it. */
 
 import { computed, effect, signal } from "@preact/signals";
-import type { MessageAnswer } from "../../src/server/answers.ts";
+import type { MessageAnswer, RunAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { ProblemError, runPath, send } from "../app/api.ts";
-import { events, run } from "../runs/open-run.ts";
+import { type OperationName, operationName } from "../../src/view/operation-name.ts";
+import { ProblemError, runPath, send, UnreachableError } from "../app/api.ts";
+import { run } from "../runs/open-run.ts";
 import { type DrawnGraph, readDrawing } from "./read-drawing.ts";
 
-interface Item {
-  readonly nodeName: string;
-}
-
-/** What a graph run answers when it is asked how it stands. */
-interface Report {
-  readonly executing: readonly Item[];
-  readonly waiting: readonly Item[];
-  readonly deadLetters: readonly Item[];
-}
+/** Executions of one node by outcome, as in src/graph/graph-report.ts. */
+export type NodeCounts = Readonly<
+  Record<"done" | "executing" | "waiting" | "failed" | "abandoned", number>
+>;
 
 /** A graph run at one moment. */
 export interface GraphRun extends DrawnGraph {
-  readonly report: Report;
+  readonly counts: ReadonlyMap<string, NodeCounts>;
 }
 
-/** True when the run that is open is one of a graph: its input names the first nodes. */
-export const isGraph = computed(() => {
-  const input = events.value[0]?.value;
-  return typeof input === "object" && input !== null && "format" in input && "first" in input;
-});
+/** Entries in a full answer to `raftwork:configs`. */
+const CONFIGS_PAGE = 1000;
 
-/** True when somebody wants to see the timeline of a graph run. */
+/** True when the open run is a graph. Its drawing is a value, which some roles may not see. */
+export const isGraph = computed(() => run.value?.isGraph === true && !run.value.areValuesHidden);
+
+/** True when the user has switched a graph run to its timeline. */
 export const isTimelineWanted = signal(false);
 
 /** Shows the other one of graph and timeline. */
@@ -40,37 +35,72 @@ export function switchDrawing(): void {
 /** The run as a graph; null until it is known. */
 export const graphRun = signal<GraphRun | null>(null);
 
-/** Keeps it until the function that it returns is called. */
+/** The config of each execution as text, by node name, in the order of their steps. */
+const configs = signal<ReadonlyMap<string, readonly string[]>>(new Map());
+
+/** The execution of a graph node that an operation belongs to: its step, or the scope of its flow. */
+export function executionOf(key: string | null): Pick<OperationName, "name" | "count"> | null {
+  const operation = operationName(key ?? "");
+  return operation.scopes[0] ?? (operation.kind === "step" ? operation : null);
+}
+
+/** The config of that execution as text; "" when there is none. */
+export function configOf(key: string | null): string {
+  const execution = executionOf(key);
+  return (execution && configs.value.get(execution.name)?.[execution.count]) ?? "";
+}
+
+/** Keeps the graph of the open run up to date until the returned function is called. Call it once per run. */
 export function watchGraph(): () => void {
-  let turn = 0;
-  const ask = async (
-    { workflowId, runNumber }: { workflowId: string; runNumber: number },
-    own: number,
-  ): Promise<void> => {
-    const query = async <T>(name: string): Promise<T> => {
-      const path = runPath(workflowId, `/queries/${pathPart(name)}`);
-      const { value } = await send<MessageAnswer>(path, {}, { params: { run: runNumber } });
-      return value as T;
+  const known = new Map<string, string[]>();
+  let knownCount = 0;
+  let isStopped = false;
+  let isLoading = false;
+  let next: RunAnswer | null = null;
+  const load = async ({ workflowId, runNumber, status }: RunAnswer): Promise<void> => {
+    const query = async <T>(name: string, input?: unknown): Promise<T> => {
+      const path = runPath(workflowId, `/queries/${pathPart(`raftwork:${name}`)}`);
+      return (await send<MessageAnswer>(path, { input }, { params: { run: runNumber } }))
+        .value as T;
     };
-    try {
-      const [report, drawing] = await Promise.all([
-        query<Report>("raftwork:status"),
-        query<string>("raftwork:drawing"),
-      ]);
-      if (own === turn) graphRun.value = { ...readDrawing(drawing), report };
-    } catch (error) {
-      // Its function cannot be asked now; the timeline tells of it all the same.
-      if (!(error instanceof ProblemError || error instanceof TypeError)) throw error;
+    const [{ nodes }, drawing] = await Promise.all([
+      query<{ nodes: [string, NodeCounts][] }>("status", status !== "running"),
+      query<string>("drawing"),
+    ]);
+    if (!isStopped) graphRun.value = { ...readDrawing(drawing), counts: new Map(nodes) };
+    for (let isFull = true; isFull && !isStopped; ) {
+      const page = await query<[name: string, config: string][]>("configs", knownCount);
+      for (const [name, config] of page) {
+        if (!known.has(name)) known.set(name, []);
+        known.get(name)?.push(config);
+      }
+      knownCount += page.length;
+      isFull = page.length === CONFIGS_PAGE;
+      if (!isStopped) configs.value = new Map(known);
     }
   };
+  // One request at a time: a run that changes faster than the node answers is still drawn.
+  const loadLatest = async (): Promise<void> => {
+    isLoading = true;
+    while (next !== null && !isStopped) {
+      const described = next;
+      next = null;
+      await load(described).catch((error: unknown) => {
+        // The function cannot be queried at the moment. The timeline is shown instead.
+        if (!(error instanceof ProblemError || error instanceof UnreachableError))
+          reportError(error);
+      });
+    }
+    isLoading = false;
+  };
   const stop = effect(() => {
-    const described = run.value;
-    turn += 1;
-    if (described === null) graphRun.value = null;
-    else void ask(described, turn);
+    next = run.value;
+    if (!isLoading) void loadLatest();
   });
   return () => {
-    turn += 1;
+    isStopped = true;
     stop();
+    graphRun.value = null;
+    configs.value = new Map();
   };
 }

@@ -1,36 +1,92 @@
 /** Draws a graph run: its nodes by depth, and what followed what. */
 import { useSignal } from "@preact/signals";
-import { useEffect } from "preact/hooks";
-import { operationName } from "../../src/view/operation-name.ts";
+import { useEffect, useLayoutEffect } from "preact/hooks";
 import { go } from "../app/address.ts";
 import { chosen, events } from "../runs/open-run.ts";
 import { textWidth } from "../runs/text-width.ts";
-import { type GraphRun, graphRun, watchGraph } from "./graph-run.ts";
+import { TimelineView } from "../runs/timeline-view.tsx";
+import {
+  executionOf,
+  type GraphRun,
+  graphRun,
+  isTimelineWanted,
+  switchDrawing,
+  watchGraph,
+} from "./graph-run.ts";
 import type { Layout, PlacedNode } from "./layout.ts";
+import type { DrawnNode } from "./read-drawing.ts";
 
 const HEIGHT = 38;
 /** Room beside the name of a node, and between it and its count. */
 const ASIDE = 30;
 const GAP = 10;
 const NAME_MAX = 220;
+const OUTCOMES = ["done", "executing", "waiting", "failed", "abandoned"] as const;
+/** A node has the state of the first of these outcomes that one of its executions has. */
+const STATES = [
+  ["failed", "failed"],
+  ["executing", "works"],
+  ["waiting", "waits"],
+  ["abandoned", "abandoned"],
+] as const;
+/** Time after which the timeline stands in for a graph that has not arrived. */
+const WAIT_MS = 2000;
 
-/** Shows the graph. What lays it out is loaded with the first one. */
+/** Shows the graph or the timeline of one graph run. The layout code is loaded with the first graph. */
 export function GraphView() {
   const layout = useSignal<Layout | null>(null);
-  useEffect(watchGraph, []);
+  const isLate = useSignal(false);
+  useLayoutEffect(watchGraph, []);
+  useEffect(() => {
+    const timer = setTimeout(() => {
+      isLate.value = true;
+    }, WAIT_MS);
+    return () => {
+      clearTimeout(timer);
+    };
+  }, [isLate]);
   const graph = graphRun.value;
   useEffect(() => {
     if (graph === null) return;
     void import("./layout.ts").then(({ layOut }) => {
-      layout.value = layOut(graph, ({ name, begun }) => {
-        if (name === "") return { width: 14, height: 14 };
-        const count = begun > 1 ? textWidth(`× ${begun}`) + GAP : 0;
-        return { width: Math.min(NAME_MAX, textWidth(name)) + count + ASIDE, height: HEIGHT };
+      layout.value = layOut(graph, (node) => {
+        if (node.name === "") return { width: 14, height: 14 };
+        const { text } = summaryOf(node, graph);
+        const count = text === "" ? 0 : textWidth(text) + GAP;
+        return { width: Math.min(NAME_MAX, textWidth(node.name)) + count + ASIDE, height: HEIGHT };
       });
     });
   }, [graph, layout]);
-  if (graph === null || layout.value === null) return <p class="hint">Drawing the graph…</p>;
-  const { width, height, nodes, paths } = layout.value;
+  const isMissing = graph === null || layout.value === null;
+  if (isMissing && isLate.value) return <TimelineView />;
+  return (
+    <>
+      <button type="button" class="plain graph-switch" onClick={switchDrawing}>
+        {isTimelineWanted.value ? "Show the graph" : "Show the timeline"}
+      </button>
+      {isTimelineWanted.value ? (
+        <TimelineView />
+      ) : graph === null || layout.value === null ? (
+        <p class="hint">Drawing the graph…</p>
+      ) : (
+        <Graph graph={graph} layout={layout.value} />
+      )}
+    </>
+  );
+}
+
+/** The state of a node, and the text beside its name: `× 40`, or `37 done, 1 failed, 2 abandoned`. */
+function summaryOf({ name, begun }: DrawnNode, graph: GraphRun): { state: string; text: string } {
+  const counts = graph.counts.get(name);
+  const present = OUTCOMES.filter((outcome) => (counts?.[outcome] ?? 0) > 0);
+  const [, state = "done"] = STATES.find(([outcome]) => present.includes(outcome)) ?? [];
+  const isMixed = present.includes("failed") || present.includes("abandoned");
+  if (!isMixed) return { state, text: begun > 1 ? `× ${begun}` : "" };
+  return { state, text: present.map((outcome) => `${counts?.[outcome]} ${outcome}`).join(", ") };
+}
+
+function Graph({ graph, layout }: { readonly graph: GraphRun; readonly layout: Layout }) {
+  const { width, height, nodes, paths } = layout;
   return (
     <section class="graph" aria-label="Graph" tabIndex={0}>
       <div style={{ width: `${width}px`, height: `${height}px` }}>
@@ -59,37 +115,19 @@ function Node({ node, graph }: { readonly node: PlacedNode; readonly graph: Grap
   const { name, x, y, width, height, begun } = node;
   const style = { left: `${x}px`, top: `${y}px`, width: `${width}px`, height: `${height}px` };
   if (name === "") return <i class="start" style={style} />;
-  const { executing, waiting, deadLetters } = graph.report;
-  const isIn = (items: readonly { nodeName: string }[]): boolean =>
-    items.some(({ nodeName }) => nodeName === name);
-  const state = isIn(deadLetters)
-    ? "failed"
-    : isIn(executing)
-      ? "works"
-      : isIn(waiting)
-        ? "waits"
-        : "done";
-  const isChosen = nodeOf(chosen.value?.key ?? null) === name;
+  const { state, text } = summaryOf(node, graph);
+  const isChosen = executionOf(chosen.value?.key ?? null)?.name === name;
+  const choose = (): void => {
+    const own = events.value.filter(({ key }) => executionOf(key)?.name === name);
+    const failure = state === "failed" ? own.findLast(({ hasFailed }) => hasFailed) : undefined;
+    const event = failure ?? own.at(-1);
+    if (event !== undefined) go({ at: event.index }, { isStep: false });
+  };
   return (
-    <button
-      type="button"
-      class={state}
-      style={style}
-      aria-pressed={isChosen}
-      onClick={() => {
-        const last = events.value.findLast(({ key }) => nodeOf(key) === name);
-        if (last !== undefined) go({ at: last.index }, { isStep: false });
-      }}
-    >
+    <button type="button" class={state} style={style} aria-pressed={isChosen} onClick={choose}>
       <span aria-hidden>{name}</span>
-      <i class="unseen">{`${name}, ${state}, ${begun} times`}</i>
-      {begun > 1 && <b aria-hidden>× {begun}</b>}
+      <i class="unseen">{`${name}, ${state}, ${/^\d/.test(text) ? text : `${begun} times`}`}</i>
+      {text !== "" && <b aria-hidden>{text}</b>}
     </button>
   );
-}
-
-/** The node of a graph that an event belongs to. */
-function nodeOf(key: string | null): string | null {
-  if (key === null || !key.includes("step:")) return null;
-  return operationName(key).name;
 }

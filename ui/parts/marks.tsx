@@ -57,3 +57,8 @@ export function Raft() {
     </svg>
   );
 }
+
+/** Grey lines in place of content that is being loaded. The style hides them for the first 300 ms. */
+export function Loading() {
+  return <div class="loading" role="progressbar" aria-label="Loading" />;
+}

@@ -3,7 +3,7 @@
  * place; runs that are new can be held back, so that the row one looks at does not move.
  */
 import { type Signal, signal } from "@preact/signals";
-import type { RunRow, RunsAnswer } from "../../src/server/answers.ts";
+import type { RunCountsAnswer, RunRow, RunsAnswer } from "../../src/server/answers.ts";
 import { type Params, read, runPath } from "../app/api.ts";
 
 const PAGE = 60;
@@ -82,6 +82,32 @@ export class Feed {
     } finally {
       this.#isLoading = false;
     }
+  }
+
+  /** Replaces the rows by all runs that match. */
+  async loadAll(): Promise<void> {
+    const rows: RunRow[] = [];
+    let cursor: string | null = null;
+    do {
+      const answer: RunsAnswer = await this.#page(cursor);
+      rows.push(...answer.runs);
+      cursor = answer.nextCursor;
+    } while (cursor !== null);
+    this.#cursor = null;
+    this.isComplete.value = true;
+    this.isAtLoss.value = false;
+    this.held.value = 0;
+    this.rows.value = rows;
+  }
+
+  /** Number of runs that match, loaded or not. */
+  async count(): Promise<number> {
+    const { count } = await read<RunCountsAnswer>(
+      "/run-counts",
+      this.#params,
+      this.#aborting.signal,
+    );
+    return count ?? 0;
   }
 
   /** Asks again for those of `ids` that are shown and lie behind the first page. */

@@ -6,6 +6,7 @@ import { eventText } from "../../src/view/event-text.ts";
 import { errorOfEvent } from "../../src/view/shown-event.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { go } from "../app/address.ts";
+import { configOf } from "../graph/graph-run.ts";
 import { chosen, events, isWhole, run } from "./open-run.ts";
 
 const ROW = 26;
@@ -74,7 +75,7 @@ function Event({ event, isChosen, startedAt }: EventProps) {
       }}
     >
       <time>+{lengthText(event.time - startedAt)}</time>
-      <span>{eventText(event)}</span>
+      <span>{eventText(event, configOf(event.key))}</span>
     </button>
   );
 }

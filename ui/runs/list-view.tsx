@@ -3,7 +3,8 @@ import { computed, type Signal, useSignal } from "@preact/signals";
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { RunRow } from "../../src/server/answers.ts";
-import { address, follow, go, linkTo, type Show } from "../app/address.ts";
+import { address, follow, go, isOpen, linkTo, type Show } from "../app/address.ts";
+import { Loading } from "../parts/marks.tsx";
 import { rowKey } from "./feed.ts";
 import { failures, marked, toggle } from "./marked.ts";
 import { MarkedBar } from "./marked-bar.tsx";
@@ -13,6 +14,7 @@ import {
   heldRuns,
   isAtTop,
   isEmpty,
+  isLoaded,
   type Line,
   lines,
   listError,
@@ -120,17 +122,17 @@ function useSight(ref: RefObject<HTMLDivElement | null>): Signal<Sight> {
 
 /** Brings the run that is open into sight when one has come to it by a key or a link. */
 function useOpenRun(ref: RefObject<HTMLDivElement | null>): void {
-  const { run } = address.value;
+  const { run, number } = address.value;
   useLayoutEffect(() => {
     const element = ref.current;
     if (element === null || run === null) return;
-    const at = lines.peek().findIndex((line) => line.type === "run" && line.row.workflowId === run);
+    const at = lines.peek().findIndex((line) => line.type === "run" && isOpen(line.row));
     if (at < 0 || getComputedStyle(element).overflowY !== "auto") return;
     const top = offsets.peek()[at] ?? 0;
     const { scrollTop, clientHeight } = element;
     if (top < scrollTop) element.scrollTop = top - HEADING;
     else if (top + ROW > scrollTop + clientHeight) element.scrollTop = top + 2 * ROW - clientHeight;
-  }, [run, ref]);
+  }, [run, number, ref]);
 }
 
 function Lines() {
@@ -158,6 +160,7 @@ function Lines() {
         </button>
       )}
       {isEmpty.value && !mayFindMore.value && <Nothing />}
+      {!isLoaded.value && all.length === 0 && <Loading />}
       <ul style={{ height: `${total}px` }}>
         {all.slice(first, last).map((line, at) => (
           <li key={lineKey(line)} class={line.type} style={{ top: `${places[first + at]}px` }}>

@@ -1,5 +1,7 @@
 /** The bar below the list while runs are marked: what can be done to all of them, how far it is, and what went wrong. */
-import { useSignal } from "@preact/signals";
+import { type Signal, useSignal } from "@preact/signals";
+import { useEffect } from "preact/hooks";
+import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
@@ -10,17 +12,23 @@ import {
   clearMarks,
   failures,
   fitting,
+  listed,
   markAll,
   marked,
+  markListed,
   stopChanging,
   type Work,
   work,
 } from "./marked.ts";
-import { lines } from "./run-list.ts";
+import { feeds } from "./run-list.ts";
+
+/** Most runs that "Mark all" loads. */
+const LOADED_MAX = 5000;
 
 /** Shows itself when there is something to show. */
 export function MarkedBar() {
   const asked = useSignal<Change | null>(null);
+  const isLoading = useSignal(false);
   const { size } = marked.value;
   const doing = work.value;
   if (size === 0 && doing === null) return null;
@@ -33,19 +41,15 @@ export function MarkedBar() {
     <section class="marked" aria-label="Marked runs">
       <header>
         <b>{size === 0 ? "None marked" : `${size.toLocaleString("en")} marked`}</b>
-        {!isBusy && size > 0 && size < listedRuns() && (
-          <button type="button" class="plain" onClick={markAll}>
-            Mark all {listedRuns().toLocaleString("en")} listed
-          </button>
-        )}
-        {!isBusy && (
+        {!isBusy && size > 0 && <MarkAll isLoading={isLoading} />}
+        {!isBusy && !isLoading.value && (
           <button type="button" class="plain" onClick={clearMarks}>
             {size === 0 ? "Close" : "Clear"}
           </button>
         )}
       </header>
       {doing !== null && <Progress doing={doing} />}
-      {!isBusy && mayOperate.value && <Buttons onAct={act} />}
+      {!isBusy && !isLoading.value && mayOperate.value && <Buttons onAct={act} />}
       {asked.value !== null && (
         <Question
           change={asked.value}
@@ -58,8 +62,56 @@ export function MarkedBar() {
   );
 }
 
-function listedRuns(): number {
-  return lines.value.reduce((sum, { type }) => sum + Number(type === "run"), 0);
+/** Offers all runs that match the filter, also those that are not loaded. */
+function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
+  const counts = useSignal<readonly number[] | null>(null);
+  const problem = useSignal("");
+  const current = feeds.value;
+  const isComplete = current.every((feed) => feed.isComplete.value && feed.held.value === 0);
+  const fail = (error: unknown): void => {
+    // A new filter aborts the requests of the old one.
+    if (!(error instanceof DOMException)) problem.value = errorText(error);
+  };
+  useEffect(() => {
+    counts.value = null;
+    if (isComplete) return;
+    Promise.all(current.map((feed) => feed.count())).then((all) => {
+      counts.value = all;
+    }, fail);
+  }, [current, isComplete]);
+  const { size } = listed.value;
+  const areMarked = [...listed.value.keys()].every((key) => marked.value.has(key));
+  const known = isComplete ? [size] : counts.value;
+  if (isComplete && areMarked) return null;
+  const total = Math.max(size, ...(known ?? []));
+  // The runs of several queries may overlap, so only the largest count is certain.
+  const isExact = known?.filter((count) => count > 0).length === 1;
+  const totalText = `${total.toLocaleString("en")}${isExact ? "" : "+"}`;
+  const isTooMany = total > LOADED_MAX;
+  const mark = (): void => {
+    problem.value = "";
+    if (isComplete || isTooMany) {
+      markListed();
+      return;
+    }
+    isLoading.value = true;
+    void markAll()
+      .catch(fail)
+      .finally(() => {
+        isLoading.value = false;
+      });
+  };
+  const isWaiting = isLoading.value || (known === null && problem.value === "");
+  return (
+    <>
+      <button type="button" class="plain" disabled={isWaiting} onClick={mark}>
+        {isTooMany && !isComplete
+          ? `Mark ${size.toLocaleString("en")} listed of ${totalText}`
+          : `Mark all ${totalText}`}
+      </button>
+      {problem.value !== "" && <span class="problem">{problem}</span>}
+    </>
+  );
 }
 
 /** What fits none of them is not offered; what fits some says how many. */

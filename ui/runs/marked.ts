@@ -4,7 +4,7 @@ import type { RunRow } from "../../src/server/answers.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { allows, type Change } from "./allowed.ts";
 import { rowKey } from "./feed.ts";
-import { lines } from "./run-list.ts";
+import { feeds, lines } from "./run-list.ts";
 
 /** Requests that are under way together: a browser has six connections, and the page needs some. */
 const AT_ONCE = 4;
@@ -29,7 +29,7 @@ let isStopped = false;
 let last: string | null = null;
 
 /** Runs of the list by their keys. */
-const listed = computed(
+export const listed = computed(
   () =>
     new Map(
       lines.value.flatMap((line) => (line.type === "run" ? [[rowKey(line.row), line.row]] : [])),
@@ -60,8 +60,15 @@ export function toggle(row: RunRow, isRange = false): void {
   });
 }
 
-/** Marks all runs that the list has. */
-export function markAll(): void {
+/** Marks all runs that match the filter, after loading those that the list does not have yet. */
+export async function markAll(): Promise<void> {
+  const current = feeds.peek();
+  await Promise.all(current.map((feed) => feed.loadAll()));
+  if (current === feeds.peek()) markListed();
+}
+
+/** Marks the runs that the list has loaded. */
+export function markListed(): void {
   change((all) => {
     for (const [key, row] of listed.peek()) all.set(key, row);
   });

@@ -2,7 +2,7 @@
 import type { RunRow } from "../../src/server/answers.ts";
 import { briefOf, standingOf } from "../../src/view/standing.ts";
 import { lengthText } from "../../src/view/words.ts";
-import { address, follow, linkTo } from "../app/address.ts";
+import { follow, isOpen, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
 import { RunMark } from "../parts/marks.tsx";
 import { Strip } from "./strip.tsx";
@@ -15,17 +15,15 @@ interface RunLinkProps {
 
 /** Leads to the run. */
 export function RunLink({ row, refusal }: RunLinkProps) {
-  const { workflowId, runNumber, startedAt } = row;
+  const { workflowId, startedAt } = row;
   const standing = standingOf(row, now.value);
   const { mark } = standing;
-  const { page, run, number } = address.value;
-  const isNamed = run === workflowId && (number === null || number === runNumber);
-  const target = { page: "runs", run: workflowId, number: null, at: null } as const;
+  const target = runAddress(row);
   return (
     <a
       class="row"
       href={linkTo(target)}
-      aria-current={isNamed && page === "runs" ? "true" : undefined}
+      aria-current={isOpen(row) ? "true" : undefined}
       onClick={follow(target)}
     >
       <RunMark mark={mark} />

@@ -3,7 +3,14 @@ import { computed, effect, type ReadonlySignal, signal } from "@preact/signals";
 import type { RunRow } from "../../src/server/answers.ts";
 import type { WorkflowsAnswer } from "../../src/server/cluster-answers.ts";
 import { address, type Show } from "../app/address.ts";
-import { errorText, type Params, ProblemError, read, runPath } from "../app/api.ts";
+import {
+  errorText,
+  type Params,
+  ProblemError,
+  read,
+  runPath,
+  UnreachableError,
+} from "../app/api.ts";
 import { onChanges } from "../app/live.ts";
 import { Feed, rowKey } from "./feed.ts";
 
@@ -29,8 +36,10 @@ export const listError = signal<string | null>(null);
 export const isAtTop = signal(true);
 
 const looking = signal<Feed | null>(null);
-const feeds = signal<readonly Feed[]>([]);
-const isLoaded = signal(false);
+/** The queries whose rows make up the list. A search has several, and their rows may overlap. */
+export const feeds = signal<readonly Feed[]>([]);
+/** False until the first response for the current filter. */
+export const isLoaded = signal(false);
 
 /** The run whose id is just what is looked for: it is found at once, however old it is. */
 const exact = signal<RunRow | null>(null);
@@ -145,7 +154,7 @@ async function findExact(workflowId: string): Promise<void> {
     const found = await read<RunRow>(runPath(workflowId));
     if (address.peek().q === workflowId) exact.value = found;
   } catch (error) {
-    if (!(error instanceof ProblemError || error instanceof TypeError)) throw error;
+    if (!(error instanceof ProblemError || error instanceof UnreachableError)) throw error;
   }
 }
 
@@ -219,6 +228,6 @@ async function refresh(runs: ReadonlySet<string> | null): Promise<void> {
 
 function failed(error: unknown): void {
   // Somebody has asked for something else meanwhile; or the connection says that it is lost.
-  if (error instanceof DOMException || error instanceof TypeError) return;
+  if (error instanceof DOMException || error instanceof UnreachableError) return;
   listError.value = errorText(error);
 }

@@ -2,7 +2,7 @@
 
 import { effect } from "@preact/signals";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { address, go } from "../app/address.ts";
+import { address, go, runAddress } from "../app/address.ts";
 import { RunList } from "./list-view.tsx";
 import { watchRun } from "./open-run.ts";
 import { lines, watchRuns } from "./run-list.ts";
@@ -47,6 +47,6 @@ function openFirst(): () => void {
     const { run, page } = address.value;
     if (run !== null || page !== "runs" || !wide.matches) return;
     const first = lines.value.find((line) => line.type === "run");
-    if (first?.type === "run") go({ run: first.row.workflowId }, { isStep: false });
+    if (first?.type === "run") go(runAddress(first.row), { isStep: false });
   });
 }

@@ -5,11 +5,12 @@ import { standingOf } from "../../src/view/standing.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { address, follow, linkTo } from "../app/address.ts";
 import { now } from "../app/clock.ts";
-import { isGraph, isTimelineWanted, switchDrawing } from "../graph/graph-run.ts";
+import { isGraph } from "../graph/graph-run.ts";
 import { GraphView } from "../graph/graph-view.tsx";
 import { clockText } from "../parts/clock-text.ts";
-import { RunMark } from "../parts/marks.tsx";
+import { Loading, RunMark } from "../parts/marks.tsx";
 import { Actions } from "./actions.tsx";
+import { rowKey } from "./feed.ts";
 import { HistoryView } from "./history-view.tsx";
 import { run, runError } from "./open-run.ts";
 import { TimelineView } from "./timeline-view.tsx";
@@ -33,7 +34,9 @@ export function Sheet() {
 function NoRun() {
   if (address.value.run === null)
     return <p class="hint">Choose a run to see what it did, and when.</p>;
-  return runError.value === null ? null : (
+  return runError.value === null ? (
+    <Loading />
+  ) : (
     <>
       <h1>{address.value.run}</h1>
       <p class="hint">{runError}</p>
@@ -57,25 +60,12 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
         <Actions run={open} />
       </header>
       <Band run={open} />
-      <Drawing />
+      {isGraph.value ? <GraphView key={rowKey(open)} /> : <TimelineView />}
       <div class="details">
         <VariablesView />
         <HistoryView />
         <ValueView />
       </div>
-    </>
-  );
-}
-
-/** A graph run is drawn as its graph; its timeline is one key away. */
-function Drawing() {
-  if (!isGraph.value) return <TimelineView />;
-  return (
-    <>
-      <button type="button" class="plain graph-switch" onClick={switchDrawing}>
-        {isTimelineWanted.value ? "Show the graph" : "Show the timeline"}
-      </button>
-      {isTimelineWanted.value ? <TimelineView /> : <GraphView />}
     </>
   );
 }

@@ -3,6 +3,7 @@ import { computed } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { WorkflowAnswer } from "../../src/server/cluster-answers.ts";
 import { address, follow, linkTo } from "../app/address.ts";
+import { Loading } from "../parts/marks.tsx";
 import { refreshWorkflows, workflows } from "../runs/run-list.ts";
 import { WorkflowSheet } from "./workflow-sheet.tsx";
 
@@ -27,7 +28,12 @@ export function WorkflowsPage() {
     };
   }, []);
   const known = workflows.value;
-  if (known === null) return <main class="runs" />;
+  if (known === null)
+    return (
+      <main class="runs">
+        <Loading />
+      </main>
+    );
   const all = { workflow: null };
   return (
     <main class={address.value.workflow === null ? "runs" : "runs has-run"}>
