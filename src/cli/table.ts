@@ -127,7 +127,7 @@ function totalWidth(widths: readonly number[]): number {
 
 /** Width of a table whose last column is cut as far as it may be. */
 function leastWidth(widths: readonly number[]): number {
-  return totalWidth(widths.with(-1, Math.min(widths.at(-1) ?? 0, LAST_WIDTH_MIN)));
+  return totalWidth([...widths.slice(0, -1), Math.min(widths.at(-1) ?? 0, LAST_WIDTH_MIN)]);
 }
 
 /** Narrows the first column to its share, then the widest ones, until the last column has room. */

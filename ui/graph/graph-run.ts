@@ -68,21 +68,22 @@ export function watchGraph(): () => void {
       query<string>("drawing"),
     ]);
     if (!isStopped) graphRun.value = { ...readDrawing(drawing), counts: new Map(nodes) };
-    for (let isFull = true; isFull && !isStopped; ) {
+    for (let isFull = true; isFull; ) {
       const page = await query<[name: string, config: string][]>("configs", knownCount);
+      if (isStopped) return;
       for (const [name, config] of page) {
         if (!known.has(name)) known.set(name, []);
         known.get(name)?.push(config);
       }
       knownCount += page.length;
       isFull = page.length === CONFIGS_PAGE;
-      if (!isStopped) configs.value = new Map(known);
+      configs.value = new Map(known);
     }
   };
   // One request at a time: a run that changes faster than the node answers is still drawn.
   const loadLatest = async (): Promise<void> => {
     isLoading = true;
-    while (next !== null && !isStopped) {
+    while (next !== null) {
       const described = next;
       next = null;
       await load(described).catch((error: unknown) => {
@@ -99,6 +100,7 @@ export function watchGraph(): () => void {
   });
   return () => {
     isStopped = true;
+    next = null;
     stop();
     graphRun.value = null;
     configs.value = new Map();
