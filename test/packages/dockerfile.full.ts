@@ -85,7 +85,7 @@ test("the image of a project that installed the package from a file runs a workf
   onTestFinished(() => void node.kill("SIGKILL"));
   const url = `http://127.0.0.1:${port}`;
   await vi.waitFor(async () => expect((await fetch(`${url}/ready`)).status).toBe(200), EVENTUALLY);
-  const run = ["run", "greet", '"Ada"', `--url=${url}`];
+  const run = ["run", "greet", '"Ada"', "--wait", `--url=${url}`];
   expect((await promisify(execFile)(program, run, { cwd, env })).stdout).toContain("Hello Ada");
   node.kill("SIGTERM");
   expect(await exit).toEqual([0, null]);

@@ -10,7 +10,7 @@ import { vi } from "vitest";
 import type { TestHost } from "../support/namespaces.ts";
 import { HANG_MS } from "../support/waiting.ts";
 
-const PROGRAMS = ["etcd", "kube-apiserver", "kube-controller-manager", "kubectl"];
+const PROGRAMS = ["etcd", "etcdctl", "kube-apiserver", "kube-controller-manager", "kubectl"];
 /** Forwards a Unix socket to the API server, for requests of the test's process, which is outside the test network. */
 const RELAY = `const net = require("node:net");
 net.createServer((near) => {
@@ -44,6 +44,10 @@ export class ControlPlane {
     await this.#writeCredentials();
     const { address } = this.host;
     this.#spawn("etcd", ["--data-dir=etcd", "--unsafe-no-fsync"]);
+    // The API server's history starts at etcd's revision. After a write, the version 1 is too old for a watch.
+    await this.until(
+      async () => (await this.#run("etcdctl", "put", "first", "1").catch(String)) === "OK\n",
+    );
     this.#spawn("kube-apiserver", [
       "--etcd-servers=http://127.0.0.1:2379",
       "--cert-dir=certs",
@@ -69,10 +73,8 @@ export class ControlPlane {
   }
 
   /** Runs kubectl as the administrator, and returns its output. */
-  async kubectl(...args: string[]): Promise<string> {
-    const [command, ...within] = this.host.within;
-    const all = [...within, "kubectl", "--kubeconfig=kubeconfig", ...args];
-    return (await promisify(execFile)(command, all, this.#spawnOptions)).stdout;
+  kubectl(...args: string[]): Promise<string> {
+    return this.#run("kubectl", "--kubeconfig=kubeconfig", ...args);
   }
 
   /** Waits for a condition. Fails at once, with the end of its log, if one of the programs has ended. */
@@ -118,6 +120,11 @@ export class ControlPlane {
     for (const [name, text] of Object.entries(files)) {
       await writeFile(join(this.#directory, name), text);
     }
+  }
+
+  async #run(...args: string[]): Promise<string> {
+    const [command, ...within] = this.host.within;
+    return (await promisify(execFile)(command, [...within, ...args], this.#spawnOptions)).stdout;
   }
 
   #spawn(name: string, args: readonly string[]): void {

@@ -83,7 +83,7 @@ test("a member whose interface gets another address is reached there", async () 
   await vi.waitFor(
     async () => {
       expect(await raftwork(0, "cluster", "info")).toContain("10.77.0.9:7400");
-      expect(await raftwork(2, "run", "greet")).toContain("hello");
+      expect(await raftwork(2, "run", "greet", "--wait")).toContain("hello");
     },
     { timeout: HANG_MS, interval: 1000 },
   );
