@@ -3,44 +3,84 @@
  * with them. In a loop each request has the whole conversation, so the history would grow with its square.
  */
 import { randomUUID } from "node:crypto";
-import type { ContentPart, ModelAnswer, ResponseMetadata, StreamedPart } from "./model-spec.ts";
+import {
+  type ContentPart,
+  definedFields,
+  type ModelAnswer,
+  type ResponseMetadata,
+  type StreamedPart,
+} from "./model-spec.ts";
 
 /** Parts of a stream that are no part of the answer: beginnings and ends, what is being typed of a tool's input, echoes of the provider. */
 const PASSING = new Set(["tool-input-start", "tool-input-delta", "tool-input-end", "raw", "ping"]);
 
-/** An answer as the history keeps it. */
+const INTERRUPTED = "The model's response was interrupted: it ended without a finish reason";
+
+/** Returns the response as the history stores it. @throws when the provider reports it as interrupted. */
 export function keptAnswer(answer: ModelAnswer & { readonly request?: unknown }): ModelAnswer {
+  if (finishReasonOf(answer).unified === "interrupted") throw new Error(INTERRUPTED);
   const { request: _request, response, ...kept } = answer;
   // Where the provider gives none of these, the SDK would make them up anew in each replay.
   const { id = randomUUID(), timestamp = new Date(), modelId } = response ?? {};
   const metadata: ResponseMetadata = { id, timestamp, ...(modelId !== undefined && { modelId }) };
-  return { ...kept, response: metadata };
+  return { ...kept, content: withoutPreviews(answer.content), response: metadata };
 }
 
-/** Reads a stream to its end and gives the answer. `seen` is told of each part. */
+/** Removes each preliminary tool result that a later result of the same call replaces. */
+function withoutPreviews(content: readonly ContentPart[]): ContentPart[] {
+  const isReplaced = ({ toolCallId }: ContentPart, at: number): boolean =>
+    content.findLastIndex(
+      (part) => part.type === "tool-result" && part["toolCallId"] === toolCallId,
+    ) > at;
+  return content.filter((part, at) => part["preliminary"] !== true || !isReplaced(part, at));
+}
+
+/** Version 2 of the specification has a string where later versions have an object. */
+function finishReasonOf({ finishReason }: Partial<ModelAnswer>): {
+  readonly unified?: unknown;
+  readonly raw?: unknown;
+} {
+  if (typeof finishReason === "string") return { unified: finishReason, raw: finishReason };
+  return finishReason ?? {};
+}
+
+/** Older providers have no "interrupted": a stream that ends early leaves their initial finish reason in place. */
+function isUnfinished(answer: Partial<ModelAnswer>): boolean {
+  const { unified = "unknown", raw = null } = finishReasonOf(answer);
+  return (
+    unified === "interrupted" || unified === "unknown" || (unified === "other" && raw === null)
+  );
+}
+
+/** Reads a stream to its end and returns the response. `onPart` receives each part, and returns the part to store. */
 export async function streamedAnswer(
   stream: ReadableStream<StreamedPart>,
-  seen: (part: StreamedPart) => Promise<void> | void,
+  onPart: (part: StreamedPart) => Promise<StreamedPart>,
 ): Promise<ModelAnswer> {
   const content: ContentPart[] = [];
   /** Texts that are being written, by kind and id. */
   const open = new Map<string, { text: string }>();
-  let answer: Partial<ModelAnswer> = {};
-  for await (const part of stream) {
-    if (part.type === "error") throw asError(part["error"]);
-    await seen(part);
+  const response: ResponseMetadata = {};
+  let answer: Partial<ModelAnswer> = { response };
+  for await (const received of stream) {
+    if (received.type === "error") throw streamError(received["error"]);
+    const part = await onPart(received);
     const { type, ...fields } = part;
-    if (type === "stream-start") answer = { ...answer, ...fields };
-    else if (type === "response-metadata") answer = { ...answer, response: fields };
-    else if (type === "finish") answer = { ...answer, ...fields };
+    if (type === "stream-start" || type === "finish") answer = { ...answer, ...fields };
+    else if (type === "response-metadata") Object.assign(response, definedFields(fields));
     else if (/^(text|reasoning)-(start|delta|end)$/.test(type)) addText(part, { content, open });
     else if (!PASSING.has(type)) content.push(part);
   }
-  if (answer.finishReason === undefined || answer.usage === undefined) {
-    throw new Error("The answer of the model broke off");
-  }
+  if (isUnfinished(answer) || answer.usage === undefined) throw new Error(INTERRUPTED);
   const { finishReason, usage, warnings = [] } = answer;
   return { ...answer, finishReason, usage, warnings, content };
+}
+
+/** An error within a stream is no mistake of the caller, so it is retried unless the provider says otherwise. */
+function streamError(reported: unknown): Error {
+  const error = asError(reported);
+  if (Reflect.get(error, "isRetryable") === undefined) Reflect.set(error, "isRetryable", true);
+  return error;
 }
 
 /** Providers break off with errors, texts, and objects that say in `isRetryable` whether another try is worth it. */
@@ -67,8 +107,8 @@ function addText(
     content.push(Object.assign(text, { type: kind }));
   }
   text.text += delta;
-  // Each of the three may bring notes of the provider; the last ones hold.
-  Object.assign(text, fields);
+  // Start, delta and end may each carry provider metadata. The last one that has any wins.
+  Object.assign(text, definedFields(fields));
 }
 
 /** The stream that the SDK reads an answer from. */

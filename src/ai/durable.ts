@@ -8,6 +8,7 @@ import { optionsObject } from "../api/options.ts";
 import { Approvals } from "./approvals.ts";
 import { durableModel, type ModelOptions } from "./model.ts";
 import { durableTools, type ToolsOptions } from "./tools.ts";
+import { UiTools } from "./ui-tools.ts";
 import { type Usage, UsageCount } from "./usage.ts";
 
 /** Options of a run's agents. */
@@ -70,13 +71,15 @@ export interface DurableAi {
  */
 export function durable(ctx: WorkflowContext, options?: DurableOptions): DurableAi {
   const { signal = "approval" } = optionsObject("durable options", options, { known: ["signal"] });
-  return new RunAi(ctx, { usage: new UsageCount(), approvals: new Approvals(ctx, signal) });
+  const approvals = new Approvals(ctx, signal);
+  return new RunAi(ctx, { usage: new UsageCount(), approvals, uiTools: new UiTools() });
 }
 
 /** What all contexts of a run share. */
 interface Shared {
   readonly usage: UsageCount;
   readonly approvals: Approvals;
+  readonly uiTools: UiTools;
 }
 
 class RunAi implements DurableAi {

@@ -1,7 +1,13 @@
 /**
- * Files that a prompt names by their address. Some providers load them, the others get their bytes: these are loaded within the step of the
- * call, and so never become part of the history.
+ * Files in prompts and in responses. All downloads and uploads happen within the model's step.
+ *
+ * A prompt's files never enter the history. A generated file does, unless `saveFile` stores it: then the history has an empty file with its
+ * URL in `providerMetadata.raftwork.url`. A file part with a URL would not do, because the SDK downloads those in the workflow function.
  */
+import type { StepContext } from "../api/context.ts";
+import { describeValue } from "../api/options.ts";
+import type { InnerClient } from "../api/start-request.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
 import type { ContentPart, ModelCall, PromptMessage, SupportedUrls } from "./model-spec.ts";
 
 /** Loads a file that a provider cannot load. `createDownload()` of the SDK makes one. */
@@ -9,6 +15,13 @@ export type Download = (file: { url: URL; abortSignal: AbortSignal }) => Promise
   readonly data: Uint8Array;
   readonly mediaType?: string | undefined;
 }>;
+
+/** Stores a file that a model has generated, and returns its absolute URL. */
+export type SaveFile = (file: {
+  data: Uint8Array;
+  mediaType: string;
+  abortSignal: AbortSignal;
+}) => PromiseLike<string | URL>;
 
 /** The claim to load everything, with which the SDK leaves all files to the step. */
 export const EVERY_URL: SupportedUrls = { "*": [/^/] };
@@ -63,18 +76,17 @@ async function partWithFile(part: ContentPart, loading: Loading): Promise<Conten
     const value = await Promise.all(parts.map((one) => partWithFile(one, loading)));
     return { ...part, output: { ...output, value } };
   }
-  const { data } = part;
-  // Version 4 says what its data is, the older ones have the address itself.
-  const isTagged = (data as { type?: unknown } | undefined)?.type === "url";
-  const url = isTagged ? (data as { url: unknown }).url : data;
-  const { mediaType = "*/*" } = part;
-  if (part.type !== "file" || !(url instanceof URL)) return part;
-  if (isSupported({ url, mediaType }, loading.supported)) return part;
+  if (!isFile(part)) return part;
+  const { data, mediaType = "*/*" } = part;
+  const saved = savedUrl(part["providerOptions"]);
+  const url = saved ?? urlOf(data);
+  if (url === null) return part;
+  // Providers expect the bytes of a file that they have generated themselves.
+  if (saved === null && isSupported({ url, mediaType }, loading.supported)) return part;
   const file = await loading.load(url);
   const isVague = !/^[^*/]+\/[^*/]+$/.test(mediaType);
   return {
-    ...part,
-    data: isTagged ? { type: "data", data: file.data } : file.data,
+    ...withData(part, file.data),
     mediaType: isVague ? (file.mediaType ?? mediaType) : mediaType,
   };
 }
@@ -93,4 +105,145 @@ function isSupported(
       (isAny || isGroup || wanted === type) && patterns.some((one) => url.href.search(one) === 0)
     );
   });
+}
+
+function isFile({ type }: ContentPart): boolean {
+  return type === "file" || type === "reasoning-file";
+}
+
+/** Version 4 of the specification wraps a file's bytes or URL in a tagged object; older versions do not. */
+function isTagged(data: unknown): data is { readonly data?: unknown; readonly url?: unknown } {
+  return typeof data === "object" && data !== null && "type" in data;
+}
+
+function urlOf(data: unknown): URL | null {
+  const url = isTagged(data) ? data.url : data;
+  return url instanceof URL ? url : null;
+}
+
+function base64Of(data: unknown): string {
+  const bytes = isTagged(data) ? data.data : data;
+  return typeof bytes === "string" ? bytes : Buffer.from(bytes as Uint8Array).toString("base64");
+}
+
+function withData(part: ContentPart, data: string | Uint8Array): ContentPart {
+  return { ...part, data: isTagged(part["data"]) ? { type: "data", data } : data };
+}
+
+/** Returns the URL that `saveFile` returned, from a part's provider metadata or options. */
+function savedUrl(metadata: unknown): URL | null {
+  const url = (metadata as { raftwork?: { url?: unknown } } | undefined)?.raftwork?.url;
+  return typeof url === "string" && URL.canParse(url) ? new URL(url) : null;
+}
+
+/** Returns the URL under which a browser shows a generated file. */
+export function fileUrl({ data, mediaType, providerMetadata }: ContentPart): string {
+  const url = savedUrl(providerMetadata) ?? urlOf(data);
+  return url?.href ?? `data:${String(mediaType)};base64,${base64Of(data)}`;
+}
+
+/** Base64 prefixes of the image formats that providers' tools return. */
+const IMAGE_PREFIXES = [
+  ["iVBORw0KGgo", "image/png"],
+  ["/9j/", "image/jpeg"],
+  ["UklGR", "image/webp"],
+] as const;
+
+/** Share of `payloadBytesMax` that downloaded files may take; the rest is left for the text. */
+const DOWNLOADS_SHARE_MAX = 0.75;
+
+/** The options of a model that concern files. */
+export interface FileOptions {
+  readonly download: Download | undefined;
+  readonly saveFile: SaveFile | undefined;
+}
+
+/** Downloads and saves the files that a model generates in one attempt. */
+export class GeneratedFiles {
+  readonly #step: StepContext;
+  readonly #options: FileOptions;
+  #downloadedBytes = 0;
+
+  constructor(step: StepContext, options: FileOptions) {
+    this.#step = step;
+    this.#options = options;
+  }
+
+  /** Returns the part as it is stored and shown. */
+  async resolve(part: ContentPart): Promise<ContentPart> {
+    const { saveFile } = this.#options;
+    const url = isFile(part) ? urlOf(part["data"]) : null;
+    if (saveFile === undefined) return url === null ? part : this.#inline(part, url);
+    if (part.type === "tool-result") return this.#saveImages(part, saveFile);
+    if (!isFile(part)) return part;
+    const data =
+      url === null ? Buffer.from(base64Of(part["data"]), "base64") : await this.#download(url);
+    const raftwork = { url: await this.#save(saveFile, data, part.mediaType) };
+    const providerMetadata = { ...(part.providerMetadata as object | undefined), raftwork };
+    return { ...withData(part, ""), providerMetadata };
+  }
+
+  /**
+   * Replaces a file's URL with its bytes. If that is not possible, the URL is left to the SDK and its `experimental_download`: failing would
+   * discard a response that is paid for.
+   */
+  async #inline(part: ContentPart, url: URL): Promise<ContentPart> {
+    const { logger, client, abortSignal } = this.#step;
+    let data: string;
+    try {
+      data = base64Of(await this.#download(url));
+    } catch (error) {
+      if (this.#options.download !== undefined || abortSignal.aborted) throw error;
+      logger.warn(
+        { err: error },
+        "cannot download a generated file within the step: pass `download` to ai.model",
+      );
+      return part;
+    }
+    const { payloadBytesMax } = client as InnerClient;
+    if (this.#downloadedBytes + data.length > payloadBytesMax * DOWNLOADS_SHARE_MAX) {
+      logger.warn(
+        { bytes: data.length, payloadBytesMax },
+        "a generated file is too large for the history: pass `saveFile` to ai.model",
+      );
+      return part;
+    }
+    this.#downloadedBytes += data.length;
+    return withData(part, data);
+  }
+
+  /** A provider's image tool returns base64 in a field of its result. The field gets the URL instead. */
+  async #saveImages(part: ContentPart, saveFile: SaveFile): Promise<ContentPart> {
+    const { result } = part;
+    if (typeof result !== "object" || result === null || Array.isArray(result)) return part;
+    const fields: Record<string, unknown> = { ...result };
+    for (const [name, value] of Object.entries(fields)) {
+      if (typeof value !== "string") continue;
+      const image = IMAGE_PREFIXES.find(([prefix]) => value.startsWith(prefix));
+      if (image === undefined || /[^\d+/=A-Za-z]/.test(value)) continue;
+      fields[name] = await this.#save(saveFile, Buffer.from(value, "base64"), image[1]);
+    }
+    return { ...part, result: fields };
+  }
+
+  async #download(url: URL): Promise<Uint8Array> {
+    const { abortSignal } = this.#step;
+    return (await downloaded(this.#options.download, { url, abortSignal })).data;
+  }
+
+  async #save(
+    saveFile: SaveFile,
+    data: Uint8Array,
+    mediaType = "application/octet-stream",
+  ): Promise<string> {
+    const url: unknown = await saveFile({ data, mediaType, abortSignal: this.#step.abortSignal });
+    if (url instanceof URL) return url.href;
+    if (typeof url === "string" && URL.canParse(url)) return url;
+    const found = describeValue(url);
+    throw new InvalidArgumentError({
+      field: "the result of saveFile",
+      expected: "an absolute URL",
+      found,
+    });
+  }
 }

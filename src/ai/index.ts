@@ -4,8 +4,8 @@
 export type { Approval, OpenApproval } from "./approvals.ts";
 /** Makes models and tools durable. */
 export { type DurableAi, type DurableOptions, durable } from "./durable.ts";
-/** Loads files that a provider cannot load. */
-export type { Download } from "./files.ts";
+/** Callbacks that download and store files. */
+export type { Download, SaveFile } from "./files.ts";
 /** Options of models and tools. */
 export type { ModelOptions } from "./model.ts";
 export type { ToolInput, ToolStep, ToolsOptions } from "./tools.ts";

@@ -53,6 +53,7 @@ export interface PromptMessage {
 /** What a model is called with. */
 export interface ModelCall {
   readonly prompt: readonly PromptMessage[];
+  readonly tools?: readonly { readonly name: string }[] | undefined;
   readonly headers?: Readonly<Record<string, string | undefined>> | undefined;
   readonly abortSignal?: AbortSignal | undefined;
 }
@@ -67,4 +68,11 @@ export interface AnyModel {
   readonly supportedUrls?: SupportedUrls | PromiseLike<SupportedUrls>;
   doGenerate(call: ModelCall): PromiseLike<ModelAnswer>;
   doStream(call: ModelCall): PromiseLike<{ readonly stream: ReadableStream<StreamedPart> }>;
+}
+
+/** Returns the fields that are neither undefined nor null. Providers use both for "not set". */
+export function definedFields(fields: object): Record<string, unknown> {
+  return Object.fromEntries(
+    Object.entries(fields).filter(([, value]) => value !== undefined && value !== null),
+  );
 }

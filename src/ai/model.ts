@@ -2,12 +2,20 @@
 
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { describeValue } from "../api/options.ts";
-import { InvalidArgumentError } from "../errors/index.ts";
+import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { keptAnswer, streamedAnswer, streamOf } from "./answers.ts";
-import { type Download, EVERY_URL, withFiles } from "./files.ts";
-import type { AnyModel, ModelAnswer, ModelCall } from "./model-spec.ts";
+import {
+  type Download,
+  EVERY_URL,
+  type FileOptions,
+  GeneratedFiles,
+  type SaveFile,
+  withFiles,
+} from "./files.ts";
+import type { AnyModel, ContentPart, ModelAnswer, ModelCall } from "./model-spec.ts";
 import { providerFailure, providerStep } from "./provider-errors.ts";
 import { chunksBefore, chunksOf, type UiChunk } from "./ui-chunks.ts";
+import type { UiTools } from "./ui-tools.ts";
 import type { UsageCount } from "./usage.ts";
 
 /** Options of a model: those of its steps, and a few of its own. */
@@ -15,10 +23,16 @@ export interface ModelOptions extends StepOptions {
   /** Name of the steps. @defaultValue "model" */
   name?: string | undefined;
   /**
-   * Loads a file that the prompt names by its address, and that the provider cannot load.
+   * Downloads a file: one in the prompt whose URL the provider cannot fetch, or one that the model returns as a URL.
    * @defaultValue `createDownload()` of the SDK
    */
   download?: Download | undefined;
+  /**
+   * Stores each file that the model generates, within the step, so that only its URL enters the history. The workflow gets an empty file with
+   * the URL in `providerMetadata.raftwork.url`. A base64 image in the result of a provider's tool is replaced by its URL.
+   * @defaultValue none: files are part of the step's result
+   */
+  saveFile?: SaveFile | undefined;
   /**
    * Name of a stream of the run that gets each answer while the model writes it, as `uiResponse` shows it to a page.
    * @defaultValue none
@@ -30,6 +44,7 @@ export interface ModelOptions extends StepOptions {
 export interface ModelPlace {
   readonly context: WorkflowContext;
   readonly usage: UsageCount;
+  readonly uiTools: UiTools;
 }
 
 /** The model that an agent is given: like `model`, but for its calls. */
@@ -59,16 +74,20 @@ class ModelCalls {
   readonly #place: ModelPlace;
   readonly #name: string;
   readonly #options: StepOptions;
-  readonly #download: Download | undefined;
+  readonly #files: FileOptions;
   readonly #stream: string | undefined;
 
   constructor(model: AnyModel, place: ModelPlace, options: ModelOptions) {
-    const { name = "model", download, stream, ...stepOptions } = options;
+    const { name = "model", download, saveFile, stream, ...stepOptions } = options;
+    if (saveFile !== undefined && typeof saveFile !== "function") {
+      const found = describeValue(saveFile);
+      throw new InvalidArgumentError({ field: "saveFile", expected: "a function", found });
+    }
     this.#model = model;
     this.#place = place;
     this.#name = name;
     this.#options = stepOptions;
-    this.#download = download;
+    this.#files = { download, saveFile };
     this.#stream = stream;
   }
 
@@ -84,7 +103,13 @@ class ModelCalls {
     }
     // Who watches sees it come, whichever function of the SDK the workflow calls.
     if (this.#stream !== undefined) return this.stream(call);
-    return this.#step(call, (given) => this.#model.doGenerate(given));
+    return this.#step(call, async (given, step) => {
+      const answer = await this.#model.doGenerate(given);
+      const files = new GeneratedFiles(step, this.#files);
+      const content: ContentPart[] = [];
+      for (const part of answer.content) content.push(await files.resolve(part));
+      return { ...answer, content };
+    });
   }
 
   /** The SDK always has a signal of its own here. What it is for, the step's signal does. */
@@ -96,10 +121,14 @@ class ModelCalls {
       };
       await show(chunksBefore(given));
       const { stream } = await this.#model.doStream(given);
-      return streamedAnswer(stream, (part) => {
+      const files = new GeneratedFiles(step, this.#files);
+      const tools = { offered: given.tools ?? [], uiTools: this.#place.uiTools };
+      return streamedAnswer(stream, async (received) => {
         // So `heartbeatTimeout` finds a provider that has stopped in the middle.
         step.heartbeat();
-        return show(chunksOf(part));
+        const part = await files.resolve(received);
+        if (shown !== null) await show(await chunksOf(part, tools));
+        return part;
       });
     });
   }
@@ -108,23 +137,29 @@ class ModelCalls {
     call: ModelCall,
     ask: (call: ModelCall, step: StepContext) => PromiseLike<ModelAnswer>,
   ): Promise<ModelAnswer> {
-    const { context, usage } = this.#place;
+    const { context, usage, uiTools } = this.#place;
     const attempt = async (step: StepContext): Promise<ModelAnswer> => {
       try {
         return keptAnswer(await ask(await this.#callIn(step, call), step));
       } catch (error) {
-        throw providerFailure(error, { options: this.#options, attempt: step.attempt });
+        throw providerFailure(withAdvice(error), { options: this.#options, attempt: step.attempt });
       }
     };
-    const answer = await context.step(this.#name, attempt, providerStep(this.#options));
-    usage.add(answer.usage);
-    return answer;
+    // No further `await` on this path: it would change the order in which concurrent agents create their steps, and break their replay.
+    try {
+      const answer = await context.step(this.#name, attempt, providerStep(this.#options));
+      usage.add(answer.usage);
+      uiTools.expectCalls(answer, this.#stream);
+      return answer;
+    } catch (error) {
+      throw withAdvice(error);
+    }
   }
 
   async #callIn({ abortSignal, idempotencyKey }: StepContext, call: ModelCall): Promise<ModelCall> {
     const prompt = await withFiles(call.prompt, {
       supportedUrls: (await this.#model.supportedUrls) ?? {},
-      download: this.#download,
+      download: this.#files.download,
       abortSignal,
     });
     // A gateway can tell by it that an attempt repeats an earlier one.
@@ -132,4 +167,13 @@ class ModelCalls {
     const headers = { ...call.headers, ...(!isKeyed && { "idempotency-key": idempotencyKey }) };
     return { ...call, prompt, headers, abortSignal };
   }
+}
+
+/** Adds the remedy to the error for a response, or a chunk of it, that is too large. */
+function withAdvice(error: unknown): unknown {
+  if (error instanceof PayloadTooLargeError) {
+    error.message +=
+      ". Store generated files elsewhere with the option `saveFile` of ai.model, or raise payloadBytesMax";
+  }
+  return error;
 }

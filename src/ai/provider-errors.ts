@@ -3,6 +3,7 @@
  * `isRetryable` and `responseHeaders` of the error.
  */
 import type { StepOptions } from "../api/context.ts";
+import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { matchesError } from "../model/failure.ts";
 import { RetryAfter, type RetryPolicy } from "../model/retry-policy.ts";
 
@@ -11,6 +12,13 @@ const PAUSE_MS_MAX = 86_400_000;
 const ATTEMPTS_DEFAULT = 10;
 /** Request timeout, too many requests. */
 const BUSY: ReadonlySet<number> = new Set([408, 429]);
+/** SDK errors that blame the response and not the request. */
+const BAD_RESPONSE: ReadonlySet<string> = new Set([
+  "AI_EmptyResponseBodyError",
+  "AI_InvalidResponseDataError",
+  "AI_JSONParseError",
+  "AI_NoContentGeneratedError",
+]);
 
 interface ProviderError extends Error {
   readonly isRetryable?: unknown;
@@ -49,8 +57,14 @@ export function providerFailure(
  * An error without a word about it is retried, as in any step, unless it is one of the SDK's own: a key that is missing, a prompt that
  * is wrong, a file whose address is refused. A file that could not be loaded now may be there later.
  */
-function isWorthRetrying({ name, isRetryable, statusCode = 0, cause }: ProviderError): boolean {
+function isWorthRetrying(error: ProviderError): boolean {
+  const { name, isRetryable, statusCode = 0, cause } = error;
+  // Another attempt would be paid for, and fail in the same way.
+  if (error instanceof PayloadTooLargeError || error instanceof InvalidArgumentError) return false;
+  // The request was accepted and reading the response failed. The SDK derives `isRetryable: false` from the status alone.
+  if (statusCode >= 200 && statusCode < 300) return true;
   if (typeof isRetryable === "boolean") return isRetryable;
+  if (BAD_RESPONSE.has(name)) return true;
   if (name !== "AI_DownloadError") return !name.startsWith("AI_");
   return cause !== undefined || statusCode >= 500 || BUSY.has(statusCode);
 }

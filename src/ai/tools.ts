@@ -4,6 +4,8 @@ import type { StepContext, StepOptions, WorkflowContext } from "../api/context.t
 import { describeValue, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError, StepFailedError } from "../errors/index.ts";
 import type { Approvals } from "./approvals.ts";
+import { ToolTimeout } from "./tool-timeout.ts";
+import type { ToolOutputWriter, UiTools } from "./ui-tools.ts";
 
 /** What a tool is called with. */
 export type ToolInput<T> = T extends { readonly execute?: infer Execute }
@@ -33,7 +35,7 @@ export interface ToolStep {
   readonly idempotencyKey?: string;
   /** The step of this call, for heartbeats, streams and the number of the attempt. */
   readonly step?: StepContext;
-  /** Aborted when the attempt has become useless. */
+  /** Aborted when the attempt is obsolete, or has run for the SDK's `timeout.toolMs`. */
   readonly abortSignal?: AbortSignal;
 }
 
@@ -54,6 +56,7 @@ type Gate = boolean | ((input: unknown) => unknown) | undefined;
 export interface ToolPlace {
   readonly context: WorkflowContext;
   readonly approvals: Approvals;
+  readonly uiTools: UiTools;
 }
 
 /** The tools that an agent is given: like `tools`, but for their `execute`. Those that have none stay as they are. */
@@ -73,6 +76,7 @@ export function durableTools<T extends ToolSet>(
     place.approvals.listen();
   }
   const made = Object.entries(given).map(([name, tool]) => {
+    place.uiTools.define(name, tool);
     if (tool.execute === undefined) return [name, tool];
     const stepOptions = (steps as Readonly<Record<string, StepOptions | undefined>>)[name] ?? {};
     return [name, durableTool(tool, { ...place, name, gate: gates[name], stepOptions })];
@@ -87,23 +91,43 @@ interface ToolCalls extends ToolPlace {
 }
 
 function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
-  const { context, approvals, name, gate, stepOptions } = calls;
-  const execute: AnyExecute = async (input, options) => {
-    // Anything but a plain no asks, so that a mistake in the function lets nothing through.
-    if ((typeof gate === "function" ? gate(input) : (gate ?? false)) !== false) {
-      const { toolCallId } = options;
-      const answer = await approvals.ask(context, { toolName: name, toolCallId, input });
-      if (!answer.approved) return { refused: answer.reason ?? REFUSED } satisfies Refusal;
-    }
-    const run = (step: StepContext): Promise<unknown> => {
-      const { abortSignal, idempotencyKey } = step;
-      return lastOf(tool.execute?.(input, { ...options, abortSignal, idempotencyKey, step }));
+  const { context, approvals, uiTools, name, gate } = calls;
+  const stepOptions = toolStep(calls.stepOptions);
+  const execute: AnyExecute = async (input, options = { toolCallId: "" }) => {
+    const { toolCallId, abortSignal: sdkSignal } = options;
+    const writer = uiTools.takeCall(name, toolCallId);
+    const timeout = sdkSignal instanceof AbortSignal ? new ToolTimeout(sdkSignal) : null;
+    const run = async (step: StepContext): Promise<unknown> => {
+      const { idempotencyKey } = step;
+      const timer = timeout?.start(step.abortSignal);
+      const { abortSignal } = timer ?? step;
+      try {
+        const result = tool.execute?.(input, { ...options, abortSignal, idempotencyKey, step });
+        const output = await lastOf(result, step, writer);
+        await writer?.output(step, output);
+        return output;
+      } catch (error) {
+        const isLast =
+          stepOptions.semantics === "atMostOnce" ||
+          step.attempt === stepOptions.retry?.maximumAttempts;
+        if (isLast) await writer?.error(step, errorText(error, options));
+        throw error;
+      } finally {
+        timer?.stop();
+      }
     };
     try {
-      return await context.step(name, run, toolStep(stepOptions));
+      // Anything but a plain no asks, so that a mistake in the function lets nothing through.
+      if ((typeof gate === "function" ? gate(input) : (gate ?? false)) !== false) {
+        const answer = await approvals.ask(context, { toolName: name, toolCallId, input });
+        if (!answer.approved) return { refused: answer.reason ?? REFUSED } satisfies Refusal;
+      }
+      return await context.step(name, run, stepOptions);
     } catch (error) {
       // The model is to read why it failed, not how often.
       throw error instanceof StepFailedError ? error.cause : error;
+    } finally {
+      timeout?.close();
     }
   };
   const { toModelOutput } = tool;
@@ -120,12 +144,22 @@ function toolStep(options: StepOptions): StepOptions {
   return { ...options, retry: { maximumAttempts: ATTEMPTS_DEFAULT, ...options.retry } };
 }
 
-/** The result of a tool; of one that gives several, one after the other, the last. */
-async function lastOf(result: unknown): Promise<unknown> {
+/** Returns the text that the model reads for a tool's error. Only `ai` 6 passes `experimental_context`, and it omits the error's name. */
+function errorText(error: unknown, options: object): string {
+  if (!(error instanceof Error)) return typeof error === "string" ? error : "unknown error";
+  return "experimental_context" in options ? error.message : String(error);
+}
+
+/** Returns a tool's result. For a tool that yields several it returns the last, and writes each as a preliminary output. */
+async function lastOf(
+  result: unknown,
+  step: StepContext,
+  writer: ToolOutputWriter | undefined,
+): Promise<unknown> {
   const given = await result;
   if (typeof given !== "object" || given === null || !(Symbol.asyncIterator in given)) return given;
   let last: unknown;
-  for await (const one of given as AsyncIterable<unknown>) last = one;
+  for await (last of given as AsyncIterable<unknown>) await writer?.preview(step, last);
   return last;
 }
 

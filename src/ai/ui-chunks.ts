@@ -2,7 +2,14 @@
  * What a page is told of an agent, in the words of the SDK's protocol for browsers (`UIMessageChunk`). The steps of models write it to their
  * stream.
  */
-import type { ContentPart, ModelCall, StreamedPart } from "./model-spec.ts";
+import { fileUrl } from "./files.ts";
+import {
+  type ContentPart,
+  definedFields,
+  type ModelCall,
+  type StreamedPart,
+} from "./model-spec.ts";
+import type { UiTools } from "./ui-tools.ts";
 
 /** A chunk of the protocol. */
 export type UiChunk = Readonly<Record<string, unknown>> & { readonly type: string };
@@ -10,7 +17,10 @@ export type UiChunk = Readonly<Record<string, unknown>> & { readonly type: strin
 const START: UiChunk = { type: "start-step" };
 const FINISH: UiChunk = { type: "finish-step" };
 
-/** What comes before the answer: what the tools of the last one have given, and the beginning of a step. */
+/**
+ * Returns the chunks that precede a response: the results of the previous tool calls as the model reads them, and the start of a step. They
+ * cover the calls that have not written their own output.
+ */
 export function chunksBefore({ prompt }: ModelCall): UiChunk[] {
   const last = prompt.findLastIndex(({ role }) => role !== "tool");
   const results = prompt
@@ -19,38 +29,48 @@ export function chunksBefore({ prompt }: ModelCall): UiChunk[] {
   return [...results.flatMap(toolOutput), START];
 }
 
-function toolOutput({ type, toolCallId, output }: ContentPart): UiChunk[] {
+function toolOutput({ type, toolCallId, output, providerOptions }: ContentPart): UiChunk[] {
   if (type !== "tool-result") return [];
   const { type: kind, value } = output as { readonly type: string; readonly value?: unknown };
   if (kind === "execution-denied") return [{ type: "tool-output-denied", toolCallId }];
-  if (!kind.startsWith("error-")) {
-    return [{ type: "tool-output-available", toolCallId, output: value }];
-  }
-  const errorText = typeof value === "string" ? value : JSON.stringify(value);
-  return [{ type: "tool-output-error", toolCallId, errorText }];
+  const call = definedFields({ toolCallId, providerMetadata: providerOptions });
+  return kind.startsWith("error-")
+    ? [{ type: "tool-output-error", ...call, errorText: textOf(value) }]
+    : [{ type: "tool-output-available", ...call, output: value }];
 }
 
-/** The chunks of one part of an answer; none for what is no business of a page. */
-export function chunksOf(part: StreamedPart): UiChunk[] {
+/** The tools of one model call. */
+export interface CallTools {
+  readonly offered: NonNullable<ModelCall["tools"]>;
+  readonly uiTools: UiTools;
+}
+
+/** Returns the chunks for one part of a response, as the SDK's `toUIMessageStream` makes them. */
+export async function chunksOf(part: StreamedPart, tools: CallTools): Promise<UiChunk[]> {
   const { type, id, ...fields } = part;
-  if (/^(text|reasoning)-(start|delta|end)$/.test(type)) return [part];
+  if (/^(text|reasoning)-(start|delta|end)$/.test(type)) return [{ ...definedFields(part), type }];
   switch (type) {
     case "tool-input-start":
-      return [{ ...fields, type, toolCallId: id }];
+      return [{ ...toolFields(fields, tools), type, toolCallId: id }];
     case "tool-input-delta":
       return [{ type, toolCallId: id, inputTextDelta: fields.delta }];
     case "tool-call":
-      return [toolInput(fields)];
+      return [await toolInput(fields, tools)];
     case "tool-result":
       return [providerOutput(fields)];
+    case "tool-approval-request":
+      return [{ type, approvalId: part["approvalId"], toolCallId: part["toolCallId"] }];
     case "source": {
       const { sourceType, ...source } = fields;
-      return [{ ...source, type: `source-${String(sourceType)}`, sourceId: id }];
+      return [{ ...definedFields(source), type: `source-${String(sourceType)}`, sourceId: id }];
     }
-    case "file": {
+    case "file":
+    case "reasoning-file": {
       const { data: _data, ...file } = fields;
-      return [{ ...file, type, url: fileUrl(fields) }];
+      return [{ ...definedFields(file), type, url: fileUrl(part) }];
     }
+    case "custom":
+      return [{ ...definedFields(fields), type }];
     case "finish":
       return [FINISH];
     default:
@@ -58,31 +78,84 @@ export function chunksOf(part: StreamedPart): UiChunk[] {
   }
 }
 
-/** The input of a tool comes as JSON, which a model may get wrong. */
-function toolInput(call: Readonly<Record<string, unknown>>): UiChunk {
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Adds what the tool's definition says to the fields of a call. */
+function toolFields(call: Fields, { uiTools }: CallTools): Fields {
+  const tool = uiTools.definition(String(call["toolName"]));
+  if (tool === undefined) return definedFields(call);
+  const dynamic = tool.type === "dynamic" ? true : undefined;
+  return definedFields({ ...call, dynamic, title: tool.title, toolMetadata: tool.metadata });
+}
+
+/** A model may call an unknown tool or get its input wrong. A browser must not run its own tools for such a call. */
+async function toolInput(call: Fields, tools: CallTools): Promise<UiChunk> {
+  const { toolName, providerExecuted, dynamic } = call;
+  const fields = toolFields(call, tools);
+  const isKnown =
+    tools.offered.some(({ name }) => name === toolName) ||
+    (providerExecuted === true && dynamic === true);
   const text = String(call["input"]);
+  let input: unknown = text;
+  const invalid = (errorText: string): UiChunk => ({
+    ...fields,
+    ...(!isKnown && { dynamic: true }),
+    type: "tool-input-error",
+    input,
+    errorText,
+  });
   try {
-    return { ...call, type: "tool-input-available", input: text === "" ? {} : JSON.parse(text) };
+    input = text.trim() === "" ? {} : JSON.parse(text);
   } catch {
-    return { ...call, type: "tool-input-error", errorText: "The input is no JSON" };
+    return invalid("The input is not valid JSON");
+  }
+  if (!isKnown) return invalid("The tool is not available");
+  const parsed = await parseInput(tools.uiTools.definition(String(toolName))?.inputSchema, input);
+  if (parsed === null) return invalid("The input does not match the tool's schema");
+  return { ...fields, type: "tool-input-available", input: parsed.value };
+}
+
+type Validate = (input: unknown) => unknown;
+
+/** A Standard Schema such as Zod's, or one made by the SDK's `jsonSchema` or `zodSchema`. */
+interface Schema {
+  readonly "~standard"?: { readonly validate: Validate };
+  readonly validate?: Validate;
+}
+
+/** Returns the input as JSON after the schema's defaults and transforms; null if the schema rejects it. */
+async function parseInput(
+  inputSchema: unknown,
+  input: unknown,
+): Promise<{ readonly value: unknown } | null> {
+  const isLazy = typeof inputSchema === "function" && !("~standard" in inputSchema);
+  const schema = (isLazy ? inputSchema() : inputSchema) as Schema | undefined;
+  const validator = schema?.["~standard"] ?? schema;
+  if (validator?.validate === undefined) return { value: input };
+  let result: Fields;
+  try {
+    result = (await validator.validate(input)) as Fields;
+  } catch {
+    return null;
+  }
+  if (result["issues"] !== undefined || result["success"] === false) return null;
+  try {
+    return { value: JSON.parse(JSON.stringify(result["value"])) };
+  } catch {
+    // A transform has produced a value that JSON cannot express, such as a BigInt.
+    return { value: input };
   }
 }
 
-/** What a tool gave that the provider has run itself. */
-function providerOutput(fields: Readonly<Record<string, unknown>>): UiChunk {
-  const { result, isError, toolCallId } = fields;
-  const own = { toolCallId, providerExecuted: true };
+/** Returns the chunk for the result of a tool that the provider has run. */
+function providerOutput(fields: Fields): UiChunk {
+  const { result, isError, toolCallId, preliminary, providerMetadata } = fields;
+  const call = definedFields({ toolCallId, providerExecuted: true, providerMetadata });
   return isError === true
-    ? { type: "tool-output-error", ...own, errorText: JSON.stringify(result) }
-    : { type: "tool-output-available", ...own, output: result };
+    ? { type: "tool-output-error", ...call, errorText: textOf(result) }
+    : { type: "tool-output-available", ...call, output: result, ...definedFields({ preliminary }) };
 }
 
-function fileUrl({ data, mediaType }: Readonly<Record<string, unknown>>): string {
-  // Version 4 says what its data is, the older ones have the bytes themselves.
-  const { type, url, data: inner } = (data ?? {}) as Readonly<Record<string, unknown>>;
-  if (type === "url") return String(url);
-  const bytes = type === "data" ? inner : data;
-  const text =
-    typeof bytes === "string" ? bytes : Buffer.from(bytes as Uint8Array).toString("base64");
-  return `data:${String(mediaType)};base64,${text}`;
+function textOf(error: unknown): string {
+  return typeof error === "string" ? error : JSON.stringify(error);
 }

@@ -3,21 +3,27 @@
  * message, and has all of it.
  */
 import { setTimeout } from "node:timers/promises";
-import { optionsObject } from "../api/options.ts";
+import { describeValue, optionsObject } from "../api/options.ts";
 import type { WorkflowRun } from "../api/run.ts";
 import type { StreamPart } from "../api/streams.ts";
-import { WorkflowNotFoundError } from "../errors/index.ts";
+import { InvalidArgumentError, WorkflowNotFoundError } from "../errors/index.ts";
 import type { UiChunk } from "./ui-chunks.ts";
 
 /** What a response is made of. */
 export interface UiResponseOptions {
   /** Name of the stream, as `ai.model(model, { stream })` has it. */
   stream: string;
+  /**
+   * Id of the message. When the last message of the request is the assistant's, the client continues it: pass its id.
+   * @defaultValue workflow id and run number, such as "chat-1"
+   */
+  messageId?: string | undefined;
 }
 
 const HEADERS = {
   "content-type": "text/event-stream",
-  "cache-control": "no-cache",
+  // Without `no-transform`, compression middleware holds events back.
+  "cache-control": "no-cache, no-transform",
   connection: "keep-alive",
   "x-vercel-ai-ui-message-stream": "v1",
   "x-accel-buffering": "no",
@@ -32,29 +38,42 @@ const QUIET_MS = 15_000;
  *
  * @example
  * ```ts
- * const answer = (chatId: string) => uiResponse(runtime.getRun(chatId), { stream: "answer" });
+ * const response = await uiResponse(run, { stream: "answer" });
  * ```
  */
 export async function uiResponse(
   run: Pick<WorkflowRun, "describe" | "stream">,
   options: UiResponseOptions,
 ): Promise<Response> {
-  const { stream } = optionsObject("uiResponse options", options, { known: ["stream"] });
-  let messageId: string;
+  const known = ["stream", "messageId"] as const;
+  const { stream, messageId } = optionsObject("uiResponse options", options, { known });
+  if (messageId !== undefined && (typeof messageId !== "string" || messageId === "")) {
+    const found = describeValue(messageId);
+    throw new InvalidArgumentError({ field: "messageId", expected: "a non-empty string", found });
+  }
+  let message: MessageOptions;
   try {
     const { workflowId, runNumber } = await run.describe();
-    messageId = `${workflowId}-${runNumber}`;
+    const mayContinue = messageId !== undefined;
+    message = { stream, messageId: messageId ?? `${workflowId}-${runNumber}`, mayContinue };
   } catch (error) {
     if (error instanceof WorkflowNotFoundError) return new Response(null, { status: 204 });
     throw error;
   }
-  return new Response(bodyOf(run, { stream, messageId }), { headers: HEADERS });
+  return new Response(bodyOf(run, message), { headers: HEADERS });
+}
+
+interface MessageOptions {
+  readonly stream: string;
+  readonly messageId: string;
+  /** True if the client may have earlier parts of this message. */
+  readonly mayContinue: boolean;
 }
 
 /** The message as server-sent events, for as long as the page is there. */
 function bodyOf(
   run: Pick<WorkflowRun, "describe" | "stream">,
-  message: { stream: string; messageId: string },
+  message: MessageOptions,
 ): ReadableStream<Uint8Array> {
   const left = new AbortController();
   const chunks = messageOf(run, { ...message, abortSignal: left.signal });
@@ -92,14 +111,10 @@ async function within<T>(promise: Promise<T>, ms: number): Promise<T | null> {
 /** All chunks of the message, up to the end of the run. */
 async function* messageOf(
   run: Pick<WorkflowRun, "describe" | "stream">,
-  {
-    stream,
-    messageId,
-    abortSignal,
-  }: { stream: string; messageId: string; abortSignal: AbortSignal },
+  { stream, messageId, mayContinue, abortSignal }: MessageOptions & { abortSignal: AbortSignal },
 ): AsyncGenerator<UiChunk, void, undefined> {
   yield { type: "start", messageId };
-  const message = new Message();
+  const message = new Message(mayContinue);
   // Half answers that were void before the page came are not told to it.
   const past: StreamPart<UiChunk>[] = [];
   let from = 0;
@@ -126,11 +141,16 @@ function dropStep(parts: StreamPart<UiChunk>[], step: string): void {
 
 /** Tells a client of new attempts, and nothing that it would stumble over. */
 class Message {
-  /** Calls of tools that the client knows. */
-  readonly #calls = new Set<unknown>();
+  readonly #mayContinue: boolean;
+  /** Tool calls that the client knows, each with the step that wrote its output; null before that. */
+  readonly #calls = new Map<unknown, string | null>();
   /** The step that was begun last, and whether it begins again. */
   #step = "";
   #isAgain = false;
+
+  constructor(mayContinue: boolean) {
+    this.#mayContinue = mayContinue;
+  }
 
   *take(part: StreamPart<UiChunk>): Generator<UiChunk, void, undefined> {
     if (part.type === "reset") {
@@ -140,17 +160,30 @@ class Message {
       return;
     }
     const { chunk, step } = part;
+    if (this.#isAgain && step === this.#step) {
+      // The client keeps everything up to the `start-step` of a step that was reset.
+      this.#isAgain = chunk.type !== "start-step";
+      return;
+    }
     if (chunk.type === "start-step") {
-      const isAgain = this.#isAgain && step === this.#step;
       this.#isAgain = false;
       this.#step = step;
-      // The client keeps the beginning of a step that was reset.
-      if (isAgain) return;
     }
-    const { toolCallId } = chunk;
-    // The first results of a chat may belong to calls of an earlier message.
-    if (chunk.type.startsWith("tool-output-") && !this.#calls.has(toolCallId)) return;
-    if (toolCallId !== undefined) this.#calls.add(toolCallId);
-    yield chunk;
+    if (chunk.type.startsWith("tool-input-")) this.#calls.set(chunk["toolCallId"], null);
+    if (!chunk.type.startsWith("tool-output-") || this.#acceptOutput(chunk, step)) yield chunk;
+  }
+
+  #acceptOutput(
+    { type, toolCallId, preliminary, providerExecuted }: UiChunk,
+    step: string,
+  ): boolean {
+    const writer = this.#calls.get(toolCallId);
+    // The call is from an earlier run. The client has its result already, unless the provider delivers it only now.
+    if (writer === undefined) return this.#mayContinue && providerExecuted === true;
+    if (type !== "tool-output-available" || preliminary === true) return true;
+    // The next model step repeats a tool's output in the form that the model reads.
+    if (writer !== null && writer !== step) return false;
+    this.#calls.set(toolCallId, step);
+    return true;
   }
 }

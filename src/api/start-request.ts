@@ -73,7 +73,9 @@ export interface NewestWorkflows {
 }
 
 /** The client of a node's own workflows. */
-export interface InnerClient extends WorkflowClient, NewestWorkflows {}
+export interface InnerClient extends WorkflowClient, NewestWorkflows {
+  readonly payloadBytesMax: number;
+}
 
 /** The options of a start in a form that does not change when the caller changes the options. */
 export interface StartChoices {

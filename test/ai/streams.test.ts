@@ -6,12 +6,17 @@ import type { ChatState, UIMessage } from "ai";
 import { defineWorkflow, type WorkflowRun } from "raftwork";
 import { durable, uiResponse } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { z } from "zod";
-import { calls, rounds, SDKS, type Sdk, says } from "./support/sdks.ts";
+import { type Content, calls, DRAW, draws, rounds, SDKS, type Sdk, says } from "./support/sdks.ts";
 
 /** A page with one chat, whose messages come from a run. */
-function page({ ai }: Sdk, run: WorkflowRun) {
+function page(sdk: Sdk, run: WorkflowRun) {
+  return client(sdk, () => uiResponse(run, { stream: "answer" }));
+}
+
+/** The SDK's chat client, with `fetch` as its server. */
+function client({ ai }: Sdk, fetch: typeof globalThis.fetch) {
   const texts: string[] = [];
   const state: ChatState<UIMessage> = {
     status: "ready",
@@ -30,9 +35,7 @@ function page({ ai }: Sdk, run: WorkflowRun) {
     snapshot: (value) => structuredClone(value),
   };
   class Chat extends ai.AbstractChat<UIMessage> {}
-  const transport = new ai.DefaultChatTransport({
-    fetch: () => uiResponse(run, { stream: "answer" }),
-  });
+  const transport = new ai.DefaultChatTransport({ fetch });
   const chat = new Chat({ id: "chat", state, transport });
   return { chat, state, texts };
 }
@@ -136,6 +139,111 @@ describe.each(SDKS)("$name", (sdk) => {
     }
     expect(tries).toBe(3);
   });
+
+  /** The workflow and the routes of the guide. */
+  async function chatServer(model: ReturnType<typeof mock>) {
+    const workflow = defineWorkflow(
+      { name: "chat", version: 1 },
+      async (ctx, messages: UIMessage[]) => {
+        const agent = durable(ctx);
+        await ai.generateText({
+          model: agent.model(model, { stream: "answer" }),
+          tools: agent.tools({
+            locate: ai.tool({ inputSchema: z.object({}) }),
+            draw: { ...(DRAW as object), supportsDeferredResults: true } as never,
+          }),
+          messages: await ai.convertToModelMessages(messages),
+        });
+      },
+    );
+    const runtime = await TestRuntime.open({ workflows: [workflow], stepGrace: "10ms" });
+    onTestFinished(() => runtime.close());
+    const fetch: typeof globalThis.fetch = async (_url, init) => {
+      if (init?.method === "POST") {
+        const { id, messages } = JSON.parse(init.body as string) as {
+          id: string;
+          messages: UIMessage[];
+        };
+        const run = await runtime.startWorkflow(workflow, messages, { attributes: { chat: id } });
+        const last = messages.at(-1);
+        return uiResponse(run, {
+          stream: "answer",
+          messageId: last?.role === "assistant" ? last.id : undefined,
+        });
+      }
+      const [newest] = (await runtime.listRuns({ attributes: { chat: "chat" } }, { limit: 1 }))
+        .runs;
+      if (newest?.status !== "running") return new Response(null, { status: 204 });
+      return uiResponse(runtime.getRun(newest.workflowId), { stream: "answer" });
+    };
+    return { runtime, fetch };
+  }
+
+  test("each question of a chat gets its own answer, and a reloaded page resumes the newest", async () => {
+    const [asked, answered] = [gate(), gate()];
+    const model = mock(async ({ prompt }) => {
+      if (prompt.length > 2) {
+        asked.open();
+        await answered.opened;
+      }
+      return says(`answer ${prompt.length}`);
+    });
+    const { runtime, fetch } = await chatServer(model);
+    const { chat, state } = client(sdk, fetch);
+    await chat.sendMessage();
+    await runtime.sleep("1s");
+    const second = chat.sendMessage({ text: "and?" });
+    await asked.opened;
+    const reloaded = client(sdk, (...request) => fetch(...request).finally(answered.open));
+    await Promise.all([second, reloaded.chat.resumeStream()]);
+    expect(state.messages.map(textOf)).toEqual(["?", "answer 1", "and?", "answer 3"]);
+    expect(reloaded.state.messages.map(textOf)).toEqual(["?", "answer 3"]);
+    expect((await fetch("/api/chat/chat/stream")).status).toBe(204);
+  });
+
+  test("after a tool that the browser answers, the same message continues", async () => {
+    const [drawing, drawn] = draws("map") as [Content, Content];
+    const model = mock((call) =>
+      rounds(call) === 0 ? [drawing, calls("locate", {})] : [drawn, ...says("Rome")],
+    );
+    const { chat, state } = client(sdk, (await chatServer(model)).fetch);
+    await chat.sendMessage();
+    await chat.addToolOutput({ tool: "locate", toolCallId: "call_0", output: "Italy" });
+    await chat.sendMessage();
+    expect(state.error).toBeUndefined();
+    expect(state.messages).toHaveLength(2);
+    expect(state.messages[1]?.parts).toMatchObject([
+      { type: "step-start" },
+      { type: "tool-draw", output: { image: "map" } },
+      { type: "tool-locate", output: "Italy" },
+      { type: "step-start" },
+      { type: "text", text: "Rome" },
+    ]);
+  });
+
+  test("a tool whose output cannot be shown runs once, and the page gets what the model reads", async () => {
+    const count = ai.tool({
+      inputSchema: z.object({}),
+      execute: () => 3n,
+      toModelOutput: ({ output }) => ({ type: "text", value: String(output) }),
+    });
+    const model = mock((call) => (rounds(call) === 0 ? [calls("count", {})] : says("three")));
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      const agent = durable(ctx);
+      const own = agent.model(model, { stream: "answer" });
+      await ai.generateText({
+        model: own,
+        tools: agent.tools({ count }),
+        prompt: "?",
+        stopWhen: ai.isStepCount(2),
+      });
+    });
+    await using runtime = await TestRuntime.open({ workflows: [workflow] });
+    const { chat, state } = page(sdk, await runtime.startWorkflow(workflow));
+    await chat.resumeStream();
+    expect(state.messages[1]?.parts[1]).toMatchObject({ type: "tool-count", output: "3" });
+    expect(runtime.executions("count")).toBe(1);
+  });
 });
 
 test("without a run there is nothing to show, and a failed one says no more than that", async () => {
@@ -149,6 +257,10 @@ test("without a run there is nothing to show, and a failed one says no more than
   await run.waitForCompletion().catch(() => {});
   const failed = await uiResponse(run, { stream: "answer" });
   expect(failed.headers.get("x-vercel-ai-ui-message-stream")).toBe("v1");
+  expect(failed.headers.get("cache-control")).toBe("no-cache, no-transform");
+  await expect(uiResponse(run, { stream: "answer", messageId: "" })).rejects.toThrow(
+    "Expected messageId to be a non-empty string",
+  );
   expect(await failed.text()).toBe(
     [
       '{"type":"start","messageId":"chat-1"}',
@@ -185,4 +297,31 @@ test("a page that leaves ends the reading, and not the run", async () => {
   expect(signals.map((signal) => signal?.aborted)).toEqual(signals.map(() => true));
   await run.signal("go", 1);
   expect(await run.waitForCompletion()).toBe(1);
+});
+
+test("a tool that yields large values in a loop does not fill the stream", async () => {
+  const [{ ai, mock }] = SDKS as readonly [Sdk];
+  const write = ai.tool({
+    inputSchema: z.object({}),
+    execute: async function* () {
+      for (let count = 0; count < 1000; count += 1) yield "x".repeat(100_000);
+      yield "done";
+    },
+  });
+  const model = mock(() => [calls("write", {})]);
+  const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+    const agent = durable(ctx);
+    await ai.generateText({
+      model: agent.model(model, { stream: "answer" }),
+      tools: agent.tools({ write }),
+      prompt: "?",
+    });
+  });
+  await using runtime = await TestRuntime.open({ workflows: [workflow] });
+  const text = await (
+    await uiResponse(await runtime.startWorkflow(workflow), { stream: "answer" })
+  ).text();
+  expect(text).toContain('"preliminary":true');
+  expect(text).toContain('"output":"done","toolCallId"');
+  expect(text.length).toBeLessThan(10_000_000);
 });

@@ -5,7 +5,7 @@ import * as ai6 from "ai-6";
 import { MockLanguageModelV3 } from "ai-6/test";
 import { some } from "../../support/suite.ts";
 
-type Content = Readonly<Record<string, unknown>> & { readonly type: string };
+export type Content = Readonly<Record<string, unknown>> & { readonly type: string };
 /** What a mock model is called with, as far as tests look at it. */
 export interface MockCall {
   readonly prompt: readonly { readonly role: string; readonly content: unknown }[];
@@ -63,16 +63,50 @@ function methods(answer: Answer): ConstructorParameters<typeof MockLanguageModel
   return { doGenerate: generate, doStream: stream } as never;
 }
 
-/** A text comes letter by letter. */
+/** Streams text and reasoning letter by letter, and a tool's input in one piece. Other parts pass unchanged. */
 function streamed(part: Content, at: number): Content[] {
-  if (part.type !== "text") return [part];
+  const { type, text, input, toolCallId, ...fields } = part;
+  if (type === "tool-call") {
+    return [
+      { ...fields, type: "tool-input-start", id: toolCallId },
+      { type: "tool-input-delta", id: toolCallId, delta: input },
+      { type: "tool-input-end", id: toolCallId },
+      part,
+    ];
+  }
+  if (type !== "text" && type !== "reasoning") return [part];
   const id = String(at);
-  const letters = Array.from(String(part["text"]));
   return [
-    { type: "text-start", id },
-    ...letters.map((delta) => ({ type: "text-delta", id, delta })),
-    { type: "text-end", id },
+    { type: `${type}-start`, id },
+    ...Array.from(String(text), (delta) => ({ type: `${type}-delta`, id, delta })),
+    { type: `${type}-end`, id, ...fields },
   ];
+}
+
+/** A generated file in the form of this version. */
+export function file({ name }: Sdk, data: string | Uint8Array, type = "file"): Content {
+  return { type, mediaType: "image/png", data: name === "ai 7" ? { type: "data", data } : data };
+}
+
+/** A tool that the provider runs. */
+export const DRAW = {
+  type: "provider",
+  id: "mock.draw",
+  args: {},
+  isProviderExecuted: true,
+  inputSchema: ai7.jsonSchema({ type: "object" }),
+} as never;
+
+/** A call of `DRAW` with its results; all but the last are previews. */
+export function draws(...images: string[]): Content[] {
+  const results = images.map((image, at) => ({
+    type: "tool-result",
+    toolCallId: "drawing",
+    toolName: "draw",
+    result: { image },
+    ...(at < images.length - 1 && { preliminary: true }),
+  }));
+  return [{ ...calls("draw", {}, "drawing"), providerExecuted: true }, ...results];
 }
 
 export function says(text: string): Content[] {
