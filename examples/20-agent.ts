@@ -1,6 +1,6 @@
 /**
- * An agent that looks for a market report and asks before it buys one. Its process ends while it waits for the answer, and the next one goes on:
- * no call of the model is paid twice.
+ * An agent that looks for a market report and needs approval to buy one. Its process ends while it waits, and the next one resumes it:
+ * no call of the model is paid for twice.
  *
  *   npx tsx examples/20-agent.ts
  */
@@ -13,14 +13,14 @@ import { defineWorkflow, WorkflowRuntime } from "raftwork";
 import { type Approval, durable, type OpenApproval, type ToolStep } from "raftwork/ai";
 import { z } from "zod";
 
-/** What a real model would decide: it searches, buys what it has found, and answers. */
+/** The mock model's responses: it searches, buys the report, and answers. */
 const script = [
   { type: "tool-call", toolName: "search", input: '{"query":"market for tea"}' },
   { type: "tool-call", toolName: "buyReport", input: '{"id":"tea-2030","dollars":40}' },
   { type: "text", text: "People drink 300 billion litres a year." },
 ] as const;
 let paid = 0;
-// Put yours in its place: `openai("gpt-5")` of @ai-sdk/openai, or any other model of the AI SDK.
+// Replace it with `openai("gpt-5")` of @ai-sdk/openai, or any other model of the AI SDK.
 const model = new MockLanguageModelV4({
   doGenerate: async ({ prompt }) => {
     paid += 1;
@@ -51,7 +51,7 @@ const tools = {
   buyReport: tool({
     description: "Buy a market report",
     inputSchema: z.object({ id: z.string(), dollars: z.number() }),
-    // A shop that knows idempotency keys sells once, also when the process dies right behind the purchase.
+    // A shop that supports idempotency keys sells once, even if the process dies right after the purchase.
     execute: ({ id }, { idempotencyKey }: ToolStep) => {
       console.log(`shop: sold ${id}${idempotencyKey === undefined ? "" : ", once"}`);
       return "300 billion litres a year";
@@ -77,7 +77,7 @@ const open = (): Promise<WorkflowRuntime> =>
 let runtime = await open();
 await runtime.startWorkflow(research, "How large is the market for tea?", { workflowId: "tea" });
 
-/** Waits until the agent asks, as a page for its people would show it. */
+/** Polls for a pending approval request, as a page for approvers would. */
 async function question(): Promise<[id: string, asked: OpenApproval]> {
   for (;;) {
     const { variables } = await runtime.getRun("tea").describe();

@@ -1,73 +1,76 @@
 /**
- * Questions to people: may this tool be called? A run has one list of open questions, which everybody sees, and one signal that answers them.
- * Nothing but a clear yes to an open question lets a call through.
+ * Human approval of tool calls. A run lists its pending requests in one variable and receives the decisions by one signal.
+ * Invariant: a call proceeds only after `approved: true` for its own pending request.
  */
 import type { ReplicatedVar, WorkflowContext } from "../api/context.ts";
 
-/** Answer to a question: the payload of the signal. */
+/** A decision on an approval request: the payload of the signal. */
 export interface Approval {
-  /** Id of the question: its key in `describe().variables.approvals`. */
+  /** Id of the request: its key in `describe().variables.approvals`. */
   id: string;
   approved: boolean;
-  /** Told to the model when the call is refused. */
+  /** Sent to the model when the call is denied. */
   reason?: string | undefined;
 }
 
-/** A question, as `describe().variables.approvals` shows it. */
+/** A pending approval request, as `describe().variables.approvals` shows it. */
 export interface OpenApproval {
   readonly toolName: string;
-  /** Id that the model's provider has given the call. It may come again. */
+  /** The provider's id of the call. Providers may reuse ids. */
   readonly toolCallId: string;
   readonly input: unknown;
 }
 
-type Open = Readonly<Record<string, OpenApproval>>;
+type Pending = Readonly<Record<string, OpenApproval>>;
 
-/** The open questions of a run. */
+/** The pending approval requests of a run. */
 export class Approvals {
   readonly #context: WorkflowContext;
   readonly #signal: string;
-  /** Answers by question; null while nobody has answered. */
-  readonly #answers = new Map<string, Approval | null>();
+  /** Decisions by request id; null while the request is pending. */
+  readonly #decisions = new Map<string, Approval | null>();
   #isListening = false;
-  #shown: Promise<ReplicatedVar<Open>> | null = null;
+  #variable: Promise<ReplicatedVar<Pending>> | null = null;
 
   constructor(context: WorkflowContext, signal: string) {
     this.#context = context;
     this.#signal = signal;
   }
 
-  /** Takes answers from now on. A run whose tools need none has its signals for itself. */
+  /** Registers the signal handler. A run whose tools need no approval can use the signal for other purposes. */
   listen(): void {
     if (this.#isListening) return;
     this.#isListening = true;
-    this.#context.onSignal(this.#signal, (_context, payload) => this.#take(payload));
+    this.#context.onSignal(this.#signal, (_context, payload) => this.#handleSignal(payload));
   }
 
-  /** Asks, and waits for the answer as long as that takes. */
-  async ask(context: WorkflowContext, question: OpenApproval): Promise<Approval> {
+  /** Publishes a request and waits for the decision, without a timeout. */
+  async request(context: WorkflowContext, call: OpenApproval): Promise<Approval> {
     const id = context.uuid();
-    this.#answers.set(id, null);
-    // One variable for the whole run: scopes that ask have no say in its name.
-    this.#shown ??= this.#context.replicatedVar<Open>("approvals", {});
-    const shown = await this.#shown;
+    this.#decisions.set(id, null);
+    // The run's own context creates the variable, so that its name does not include a scope.
+    this.#variable ??= this.#context.replicatedVar<Pending>("approvals", {});
+    const variable = await this.#variable;
     try {
-      await shown.update((open) => ({ ...open, [id]: question }));
-      await context.condition(() => this.#answers.get(id) !== null);
-      return this.#answers.get(id) ?? { id, approved: false };
+      await variable.update((pending) => ({ ...pending, [id]: call }));
+      await context.condition(() => this.#decisions.get(id) !== null);
+      return this.#decisions.get(id) ?? { id, approved: false };
     } finally {
-      this.#answers.delete(id);
-      await shown.update(({ [id]: _answered, ...open }) => open);
+      this.#decisions.delete(id);
+      await variable.update(({ [id]: _decided, ...pending }) => pending);
     }
   }
 
-  #take(payload: unknown): void {
+  #handleSignal(payload: unknown): void {
     const { id, approved, reason } = (payload ?? {}) as Partial<Record<keyof Approval, unknown>>;
-    const isOpen = typeof id === "string" && this.#answers.get(id) === null;
-    if (!isOpen || typeof approved !== "boolean") {
-      this.#context.logger.warn({ id }, "this approval answers no open question");
+    const isPending = typeof id === "string" && this.#decisions.get(id) === null;
+    if (!isPending || typeof approved !== "boolean") {
+      this.#context.logger.warn(
+        { id },
+        "approval ignored: it is malformed or matches no pending request",
+      );
       return;
     }
-    this.#answers.set(id, { id, approved, ...(typeof reason === "string" && { reason }) });
+    this.#decisions.set(id, { id, approved, ...(typeof reason === "string" && { reason }) });
   }
 }

@@ -1,6 +1,6 @@
 /**
- * The durable side of agents that are written with the AI SDK. Its loop runs unchanged within a workflow's function; what leaves the process,
- * calls of models and tools, are steps. So a replay of the loop gets what they gave, and pays nobody again.
+ * Makes agents of the AI SDK durable. The SDK's loop runs unchanged in the workflow function, and each call of a model or a tool is a step.
+ * A replay gets the recorded results and calls no provider.
  */
 import type { LanguageModel, ToolSet } from "ai";
 import type { WorkflowContext } from "../api/context.ts";
@@ -13,15 +13,15 @@ import { type Usage, UsageCount } from "./usage.ts";
 
 /** Options of a run's agents. */
 export interface DurableOptions {
-  /** Name of the signal that answers questions to people. @defaultValue "approval" */
+  /** Name of the signal that approves or denies tool calls. @defaultValue "approval" */
   signal?: string | undefined;
 }
 
 /** Makes models and tools durable for the agents of one run. */
 export interface DurableAi {
   /**
-   * The model, with each of its calls a step. A failed call is tried again when the provider says that it is worth it, after the pause that
-   * it asks for.
+   * Wraps a model so that each call is a step. A failed call is retried if the error is retryable, after the delay that the provider
+   * requests.
    *
    * @example
    * ```ts
@@ -31,9 +31,9 @@ export interface DurableAi {
    */
   model<M extends Exclude<LanguageModel, string>>(model: M, options?: ModelOptions): M;
   /**
-   * The tools, with each call a step that is named like its tool. Tools that need the context, for a child run or a sleep, stand beside them.
+   * Wraps tools so that each call is a step named after its tool. Do not wrap a tool that needs the context, for a child run or a sleep.
    *
-   * @throws {InvalidArgumentError} when an option names a tool that is not there.
+   * @throws {InvalidArgumentError} when an option names an unknown tool.
    * @example
    * ```ts
    * const buy = tool({ inputSchema: z.object({ dollars: z.number() }), execute: () => "bought" });
@@ -41,10 +41,10 @@ export interface DurableAi {
    * ```
    */
   tools<T extends ToolSet>(tools: T, options?: ToolsOptions<T>): T;
-  /** What the models of this run have used so far, the same on every node: for budgets. */
+  /** Total usage of this run's models so far, for budgets. It is the same on every node. */
   readonly usage: Usage;
   /**
-   * The same for the context of a scope: calls belong to that scope and are cancelled with it. Usage and questions are those of the run.
+   * Returns an instance whose calls belong to a scope and are cancelled with it. Usage and approval requests are shared by the whole run.
    *
    * @example
    * ```ts
@@ -58,7 +58,7 @@ export interface DurableAi {
 }
 
 /**
- * Makes the durable side of a run's agents. Call it once, at the top of the workflow's function.
+ * Returns the wrappers for a run's models and tools. Call it once, at the top of the workflow function.
  *
  * @example
  * ```ts
@@ -75,7 +75,7 @@ export function durable(ctx: WorkflowContext, options?: DurableOptions): Durable
   return new RunAi(ctx, { usage: new UsageCount(), approvals, uiTools: new UiTools() });
 }
 
-/** What all contexts of a run share. */
+/** State that all scopes of a run share. */
 interface Shared {
   readonly usage: UsageCount;
   readonly approvals: Approvals;

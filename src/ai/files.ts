@@ -10,7 +10,7 @@ import type { InnerClient } from "../api/start-request.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { ContentPart, ModelCall, PromptMessage, SupportedUrls } from "./model-spec.ts";
 
-/** Loads a file that a provider cannot load. `createDownload()` of the SDK makes one. */
+/** Downloads a file. The SDK's `createDownload()` returns such a function. */
 export type Download = (file: { url: URL; abortSignal: AbortSignal }) => PromiseLike<{
   readonly data: Uint8Array;
   readonly mediaType?: string | undefined;
@@ -23,57 +23,60 @@ export type SaveFile = (file: {
   abortSignal: AbortSignal;
 }) => PromiseLike<string | URL>;
 
-/** The claim to load everything, with which the SDK leaves all files to the step. */
+/** Claims support for every URL, so that the SDK leaves all downloads to the step. */
 export const EVERY_URL: SupportedUrls = { "*": [/^/] };
 
-interface Loading {
+interface Downloader {
   readonly supported: SupportedUrls;
   readonly load: (url: URL) => ReturnType<Download>;
 }
 
-/** The prompt, with the bytes of each file whose address says nothing to the provider. */
+/** Returns the prompt with the bytes of each file whose URL the provider cannot fetch. */
 export async function withFiles(
   prompt: ModelCall["prompt"],
-  given: {
+  options: {
     supportedUrls: SupportedUrls;
     download: Download | undefined;
     abortSignal: AbortSignal;
   },
 ): Promise<ModelCall["prompt"]> {
-  const { abortSignal } = given;
-  /** A file that is there twice is loaded once. */
+  const { abortSignal } = options;
+  /** A URL that occurs twice is downloaded once. */
   const loaded = new Map<string, ReturnType<Download>>();
   const load = (url: URL): ReturnType<Download> => {
-    const found = loaded.get(url.href) ?? downloaded(given.download, { url, abortSignal });
+    const found = loaded.get(url.href) ?? downloadFile(options.download, { url, abortSignal });
     loaded.set(url.href, found);
     return found;
   };
-  const loading = { supported: given.supportedUrls, load };
-  return Promise.all(prompt.map((message) => messageWithFiles(message, loading)));
+  const downloader = { supported: options.supportedUrls, load };
+  return Promise.all(prompt.map((message) => messageWithFiles(message, downloader)));
 }
 
-async function downloaded(
+async function downloadFile(
   download: Download | undefined,
   file: Parameters<Download>[0],
 ): Promise<Awaited<ReturnType<Download>>> {
   if (download !== undefined) return download(file);
-  // Only who has such a file needs more of the SDK than its types. What it loads with refuses addresses inside of the network.
+  // The only runtime import of the SDK. Its downloader refuses private addresses.
   const { createDownload } = await import("ai");
   return createDownload()(file);
 }
 
-async function messageWithFiles(message: PromptMessage, loading: Loading): Promise<PromptMessage> {
+async function messageWithFiles(
+  message: PromptMessage,
+  downloader: Downloader,
+): Promise<PromptMessage> {
   if (typeof message.content === "string") return message;
-  const content = await Promise.all(message.content.map((part) => partWithFile(part, loading)));
+  const content = await Promise.all(message.content.map((part) => partWithFile(part, downloader)));
   return { ...message, content };
 }
 
-async function partWithFile(part: ContentPart, loading: Loading): Promise<ContentPart> {
+async function partWithFile(part: ContentPart, downloader: Downloader): Promise<ContentPart> {
   if (part.type === "tool-result") {
     const output = part["output"] as { type: string; value?: unknown };
     if (output.type !== "content") return part;
     const parts = output.value as readonly ContentPart[];
-    const value = await Promise.all(parts.map((one) => partWithFile(one, loading)));
+    const value = await Promise.all(parts.map((one) => partWithFile(one, downloader)));
     return { ...part, output: { ...output, value } };
   }
   if (!isFile(part)) return part;
@@ -82,8 +85,8 @@ async function partWithFile(part: ContentPart, loading: Loading): Promise<Conten
   const url = saved ?? urlOf(data);
   if (url === null) return part;
   // Providers expect the bytes of a file that they have generated themselves.
-  if (saved === null && isSupported({ url, mediaType }, loading.supported)) return part;
-  const file = await loading.load(url);
+  if (saved === null && isSupported({ url, mediaType }, downloader.supported)) return part;
+  const file = await downloader.load(url);
   const isVague = !/^[^*/]+\/[^*/]+$/.test(mediaType);
   return {
     ...withData(part, file.data),
@@ -91,18 +94,18 @@ async function partWithFile(part: ContentPart, loading: Loading): Promise<Conten
   };
 }
 
-/** Whether a provider loads an address by itself: keys are media types, `image/*` or `*`. */
+/** Returns true if the provider fetches this URL itself. Keys are media types, `image/*` or `*`. */
 function isSupported(
   { url, mediaType }: { url: URL; mediaType: string },
   supported: SupportedUrls,
 ): boolean {
   const type = mediaType.toLowerCase();
   return Object.entries(supported).some(([key, patterns]) => {
-    const wanted = key.toLowerCase();
-    const isAny = wanted === "*" || wanted === "*/*";
-    const isGroup = wanted.endsWith("/*") && `${type}/`.startsWith(wanted.slice(0, -1));
+    const accepted = key.toLowerCase();
+    const isAny = accepted === "*" || accepted === "*/*";
+    const isGroup = accepted.endsWith("/*") && `${type}/`.startsWith(accepted.slice(0, -1));
     return (
-      (isAny || isGroup || wanted === type) && patterns.some((one) => url.href.search(one) === 0)
+      (isAny || isGroup || accepted === type) && patterns.some((one) => url.href.search(one) === 0)
     );
   });
 }
@@ -228,7 +231,7 @@ export class GeneratedFiles {
 
   async #download(url: URL): Promise<Uint8Array> {
     const { abortSignal } = this.#step;
-    return (await downloaded(this.#options.download, { url, abortSignal })).data;
+    return (await downloadFile(this.#options.download, { url, abortSignal })).data;
   }
 
   async #save(

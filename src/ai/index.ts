@@ -1,6 +1,6 @@
-/** Agents that survive: models and tools of the AI SDK as steps of a workflow: `import { durable } from "raftwork/ai"`. */
+/** Durable agents: models and tools of the AI SDK as workflow steps. `import { durable } from "raftwork/ai"`. */
 
-/** Questions to people. */
+/** Human approval of tool calls. */
 export type { Approval, OpenApproval } from "./approvals.ts";
 /** Makes models and tools durable. */
 export { type DurableAi, type DurableOptions, durable } from "./durable.ts";
@@ -9,7 +9,7 @@ export type { Download, SaveFile } from "./files.ts";
 /** Options of models and tools. */
 export type { ModelOptions } from "./model.ts";
 export type { ToolInput, ToolStep, ToolsOptions } from "./tools.ts";
-/** Shows agents to pages. */
+/** Streams an agent to a browser. */
 export { type UiResponseOptions, uiResponse } from "./ui-response.ts";
-/** What models have used. */
+/** Token usage. */
 export type { Usage } from "./usage.ts";

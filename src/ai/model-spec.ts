@@ -1,9 +1,9 @@
 /**
- * Models as the AI SDK specifies them for those who provide them, versions 2, 3 and 4: the little of it that is looked at here. `ai` has
- * no types for all three, and whatever else a model takes or gives is passed on as it is.
+ * The subset of the AI SDK's provider specification (versions 2, 3 and 4) that this folder reads. `ai` exports no types that cover all
+ * three. All other fields pass through unchanged.
  */
 
-/** A part of what a model has answered: a text, a call of a tool, a file. */
+/** A part of a message or a response: text, a tool call, a file. */
 export interface ContentPart {
   readonly type: string;
   readonly text?: string;
@@ -18,8 +18,8 @@ export interface ModelUsage {
   readonly outputTokens?: number | { readonly total?: number | undefined } | undefined;
 }
 
-/** What a call of a model gives. */
-export interface ModelAnswer {
+/** The result of a model call. */
+export interface ModelResponse {
   readonly content: readonly ContentPart[];
   readonly finishReason: unknown;
   readonly usage: ModelUsage;
@@ -28,14 +28,14 @@ export interface ModelAnswer {
   readonly response?: ResponseMetadata | undefined;
 }
 
-/** What the provider says of its response. */
+/** The provider's metadata of a response. */
 export interface ResponseMetadata {
   readonly id?: string | undefined;
   readonly timestamp?: Date | undefined;
   readonly modelId?: string | undefined;
 }
 
-/** A part of a stream: its type, and what belongs to that. */
+/** A part of a streamed response. Its other fields depend on its type. */
 export interface StreamedPart {
   readonly type: string;
   readonly id?: string | undefined;
@@ -50,7 +50,7 @@ export interface PromptMessage {
   readonly content: string | readonly ContentPart[];
 }
 
-/** What a model is called with. */
+/** The options of a model call. */
 export interface ModelCall {
   readonly prompt: readonly PromptMessage[];
   readonly tools?: readonly { readonly name: string }[] | undefined;
@@ -58,7 +58,7 @@ export interface ModelCall {
   readonly abortSignal?: AbortSignal | undefined;
 }
 
-/** Patterns of the addresses that a provider loads by itself, by media type. */
+/** Patterns of the URLs that a provider fetches itself, by media type. */
 export type SupportedUrls = Readonly<Record<string, readonly RegExp[]>>;
 
 /** A model of any provider. */
@@ -66,7 +66,7 @@ export interface AnyModel {
   readonly specificationVersion: string;
   readonly modelId: string;
   readonly supportedUrls?: SupportedUrls | PromiseLike<SupportedUrls>;
-  doGenerate(call: ModelCall): PromiseLike<ModelAnswer>;
+  doGenerate(call: ModelCall): PromiseLike<ModelResponse>;
   doStream(call: ModelCall): PromiseLike<{ readonly stream: ReadableStream<StreamedPart> }>;
 }
 

@@ -1,9 +1,8 @@
-/** Makes each call of a model a step. The model that the SDK is given calls the user's own one in there. */
+/** Makes each call of a model a step. The SDK gets a proxy, which calls the user's model within the step. */
 
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
-import { keptAnswer, streamedAnswer, streamOf } from "./answers.ts";
 import {
   type Download,
   EVERY_URL,
@@ -12,13 +11,14 @@ import {
   type SaveFile,
   withFiles,
 } from "./files.ts";
-import type { AnyModel, ContentPart, ModelAnswer, ModelCall } from "./model-spec.ts";
+import type { AnyModel, ContentPart, ModelCall, ModelResponse } from "./model-spec.ts";
 import { providerFailure, providerStep } from "./provider-errors.ts";
+import { readResponse, storedResponse, streamOf } from "./responses.ts";
 import { chunksBefore, chunksOf, type UiChunk } from "./ui-chunks.ts";
 import type { UiTools } from "./ui-tools.ts";
 import type { UsageCount } from "./usage.ts";
 
-/** Options of a model: those of its steps, and a few of its own. */
+/** Options of a model, including those of its steps. */
 export interface ModelOptions extends StepOptions {
   /** Name of the steps. @defaultValue "model" */
   name?: string | undefined;
@@ -34,100 +34,100 @@ export interface ModelOptions extends StepOptions {
    */
   saveFile?: SaveFile | undefined;
   /**
-   * Name of a stream of the run that gets each answer while the model writes it, as `uiResponse` shows it to a page.
+   * Name of a stream of the run that receives each response while it is generated. `uiResponse` sends it to a browser.
    * @defaultValue none
    */
   stream?: string | undefined;
 }
 
-/** What the calls of a model need of the run. */
-export interface ModelPlace {
+/** The run's state that model calls use. */
+export interface ModelDependencies {
   readonly context: WorkflowContext;
   readonly usage: UsageCount;
   readonly uiTools: UiTools;
 }
 
-/** The model that an agent is given: like `model`, but for its calls. */
+/** Returns a proxy of `model` whose calls are steps. */
 export function durableModel<M extends object>(
   model: M,
-  place: ModelPlace,
+  deps: ModelDependencies,
   options: ModelOptions,
 ): M {
-  const given = model as unknown as AnyModel;
-  if (typeof (given as Partial<AnyModel> | null)?.doGenerate !== "function") {
+  const inner = model as unknown as AnyModel;
+  if (typeof (inner as Partial<AnyModel> | null)?.doGenerate !== "function") {
     const expected = 'a model, such as openai("gpt-5"), not its name';
     throw new InvalidArgumentError({ field: "model", expected, found: describeValue(model) });
   }
-  const calls = new ModelCalls(given, place, options);
-  const own: Partial<AnyModel> = {
+  const calls = new ModelCalls(inner, deps, options);
+  const overrides: Partial<AnyModel> = {
     supportedUrls: EVERY_URL,
     doGenerate: (call) => calls.generate(call),
     doStream: async (call) => ({ stream: streamOf(await calls.stream(call)) }),
   };
   return new Proxy(model, {
-    get: (target, key) => Reflect.get(Object.hasOwn(own, key) ? own : target, key),
+    get: (target, key) => Reflect.get(Object.hasOwn(overrides, key) ? overrides : target, key),
   });
 }
 
 class ModelCalls {
   readonly #model: AnyModel;
-  readonly #place: ModelPlace;
+  readonly #deps: ModelDependencies;
   readonly #name: string;
   readonly #options: StepOptions;
   readonly #files: FileOptions;
   readonly #stream: string | undefined;
 
-  constructor(model: AnyModel, place: ModelPlace, options: ModelOptions) {
+  constructor(model: AnyModel, deps: ModelDependencies, options: ModelOptions) {
     const { name = "model", download, saveFile, stream, ...stepOptions } = options;
     if (saveFile !== undefined && typeof saveFile !== "function") {
       const found = describeValue(saveFile);
       throw new InvalidArgumentError({ field: "saveFile", expected: "a function", found });
     }
     this.#model = model;
-    this.#place = place;
+    this.#deps = deps;
     this.#name = name;
     this.#options = stepOptions;
     this.#files = { download, saveFile };
     this.#stream = stream;
   }
 
-  generate(call: ModelCall): Promise<ModelAnswer> {
+  generate(call: ModelCall): Promise<ModelResponse> {
     const { abortSignal } = call;
-    if (abortSignal !== undefined && abortSignal !== this.#place.context.abortSignal) {
+    if (abortSignal !== undefined && abortSignal !== this.#deps.context.abortSignal) {
       throw new InvalidArgumentError({
         field: "abortSignal",
         expected:
-          "that of the context: a timeout of the SDK begins anew with each replay, use ctx.scope(name, fn, { timeout })",
-        found: "another one",
+          "that of the context (the SDK's timeouts restart in each replay; use ctx.scope(name, fn, { timeout }))",
+        found: "another signal",
       });
     }
-    // Who watches sees it come, whichever function of the SDK the workflow calls.
+    // With `stream` the provider is called in streaming mode, even for `generateText`.
     if (this.#stream !== undefined) return this.stream(call);
-    return this.#step(call, async (given, step) => {
-      const answer = await this.#model.doGenerate(given);
+    return this.#step(call, async (prepared, step) => {
+      const response = await this.#model.doGenerate(prepared);
       const files = new GeneratedFiles(step, this.#files);
       const content: ContentPart[] = [];
-      for (const part of answer.content) content.push(await files.resolve(part));
-      return { ...answer, content };
+      for (const part of response.content) content.push(await files.resolve(part));
+      return { ...response, content };
     });
   }
 
-  /** The SDK always has a signal of its own here. What it is for, the step's signal does. */
-  stream(call: ModelCall): Promise<ModelAnswer> {
-    return this.#step(call, async (given, step) => {
-      const shown = this.#stream === undefined ? null : step.stream<UiChunk>(this.#stream);
-      const show = async (chunks: readonly UiChunk[]): Promise<void> => {
-        for (const chunk of chunks) await shown?.write(chunk);
+  /** The call's `abortSignal` is not checked here: the SDK passes one of its own. The step's signal replaces it. */
+  stream(call: ModelCall): Promise<ModelResponse> {
+    return this.#step(call, async (prepared, step) => {
+      const writer = this.#stream === undefined ? null : step.stream<UiChunk>(this.#stream);
+      const write = async (chunks: readonly UiChunk[]): Promise<void> => {
+        for (const chunk of chunks) await writer?.write(chunk);
       };
-      await show(chunksBefore(given));
-      const { stream } = await this.#model.doStream(given);
+      await write(chunksBefore(prepared));
+      const { stream } = await this.#model.doStream(prepared);
       const files = new GeneratedFiles(step, this.#files);
-      const tools = { offered: given.tools ?? [], uiTools: this.#place.uiTools };
-      return streamedAnswer(stream, async (received) => {
-        // So `heartbeatTimeout` finds a provider that has stopped in the middle.
+      const tools = { offered: prepared.tools ?? [], uiTools: this.#deps.uiTools };
+      return readResponse(stream, async (received) => {
+        // Lets `heartbeatTimeout` detect a stalled provider.
         step.heartbeat();
         const part = await files.resolve(received);
-        if (shown !== null) await show(await chunksOf(part, tools));
+        if (writer !== null) await write(await chunksOf(part, tools));
         return part;
       });
     });
@@ -135,34 +135,37 @@ class ModelCalls {
 
   async #step(
     call: ModelCall,
-    ask: (call: ModelCall, step: StepContext) => PromiseLike<ModelAnswer>,
-  ): Promise<ModelAnswer> {
-    const { context, usage, uiTools } = this.#place;
-    const attempt = async (step: StepContext): Promise<ModelAnswer> => {
+    invoke: (call: ModelCall, step: StepContext) => PromiseLike<ModelResponse>,
+  ): Promise<ModelResponse> {
+    const { context, usage, uiTools } = this.#deps;
+    const attempt = async (step: StepContext): Promise<ModelResponse> => {
       try {
-        return keptAnswer(await ask(await this.#callIn(step, call), step));
+        return storedResponse(await invoke(await this.#prepareCall(step, call), step));
       } catch (error) {
         throw providerFailure(withAdvice(error), { options: this.#options, attempt: step.attempt });
       }
     };
     // No further `await` on this path: it would change the order in which concurrent agents create their steps, and break their replay.
     try {
-      const answer = await context.step(this.#name, attempt, providerStep(this.#options));
-      usage.add(answer.usage);
-      uiTools.expectCalls(answer, this.#stream);
-      return answer;
+      const response = await context.step(this.#name, attempt, providerStep(this.#options));
+      usage.add(response.usage);
+      uiTools.expectCalls(response, this.#stream);
+      return response;
     } catch (error) {
       throw withAdvice(error);
     }
   }
 
-  async #callIn({ abortSignal, idempotencyKey }: StepContext, call: ModelCall): Promise<ModelCall> {
+  async #prepareCall(
+    { abortSignal, idempotencyKey }: StepContext,
+    call: ModelCall,
+  ): Promise<ModelCall> {
     const prompt = await withFiles(call.prompt, {
       supportedUrls: (await this.#model.supportedUrls) ?? {},
       download: this.#files.download,
       abortSignal,
     });
-    // A gateway can tell by it that an attempt repeats an earlier one.
+    // The key lets a gateway recognize a retry.
     const isKeyed = Object.keys(call.headers ?? {}).some((name) => /^idempotency-key$/i.test(name));
     const headers = { ...call.headers, ...(!isKeyed && { "idempotency-key": idempotencyKey }) };
     return { ...call, prompt, headers, abortSignal };

@@ -1,17 +1,17 @@
 /**
- * Errors of providers: whether a call is worth another try, and when. The provider knows, and the SDK keeps what it says in
- * `isRetryable` and `responseHeaders` of the error.
+ * Decides whether a failed provider call is retried, and when. The SDK reports the provider's view in the error's `isRetryable` and
+ * `responseHeaders`.
  */
 import type { StepOptions } from "../api/context.ts";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { matchesError } from "../model/failure.ts";
 import { RetryAfter, type RetryPolicy } from "../model/retry-policy.ts";
 
-/** A provider that wants to be left alone for longer is asked again after a day. */
-const PAUSE_MS_MAX = 86_400_000;
+/** Upper bound for the retry delay that a provider requests: one day. */
+const RETRY_DELAY_MS_MAX = 86_400_000;
 const ATTEMPTS_DEFAULT = 10;
 /** Request timeout, too many requests. */
-const BUSY: ReadonlySet<number> = new Set([408, 429]);
+const TRANSIENT_STATUSES: ReadonlySet<number> = new Set([408, 429]);
 /** SDK errors that blame the response and not the request. */
 const BAD_RESPONSE: ReadonlySet<string> = new Set([
   "AI_EmptyResponseBodyError",
@@ -26,38 +26,38 @@ interface ProviderError extends Error {
   readonly responseHeaders?: Readonly<Record<string, string | undefined>> | undefined;
 }
 
-/** The options of a step whose function calls a provider. */
+/** Returns the options of a step that calls a provider. */
 export function providerStep(options: StepOptions): StepOptions {
-  // A step that is carried out at most once takes no policy.
+  // An at-most-once step accepts no retry policy.
   if (options.semantics === "atMostOnce") return options;
   const { retry } = options;
   const shouldRetry = (error: Error, attempt: number): boolean =>
-    isWorthRetrying(error) && (retry?.shouldRetry?.(error, attempt) ?? true);
+    isRetryableError(error) && (retry?.shouldRetry?.(error, attempt) ?? true);
   return { ...options, retry: { ...retry, shouldRetry } };
 }
 
-/** What a failed call of a provider has to throw, so that the step is tried again when the provider said. */
+/** Returns the error that the step throws: a `RetryAfter` if the provider has requested a delay. */
 export function providerFailure(
   error: unknown,
   { options, attempt }: { options: StepOptions; attempt: number },
 ): unknown {
   if (!(error instanceof Error)) return error;
   hideRequest(error);
-  const pauseMs = pauseOf(error);
-  if (pauseMs === null || options.semantics === "atMostOnce") return error;
+  const delayMs = retryDelayOf(error);
+  if (delayMs === null || options.semantics === "atMostOnce") return error;
   const policy: RetryPolicy = providerStep(options).retry ?? {};
-  // `RetryAfter` goes before all that would end the step.
+  // `RetryAfter` overrides the policy's reasons to stop, so they are checked here.
   const isLast = attempt >= (policy.maximumAttempts ?? ATTEMPTS_DEFAULT);
-  const isRefused = policy.nonRetryableErrors?.some((kind) => matchesError(error, kind)) ?? false;
-  if (isLast || isRefused || policy.shouldRetry?.(error, attempt) === false) return error;
-  return new RetryAfter(pauseMs, { cause: error });
+  const isExcluded = policy.nonRetryableErrors?.some((kind) => matchesError(error, kind)) ?? false;
+  if (isLast || isExcluded || policy.shouldRetry?.(error, attempt) === false) return error;
+  return new RetryAfter(delayMs, { cause: error });
 }
 
 /**
- * An error without a word about it is retried, as in any step, unless it is one of the SDK's own: a key that is missing, a prompt that
- * is wrong, a file whose address is refused. A file that could not be loaded now may be there later.
+ * An error without `isRetryable` is retried as in any step, unless the SDK raised it for the request: a missing key, an invalid prompt, a
+ * refused URL. A download is retried after a network or server error.
  */
-function isWorthRetrying(error: ProviderError): boolean {
+function isRetryableError(error: ProviderError): boolean {
   const { name, isRetryable, statusCode = 0, cause } = error;
   // Another attempt would be paid for, and fail in the same way.
   if (error instanceof PayloadTooLargeError || error instanceof InvalidArgumentError) return false;
@@ -66,10 +66,10 @@ function isWorthRetrying(error: ProviderError): boolean {
   if (typeof isRetryable === "boolean") return isRetryable;
   if (BAD_RESPONSE.has(name)) return true;
   if (name !== "AI_DownloadError") return !name.startsWith("AI_");
-  return cause !== undefined || statusCode >= 500 || BUSY.has(statusCode);
+  return cause !== undefined || statusCode >= 500 || TRANSIENT_STATUSES.has(statusCode);
 }
 
-/** The conversation and headers of the request are of use while the error is in memory; in the log they would be there once more. */
+/** Makes the request body and the response headers non-enumerable: useful in memory, but the log must not store the conversation again. */
 function hideRequest(error: Error): void {
   for (const field of ["requestBodyValues", "responseHeaders"]) {
     const found = Object.getOwnPropertyDescriptor(error, field);
@@ -79,10 +79,10 @@ function hideRequest(error: Error): void {
   }
 }
 
-/** What `retry-after-ms` or `retry-after` ask for, in ms; null when they do not, or cannot be read. */
-function pauseOf(error: ProviderError): number | null {
+/** Returns the delay in `retry-after-ms` or `retry-after`, in ms; null if there is no valid one. */
+function retryDelayOf(error: ProviderError): number | null {
   const { cause } = error;
-  // The gateway's errors have that of the provider as their cause.
+  // A gateway error has the provider's error as its cause.
   const headers = error.responseHeaders ?? (cause as ProviderError | undefined)?.responseHeaders;
   const found = new Map(
     Object.entries(headers ?? {}).map(([name, value]) => [name.toLowerCase(), value]),
@@ -91,6 +91,6 @@ function pauseOf(error: ProviderError): number | null {
   const after = found.get("retry-after") ?? "";
   const inSeconds = Number.parseFloat(after);
   const times = [inMs, inSeconds * 1000, Date.parse(after) - Date.now()];
-  const pauseMs = times.find((time) => Number.isFinite(time));
-  return pauseMs === undefined || pauseMs < 0 ? null : Math.min(pauseMs, PAUSE_MS_MAX);
+  const delayMs = times.find((time) => Number.isFinite(time));
+  return delayMs === undefined || delayMs < 0 ? null : Math.min(delayMs, RETRY_DELAY_MS_MAX);
 }

@@ -1,4 +1,4 @@
-/** Makes each call of a tool a step, and has people asked before those that need it. */
+/** Makes each call of a tool a step, after an approval if the tool requires one. */
 import type { ToolSet } from "ai";
 import type { StepContext, StepOptions, WorkflowContext } from "../api/context.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -7,84 +7,82 @@ import type { Approvals } from "./approvals.ts";
 import { ToolTimeout } from "./tool-timeout.ts";
 import type { ToolOutputWriter, UiTools } from "./ui-tools.ts";
 
-/** What a tool is called with. */
+/** The input type of a tool. */
 export type ToolInput<T> = T extends { readonly execute?: infer Execute }
   ? Execute extends (input: infer Input, ...options: never[]) => unknown
     ? Input
     : never
   : never;
 
-/** Options of tools, by their names. */
+/** Options of tools, by tool name. */
 export interface ToolsOptions<T extends ToolSet> {
   /**
-   * Tools that a person is asked about before each call, or before those for which the function returns true. It may look at the input only.
+   * Tools that require approval: `true` for every call, or a function that selects calls. The function must depend only on the input.
    * @defaultValue none
    */
   approval?:
     | { [K in keyof T]?: boolean | ((input: ToolInput<T[K]>) => boolean) | undefined }
     | undefined;
-  /**
-   * Options of the steps. The model reads what a tool has thrown, and may do better itself, so a tool has 3 attempts where other steps have 10.
-   */
+  /** Step options. A tool has 3 attempts by default instead of 10, because the model reads its error and can correct the call. */
   steps?: { [K in keyof T]?: StepOptions | undefined } | undefined;
 }
 
-/** What `execute` of a tool is given beside what the SDK gives, when it runs as a step. Name this type for its second parameter. */
+/** Additional options that `execute` receives when it runs as a step. Use this type for its second parameter. */
 export interface ToolStep {
-  /** The same for every attempt, and never used again. */
+  /** The same for every attempt of this call, and unique to it. */
   readonly idempotencyKey?: string;
-  /** The step of this call, for heartbeats, streams and the number of the attempt. */
+  /** The step's context, for heartbeats, streams and the attempt number. */
   readonly step?: StepContext;
   /** Aborted when the attempt is obsolete, or has run for the SDK's `timeout.toolMs`. */
   readonly abortSignal?: AbortSignal;
 }
 
-/** What a tool gives that a person has refused. */
+/** The output of a denied call. */
 interface Refusal {
   readonly refused: string;
 }
 
-/** Attempts of a tool whose options do not say. */
 const ATTEMPTS_DEFAULT = 3;
+/** Part of the tool's output in workflow code: changing it would change replays. */
 const REFUSED = "A person has refused this call.";
 
 type AnyExecute = (input: unknown, options: ToolStep & { readonly toolCallId: string }) => unknown;
 type AnyTool = Readonly<Record<string, unknown>> & { readonly execute?: AnyExecute };
 type Gate = boolean | ((input: unknown) => unknown) | undefined;
 
-/** Where the calls of tools belong. */
-export interface ToolPlace {
+/** The run's state that tool calls use. */
+export interface ToolDependencies {
   readonly context: WorkflowContext;
   readonly approvals: Approvals;
   readonly uiTools: UiTools;
 }
 
-/** The tools that an agent is given: like `tools`, but for their `execute`. Those that have none stay as they are. */
+/** Returns copies of `tools` whose `execute` runs as a step. Tools without `execute` are returned unchanged. */
 export function durableTools<T extends ToolSet>(
   tools: T,
-  place: ToolPlace,
+  deps: ToolDependencies,
   options: ToolsOptions<T> | undefined,
 ): T {
   const { approval = {}, steps = {} } = optionsObject("tools options", options, {
     known: ["approval", "steps"],
   });
-  const given = tools as unknown as Readonly<Record<string, AnyTool>>;
-  // A name that is spelled wrong would leave its tool without the question.
-  checkNames(given, { approval, steps });
+  const byName = tools as unknown as Readonly<Record<string, AnyTool>>;
+  // A misspelled name would let its tool run without approval.
+  checkNames(byName, { approval, steps });
   const gates = approval as Readonly<Record<string, Gate>>;
   if (Object.values(gates).some((gate) => gate !== undefined && gate !== false)) {
-    place.approvals.listen();
+    deps.approvals.listen();
   }
-  const made = Object.entries(given).map(([name, tool]) => {
-    place.uiTools.define(name, tool);
+  const wrapped = Object.entries(byName).map(([name, tool]) => {
+    deps.uiTools.define(name, tool);
     if (tool.execute === undefined) return [name, tool];
     const stepOptions = (steps as Readonly<Record<string, StepOptions | undefined>>)[name] ?? {};
-    return [name, durableTool(tool, { ...place, name, gate: gates[name], stepOptions })];
+    return [name, durableTool(tool, { ...deps, name, gate: gates[name], stepOptions })];
   });
-  return Object.fromEntries(made) as T;
+  return Object.fromEntries(wrapped) as T;
 }
 
-interface ToolCalls extends ToolPlace {
+interface ToolCalls extends ToolDependencies {
   readonly name: string;
   readonly gate: Gate;
   readonly stepOptions: StepOptions;
@@ -103,7 +101,7 @@ function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
       const { abortSignal } = timer ?? step;
       try {
         const result = tool.execute?.(input, { ...options, abortSignal, idempotencyKey, step });
-        const output = await lastOf(result, step, writer);
+        const output = await finalOutput(result, step, writer);
         await writer?.output(step, output);
         return output;
       } catch (error) {
@@ -117,14 +115,14 @@ function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
       }
     };
     try {
-      // Anything but a plain no asks, so that a mistake in the function lets nothing through.
+      // Only `false` skips the approval, so a faulty function fails safe.
       if ((typeof gate === "function" ? gate(input) : (gate ?? false)) !== false) {
-        const answer = await approvals.ask(context, { toolName: name, toolCallId, input });
-        if (!answer.approved) return { refused: answer.reason ?? REFUSED } satisfies Refusal;
+        const decision = await approvals.request(context, { toolName: name, toolCallId, input });
+        if (!decision.approved) return { refused: decision.reason ?? REFUSED } satisfies Refusal;
       }
       return await context.step(name, run, stepOptions);
     } catch (error) {
-      // The model is to read why it failed, not how often.
+      // The model needs the cause, not the number of attempts.
       throw error instanceof StepFailedError ? error.cause : error;
     } finally {
       timeout?.close();
@@ -132,14 +130,14 @@ function durableTool(tool: AnyTool, calls: ToolCalls): AnyTool {
   };
   const { toModelOutput } = tool;
   if (typeof toModelOutput !== "function") return { ...tool, execute };
-  // The user's function knows what the tool gives, and no refusals.
-  const shown = (given: { readonly output: unknown }): unknown =>
-    isRefusal(given.output) ? { type: "json", value: given.output } : toModelOutput(given);
-  return { ...tool, execute, toModelOutput: shown };
+  // The user's `toModelOutput` expects the tool's own output, not a refusal.
+  const convert = (call: { readonly output: unknown }): unknown =>
+    isRefusal(call.output) ? { type: "json", value: call.output } : toModelOutput(call);
+  return { ...tool, execute, toModelOutput: convert };
 }
 
 function toolStep(options: StepOptions): StepOptions {
-  // A step that is carried out at most once takes no policy.
+  // An at-most-once step accepts no retry policy.
   if (options.semantics === "atMostOnce") return options;
   return { ...options, retry: { maximumAttempts: ATTEMPTS_DEFAULT, ...options.retry } };
 }
@@ -151,15 +149,15 @@ function errorText(error: unknown, options: object): string {
 }
 
 /** Returns a tool's result. For a tool that yields several it returns the last, and writes each as a preliminary output. */
-async function lastOf(
+async function finalOutput(
   result: unknown,
   step: StepContext,
   writer: ToolOutputWriter | undefined,
 ): Promise<unknown> {
-  const given = await result;
-  if (typeof given !== "object" || given === null || !(Symbol.asyncIterator in given)) return given;
+  const value = await result;
+  if (typeof value !== "object" || value === null || !(Symbol.asyncIterator in value)) return value;
   let last: unknown;
-  for await (last of given as AsyncIterable<unknown>) await writer?.preview(step, last);
+  for await (last of value as AsyncIterable<unknown>) await writer?.preview(step, last);
   return last;
 }
 
@@ -179,8 +177,8 @@ function checkNames(
   for (const [field, named] of Object.entries(options)) {
     for (const name of Object.keys(named)) {
       if (Object.hasOwn(tools, name) && tools[name]?.execute !== undefined) continue;
-      const found = Object.hasOwn(tools, name) ? "one without execute" : "none of this name";
-      const expected = `a tool that has a function execute`;
+      const found = Object.hasOwn(tools, name) ? "a tool without one" : "no tool of this name";
+      const expected = "a tool with an execute function";
       throw new InvalidArgumentError({ field: `${field}.${name}`, expected, found });
     }
   }

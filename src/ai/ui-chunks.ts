@@ -1,7 +1,4 @@
-/**
- * What a page is told of an agent, in the words of the SDK's protocol for browsers (`UIMessageChunk`). The steps of models write it to their
- * stream.
- */
+/** Converts a model's response to chunks of the SDK's UI message protocol (`UIMessageChunk`). Model steps write them to their stream. */
 import { fileUrl } from "./files.ts";
 import {
   type ContentPart,

@@ -1,6 +1,6 @@
 /**
- * Shows a page what an agent writes, by the SDK's protocol for browsers. A page may come and go: each response begins with the beginning of the
- * message, and has all of it.
+ * Sends a run's stream to a browser in the SDK's UI message protocol. Every response replays the message from its start, so a client can
+ * reconnect at any time.
  */
 import { setTimeout } from "node:timers/promises";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -9,9 +9,9 @@ import type { StreamPart } from "../api/streams.ts";
 import { InvalidArgumentError, WorkflowNotFoundError } from "../errors/index.ts";
 import type { UiChunk } from "./ui-chunks.ts";
 
-/** What a response is made of. */
+/** Options of `uiResponse`. */
 export interface UiResponseOptions {
-  /** Name of the stream, as `ai.model(model, { stream })` has it. */
+  /** Name of the stream, as passed to `ai.model(model, { stream })`. */
   stream: string;
   /**
    * Id of the message. When the last message of the request is the assistant's, the client continues it: pass its id.
@@ -29,12 +29,12 @@ const HEADERS = {
   "x-accel-buffering": "no",
 };
 
-/** Servers on the way close a connection that says nothing for a minute. */
-const QUIET_MS = 15_000;
+/** Proxies close a connection that is idle for a minute. */
+const KEEP_ALIVE_INTERVAL_MS = 15_000;
 
 /**
- * The response to a page that shows what an agent writes, with `useChat` or another client of the SDK: for the request that starts the run, and for
- * those that find it later. Without such a run it is an empty one, status 204.
+ * Returns an HTTP response that streams an agent's message to `useChat` or another client of the SDK. Use it for the request that starts the
+ * run and for those that resume it. If the run does not exist, the status is 204.
  *
  * @example
  * ```ts
@@ -70,21 +70,21 @@ interface MessageOptions {
   readonly mayContinue: boolean;
 }
 
-/** The message as server-sent events, for as long as the page is there. */
+/** Returns the message as server-sent events. */
 function bodyOf(
   run: Pick<WorkflowRun, "describe" | "stream">,
   message: MessageOptions,
 ): ReadableStream<Uint8Array> {
-  const left = new AbortController();
-  const chunks = messageOf(run, { ...message, abortSignal: left.signal });
+  const disconnect = new AbortController();
+  const chunks = messageOf(run, { ...message, abortSignal: disconnect.signal });
   const encoder = new TextEncoder();
   let next: Promise<IteratorResult<UiChunk, void>> | null = null;
   return new ReadableStream<Uint8Array>({
     pull: async (controller) => {
       next ??= chunks.next();
-      const found = await within(next, QUIET_MS);
+      const found = await within(next, KEEP_ALIVE_INTERVAL_MS);
       if (found === null) {
-        controller.enqueue(encoder.encode(": the agent is at work\n\n"));
+        controller.enqueue(encoder.encode(": keep-alive\n\n"));
         return;
       }
       next = null;
@@ -92,12 +92,12 @@ function bodyOf(
       controller.enqueue(encoder.encode(`data: ${text}\n\n`));
       if (found.done === true) controller.close();
     },
-    // The page has left; the run goes on.
-    cancel: () => left.abort(),
+    // The client has disconnected. The run continues.
+    cancel: () => disconnect.abort(),
   });
 }
 
-/** What a promise gives within this time, or null. */
+/** Returns the promise's value, or null if it takes longer than `ms`. */
 async function within<T>(promise: Promise<T>, ms: number): Promise<T | null> {
   const timer = new AbortController();
   const { signal } = timer;
@@ -108,14 +108,14 @@ async function within<T>(promise: Promise<T>, ms: number): Promise<T | null> {
   }
 }
 
-/** All chunks of the message, up to the end of the run. */
+/** Yields all chunks of the message, until the run ends. */
 async function* messageOf(
   run: Pick<WorkflowRun, "describe" | "stream">,
   { stream, messageId, mayContinue, abortSignal }: MessageOptions & { abortSignal: AbortSignal },
 ): AsyncGenerator<UiChunk, void, undefined> {
   yield { type: "start", messageId };
-  const message = new Message(mayContinue);
-  // Half answers that were void before the page came are not told to it.
+  const filter = new ChunkFilter(mayContinue);
+  // Chunks of attempts that failed before the client connected are not sent.
   const past: StreamPart<UiChunk>[] = [];
   let from = 0;
   for await (const part of run.stream<UiChunk>(stream, { follow: false, abortSignal })) {
@@ -123,50 +123,50 @@ async function* messageOf(
     else past.push(part);
     from = part.offset + 1;
   }
-  for (const part of past) yield* message.take(part);
+  for (const part of past) yield* filter.handle(part);
   for await (const part of run.stream<UiChunk>(stream, { from, abortSignal })) {
-    yield* message.take(part);
+    yield* filter.handle(part);
   }
   const { status } = await run.describe();
   if (status === "completed") yield { type: "finish" };
   else if (status === "cancelled") yield { type: "abort" };
-  // Why it failed is for those who run it, not for its users.
+  // The cause is for operators and is not sent to browsers.
   else yield { type: "error", errorText: "The answer could not be finished." };
 }
 
 function dropStep(parts: StreamPart<UiChunk>[], step: string): void {
-  const kept = parts.filter((part) => part.step !== step);
-  parts.splice(0, parts.length, ...kept);
+  const remaining = parts.filter((part) => part.step !== step);
+  parts.splice(0, parts.length, ...remaining);
 }
 
-/** Tells a client of new attempts, and nothing that it would stumble over. */
-class Message {
+/** Translates retries to `reset-step`, and drops chunks that the client already has or would reject. */
+class ChunkFilter {
   readonly #mayContinue: boolean;
   /** Tool calls that the client knows, each with the step that wrote its output; null before that. */
   readonly #calls = new Map<unknown, string | null>();
-  /** The step that was begun last, and whether it begins again. */
+  /** Key of the step that wrote the last `start-step`. */
   #step = "";
-  #isAgain = false;
+  #isRetrying = false;
 
   constructor(mayContinue: boolean) {
     this.#mayContinue = mayContinue;
   }
 
-  *take(part: StreamPart<UiChunk>): Generator<UiChunk, void, undefined> {
+  *handle(part: StreamPart<UiChunk>): Generator<UiChunk, void, undefined> {
     if (part.type === "reset") {
       if (part.step !== this.#step) return;
-      this.#isAgain = true;
+      this.#isRetrying = true;
       yield { type: "reset-step" };
       return;
     }
     const { chunk, step } = part;
-    if (this.#isAgain && step === this.#step) {
+    if (this.#isRetrying && step === this.#step) {
       // The client keeps everything up to the `start-step` of a step that was reset.
-      this.#isAgain = chunk.type !== "start-step";
+      this.#isRetrying = chunk.type !== "start-step";
       return;
     }
     if (chunk.type === "start-step") {
-      this.#isAgain = false;
+      this.#isRetrying = false;
       this.#step = step;
     }
     if (chunk.type.startsWith("tool-input-")) this.#calls.set(chunk["toolCallId"], null);

@@ -3,7 +3,7 @@
  * `toModelOutput` made of it), and it does not tell a tool which model called it. Nothing here affects the history.
  */
 import type { StepContext } from "../api/context.ts";
-import { definedFields, type ModelAnswer } from "./model-spec.ts";
+import { definedFields, type ModelResponse } from "./model-spec.ts";
 
 /** The fields of a tool that UI messages depend on. */
 export interface ToolDefinition {
@@ -28,7 +28,7 @@ export class UiTools {
   }
 
   /** Records that the outputs of this response's tool calls go to `stream`. */
-  expectCalls({ content }: ModelAnswer, stream: string | undefined): void {
+  expectCalls({ content }: ModelResponse, stream: string | undefined): void {
     if (stream === undefined) return;
     for (const { type, toolName, toolCallId, providerMetadata } of content) {
       if (type !== "tool-call") continue;

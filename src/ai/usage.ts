@@ -1,7 +1,7 @@
-/** Counts what the models of a run have used. It is filled by results of steps, so every node comes to the same figures. */
+/** Counts the token usage of a run. It adds up step results, so every node has the same totals. */
 import type { ModelUsage } from "./model-spec.ts";
 
-/** What models have used: calls that were answered, and their tokens. */
+/** Completed model calls and their tokens. */
 export interface Usage {
   readonly calls: number;
   readonly inputTokens: number;
@@ -9,7 +9,7 @@ export interface Usage {
   readonly totalTokens: number;
 }
 
-/** The count of one run. */
+/** The usage of one run. */
 export class UsageCount {
   #calls = 0;
   #inputTokens = 0;

@@ -1,29 +1,37 @@
 /**
- * Answers of models as they are kept: whole, whether they came in one piece or in a stream, and without the request that providers send back
- * with them. In a loop each request has the whole conversation, so the history would grow with its square.
+ * Converts a model's response to the form that the history stores, and back to a stream. A stored response is complete, whether it was streamed
+ * or not. It omits the request that providers echo: each request of a loop repeats the conversation, so the history would grow quadratically.
  */
 import { randomUUID } from "node:crypto";
 import {
   type ContentPart,
   definedFields,
-  type ModelAnswer,
+  type ModelResponse,
   type ResponseMetadata,
   type StreamedPart,
 } from "./model-spec.ts";
 
-/** Parts of a stream that are no part of the answer: beginnings and ends, what is being typed of a tool's input, echoes of the provider. */
-const PASSING = new Set(["tool-input-start", "tool-input-delta", "tool-input-end", "raw", "ping"]);
+/** Stream parts that are not stored: a tool's partial input, raw provider events and keep-alives. */
+const TRANSIENT_PARTS = new Set([
+  "tool-input-start",
+  "tool-input-delta",
+  "tool-input-end",
+  "raw",
+  "ping",
+]);
 
 const INTERRUPTED = "The model's response was interrupted: it ended without a finish reason";
 
 /** Returns the response as the history stores it. @throws when the provider reports it as interrupted. */
-export function keptAnswer(answer: ModelAnswer & { readonly request?: unknown }): ModelAnswer {
-  if (finishReasonOf(answer).unified === "interrupted") throw new Error(INTERRUPTED);
-  const { request: _request, response, ...kept } = answer;
-  // Where the provider gives none of these, the SDK would make them up anew in each replay.
-  const { id = randomUUID(), timestamp = new Date(), modelId } = response ?? {};
+export function storedResponse(
+  response: ModelResponse & { readonly request?: unknown },
+): ModelResponse {
+  if (finishReasonOf(response).unified === "interrupted") throw new Error(INTERRUPTED);
+  const { request: _request, response: received, ...stored } = response;
+  // If the provider omits these, the SDK would generate different ones in each replay.
+  const { id = randomUUID(), timestamp = new Date(), modelId } = received ?? {};
   const metadata: ResponseMetadata = { id, timestamp, ...(modelId !== undefined && { modelId }) };
-  return { ...kept, content: withoutPreviews(answer.content), response: metadata };
+  return { ...stored, content: withoutPreviews(response.content), response: metadata };
 }
 
 /** Removes each preliminary tool result that a later result of the same call replaces. */
@@ -36,7 +44,7 @@ function withoutPreviews(content: readonly ContentPart[]): ContentPart[] {
 }
 
 /** Version 2 of the specification has a string where later versions have an object. */
-function finishReasonOf({ finishReason }: Partial<ModelAnswer>): {
+function finishReasonOf({ finishReason }: Partial<ModelResponse>): {
   readonly unified?: unknown;
   readonly raw?: unknown;
 } {
@@ -45,35 +53,35 @@ function finishReasonOf({ finishReason }: Partial<ModelAnswer>): {
 }
 
 /** Older providers have no "interrupted": a stream that ends early leaves their initial finish reason in place. */
-function isUnfinished(answer: Partial<ModelAnswer>): boolean {
-  const { unified = "unknown", raw = null } = finishReasonOf(answer);
+function isUnfinished(response: Partial<ModelResponse>): boolean {
+  const { unified = "unknown", raw = null } = finishReasonOf(response);
   return (
     unified === "interrupted" || unified === "unknown" || (unified === "other" && raw === null)
   );
 }
 
 /** Reads a stream to its end and returns the response. `onPart` receives each part, and returns the part to store. */
-export async function streamedAnswer(
+export async function readResponse(
   stream: ReadableStream<StreamedPart>,
   onPart: (part: StreamedPart) => Promise<StreamedPart>,
-): Promise<ModelAnswer> {
+): Promise<ModelResponse> {
   const content: ContentPart[] = [];
-  /** Texts that are being written, by kind and id. */
+  /** Text and reasoning parts in progress, by kind and id. */
   const open = new Map<string, { text: string }>();
-  const response: ResponseMetadata = {};
-  let answer: Partial<ModelAnswer> = { response };
+  const metadata: ResponseMetadata = {};
+  let response: Partial<ModelResponse> = { response: metadata };
   for await (const received of stream) {
     if (received.type === "error") throw streamError(received["error"]);
     const part = await onPart(received);
     const { type, ...fields } = part;
-    if (type === "stream-start" || type === "finish") answer = { ...answer, ...fields };
-    else if (type === "response-metadata") Object.assign(response, definedFields(fields));
+    if (type === "stream-start" || type === "finish") response = { ...response, ...fields };
+    else if (type === "response-metadata") Object.assign(metadata, definedFields(fields));
     else if (/^(text|reasoning)-(start|delta|end)$/.test(type)) addText(part, { content, open });
-    else if (!PASSING.has(type)) content.push(part);
+    else if (!TRANSIENT_PARTS.has(type)) content.push(part);
   }
-  if (isUnfinished(answer) || answer.usage === undefined) throw new Error(INTERRUPTED);
-  const { finishReason, usage, warnings = [] } = answer;
-  return { ...answer, finishReason, usage, warnings, content };
+  if (isUnfinished(response) || response.usage === undefined) throw new Error(INTERRUPTED);
+  const { finishReason, usage, warnings = [] } = response;
+  return { ...response, finishReason, usage, warnings, content };
 }
 
 /** An error within a stream is no mistake of the caller, so it is retried unless the provider says otherwise. */
@@ -83,12 +91,12 @@ function streamError(reported: unknown): Error {
   return error;
 }
 
-/** Providers break off with errors, texts, and objects that say in `isRetryable` whether another try is worth it. */
-function asError(given: unknown): Error {
-  if (given instanceof Error) return given;
-  const fields = typeof given === "object" && given !== null ? given : {};
+/** Providers report errors as Error objects, strings, or plain objects that may have `isRetryable`. */
+function asError(reported: unknown): Error {
+  if (reported instanceof Error) return reported;
+  const fields = typeof reported === "object" && reported !== null ? reported : {};
   const { message } = fields as { readonly message?: unknown };
-  const text = typeof given === "string" ? given : JSON.stringify(given);
+  const text = typeof reported === "string" ? reported : JSON.stringify(reported);
   return Object.assign(new Error(), fields, {
     message: typeof message === "string" ? message : text,
   });
@@ -98,10 +106,10 @@ function addText(
   { type, id = "", delta = "", ...fields }: StreamedPart,
   { content, open }: { content: ContentPart[]; open: Map<string, { text: string }> },
 ): void {
-  const [kind = "", moment = ""] = type.split("-");
+  const [kind = "", phase = ""] = type.split("-");
   const key = `${kind} ${id}`;
   let text = open.get(key);
-  if (text === undefined || moment === "start") {
+  if (text === undefined || phase === "start") {
     text = { text: "" };
     open.set(key, text);
     content.push(Object.assign(text, { type: kind }));
@@ -111,12 +119,12 @@ function addText(
   Object.assign(text, definedFields(fields));
 }
 
-/** The stream that the SDK reads an answer from. */
-export function streamOf(answer: ModelAnswer): ReadableStream<StreamedPart> {
-  const { content, response, warnings, finishReason, usage, providerMetadata } = answer;
+/** Returns a stored response as a stream for the SDK. */
+export function streamOf(response: ModelResponse): ReadableStream<StreamedPart> {
+  const { content, response: metadata, warnings, finishReason, usage, providerMetadata } = response;
   const parts: StreamedPart[] = [
     { type: "stream-start", warnings },
-    { type: "response-metadata", ...response },
+    { type: "response-metadata", ...metadata },
     ...content.flatMap(streamedParts),
     { type: "finish", finishReason, usage, providerMetadata },
   ];
