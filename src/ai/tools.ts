@@ -46,7 +46,7 @@ const ATTEMPTS_DEFAULT = 3;
 /** Part of the tool's output in workflow code: changing it would change replays. */
 const REFUSED = "A person has refused this call.";
 
-type AnyExecute = (input: unknown, options: ToolStep & { readonly toolCallId: string }) => unknown;
+type AnyExecute = (input: unknown, options?: ToolStep & { readonly toolCallId: string }) => unknown;
 type AnyTool = Readonly<Record<string, unknown>> & { readonly execute?: AnyExecute };
 type Gate = boolean | ((input: unknown) => unknown) | undefined;
 

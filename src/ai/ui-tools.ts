@@ -11,6 +11,7 @@ export interface ToolDefinition {
   readonly title?: unknown;
   readonly metadata?: unknown;
   readonly inputSchema?: unknown;
+  readonly [key: string]: unknown;
 }
 
 /** The tools of one run, and their calls that a streaming model has requested. */

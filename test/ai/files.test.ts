@@ -77,9 +77,8 @@ describe.each(SDKS)("$name", (sdk) => {
       });
       expect(result).toEqual([{ raftwork: { url: "store:0.png" } }]);
       expect([...files.values()].map((data) => LARGE.equals(data))).toEqual([true]);
-      const [{ data }] = (prompts[1] as MockCall["prompt"])[0]?.content as [
-        { data: { data: Uint8Array } & Uint8Array },
-      ];
+      const content = prompts[1]?.[0]?.content;
+      const [{ data }] = content as [{ data: { data: Uint8Array } & Uint8Array }];
       expect(LARGE.equals(sdk.name === "ai 7" ? data.data : data)).toBe(true);
       if (options.stream !== undefined)
         expect(shown).toContain('"type":"file","url":"store:0.png"');
@@ -98,7 +97,7 @@ describe.each(SDKS)("$name", (sdk) => {
         tools: { draw: DRAW },
         prompt: "?",
       });
-      return toolResults.map(({ output }) => output as unknown);
+      return toolResults.map(({ output }) => output);
     });
     expect(result).toEqual([{ image: "store:1.png" }]);
     expect(shown).toContain('{"image":"store:0.png"},"preliminary":true');

@@ -31,7 +31,7 @@ describe.each(SDKS)("$name", ({ ai, mock }) => {
         tools: { draw: DRAW },
         prompt: "?",
       });
-      const outputs = toolResults.map(({ output }) => output as unknown);
+      const outputs = toolResults.map(({ output }) => output);
       return { text, outputs, id: response.id, content: response.messages[0]?.content };
     });
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
