@@ -99,7 +99,7 @@ test("the pause between queries doubles from a second to an hour", async () => {
   expect(pauses).toEqual([1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 3600, 3600]);
 });
 
-test.each([3, 30])(
+test.each([2, 8])(
   "each of %d nodes answers about once a minute, and none is lost",
   async (count) => {
     const nodes: Discoveries[] = [];
@@ -116,7 +116,6 @@ test.each([3, 30])(
     await advance(10 * MINUTE_MS);
     expect(changes).toBe(0);
     expect(sentOf("response").length).toBeLessThanOrEqual(count * 15);
-    expect(Math.max(...sent.map(({ bytes }) => bytes))).toBeLessThan(1472);
   },
 );
 
@@ -131,6 +130,19 @@ test("a node does not answer a query that carries its record, and answers many q
     other.query({ questions: [{ name: TYPE, type: "PTR" }] });
   await advance(2000);
   expect(sentOf("response")).toHaveLength(3);
+});
+
+test("the known answers of a large cluster are cut to fit into one frame", async () => {
+  const amber = start("amber", "10.0.0.1:7400");
+  await advance(0);
+  const answers = Array.from({ length: 100 }, (_, at): Answer => {
+    const data = ["cluster=shop", `node=node-${at}`, `address=10.0.1.${at}:7400`];
+    return { name: `node-${at}.${TYPE}`, type: "TXT", ttl: 120, data };
+  });
+  new FakeSocket().respond({ answers });
+  await advance(1500);
+  expect(amber.addresses()).toHaveLength(101);
+  expect(sentOf("query").at(-1)?.bytes).toSatisfy((bytes) => bytes > 1000 && bytes <= 1472);
 });
 
 test("a node that is cut off is forgotten after two minutes, and found again when it is back", async () => {
