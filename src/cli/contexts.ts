@@ -3,7 +3,7 @@ import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import { parse, stringify } from "yaml";
-import { fileText } from "../util/file-text.ts";
+import { yamlText } from "../util/file-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
 /** One server, or several nodes of one cluster. */
@@ -35,7 +35,7 @@ export async function readContexts(environment: Environment): Promise<Contexts> 
   const file = contextsFile(environment);
   let text = "";
   try {
-    text = fileText(await readFile(file));
+    text = yamlText(await readFile(file));
   } catch (error) {
     const { code = "" } = error as NodeJS.ErrnoException;
     if (!/^(ENOENT|ENOTDIR)$/.test(code)) throw unreadable(file, error);

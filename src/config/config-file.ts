@@ -14,7 +14,7 @@ import {
 } from "yaml";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { fileText } from "../util/file-text.ts";
+import { yamlText } from "../util/file-text.ts";
 import { plainName } from "../util/plain-name.ts";
 import { type FoundOptions, type OptionSource, unknownOption } from "./found-options.ts";
 import { OPTION_KINDS } from "./option-kinds.ts";
@@ -42,7 +42,7 @@ export async function readConfigFile(path: string, options: FoundOptions): Promi
     const found = `${bytes.length} bytes`;
     refuse(path, { expected: `a file of options, ${FILE_BYTES_MAX} bytes at most`, found });
   }
-  const text = fileText(bytes);
+  const text = yamlText(bytes);
   const isJson = extname(path).toLowerCase() === ".json";
   readText(isJson ? withoutComments(text) : text, basename(path), options);
 }

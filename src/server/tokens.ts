@@ -9,7 +9,7 @@ import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypt
 import { readFile, stat } from "node:fs/promises";
 import * as v from "valibot";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { fileText, REPLACEMENT } from "../util/file-text.ts";
+import { REPLACEMENT, yamlText } from "../util/file-text.ts";
 import type { Logger } from "../util/logger.ts";
 import { nearestName } from "../util/plain-name.ts";
 import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
@@ -123,7 +123,7 @@ export class Tokens {
     let text: string;
     try {
       this.#version = await this.#versionNow();
-      text = fileText(await readFile(this.#path));
+      text = yamlText(await readFile(this.#path));
     } catch (error) {
       const found = error instanceof Error ? error.message : String(error);
       throw new InvalidArgumentError({ field, expected: "a file that can be read", found });

@@ -13,6 +13,16 @@ export function fileText(bytes: Uint8Array): string {
   return new TextDecoder(encodingOf(bytes)).decode(bytes);
 }
 
+/**
+ * Like {@link fileText}, for YAML. The parser does not take a lone CR for a line end, so a comment would hide the rest of the file. Text
+ * that is copied from a web page may have no-break spaces before and after a key.
+ */
+export function yamlText(bytes: Uint8Array): string {
+  return fileText(bytes)
+    .replaceAll(/\r\n?/g, "\n")
+    .replaceAll(/^[ \u00a0-]*\w[\w.-]*:\u00a0*/gm, (key) => key.replaceAll("\u00a0", " "));
+}
+
 /** Like {@link fileText}. @throws {InvalidArgumentError} with the position of the first invalid byte. */
 export function strictText(bytes: Uint8Array, field: string): string {
   const text = fileText(bytes);

@@ -45,6 +45,8 @@ describe("a file gives the same options", () => {
   test.each<[string, string, string | Buffer]>([
     ["as YAML", "raftwork.yaml", YAML],
     ["with CRLF", "raftwork.yml", YAML.replaceAll("\n", "\r\n")],
+    ["with CR after a comment", "raftwork.yml", `# ours\n${YAML}`.replaceAll("\n", "\r")],
+    ["with no-break spaces", "raftwork.yml", YAML.replace("  age: ", "\u00a0\u00a0age:\u00a0")],
     ["with a byte-order mark", "raftwork.yaml", `\ufeff${YAML}`],
     [
       "as UTF-16, as PowerShell writes it",

@@ -130,6 +130,7 @@ function typedEntry(fields: string): string {
 test.each([
   ["name: ci\nrole: read\nexpires:", "ci"],
   ['name: ci\nrole: read\nexpires: ""', "ci"],
+  ["name:\u00a0ci\r  role: read", "ci"],
   ["name: 007\nrole: READ", "007"],
   ["name: ci\n<<: { role: read }", "ci"],
 ])("a token may be written as %j", async (fields, name) => {
