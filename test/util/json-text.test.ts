@@ -1,5 +1,5 @@
 // Goal: JSON from users is read exactly, or refused with a position. Method: tables, and JSON.parse as the oracle for damaged texts.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { attributesIn } from "../../src/server/attribute-terms.ts";
 import { strictText } from "../../src/util/file-text.ts";
