@@ -61,9 +61,10 @@ function Bar() {
 function clusterText(): string {
   const known = cluster.value;
   if (known === null) return "";
-  const { leaderNodeId, members } = known;
+  const { leaderNodeId, members, brokenLinks } = known;
   const up = members.filter(({ isConnected }) => isConnected).length;
-  const leads = leaderNodeId === null ? "nobody leads" : `${leaderNodeId} leads`;
+  const leads = leaderNodeId === null ? "no leader known" : `${leaderNodeId} leads`;
+  if (brokenLinks.length > 0) return `${leads}, some nodes cannot reach each other`;
   return `${leads}, ${up} of ${members.length} ${members.length === 1 ? "node" : "nodes"} up`;
 }
 

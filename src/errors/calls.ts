@@ -106,7 +106,10 @@ export class NoQuorumError extends RaftworkError {
   readonly retryable = true;
 
   /** `found` says what the group did not do in time, if that is known. */
-  constructor({ group, found = "has no leader" }: { group: number; found?: string | undefined }) {
+  constructor({
+    group,
+    found = "has no leader that this node can reach",
+  }: { group: number; found?: string | undefined }) {
     super(`Group ${group} ${found}; are a majority of its nodes running and connected?`);
   }
 }

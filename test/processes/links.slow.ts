@@ -39,23 +39,23 @@ async function openProxy(port: number, targetPort: number): Promise<(isBlocked: 
 }
 
 test("a follower that cannot be dialled is not ready, and says why", async () => {
-  const [port1 = 0, port2 = 0, port3 = 0, proxyPort = 0, httpPort = 0] = await freePorts(5);
+  const [port1 = 0, port2 = 0, port3 = 0, proxyPort = 0, http1 = 0, http3 = 0] = await freePorts(6);
   const block = await openProxy(proxyPort, port3);
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
   const common = { MEMBERS: "3", RAFTWORK_SERVER_PORT: "0" };
   const joining = { ...common, RAFTWORK_CLUSTER_JOIN: `127.0.0.1:${port1}` };
   const address = `127.0.0.1:${proxyPort}`;
-  const third = { RAFTWORK_LISTEN_ADVERTISE: address, RAFTWORK_SERVER_PORT: `${httpPort}` };
+  const third = { RAFTWORK_LISTEN_ADVERTISE: address, RAFTWORK_SERVER_PORT: `${http3}` };
   await Promise.all([
-    nodes.start("n1", port1, common),
+    nodes.start("n1", port1, { ...common, RAFTWORK_SERVER_PORT: `${http1}` }),
     nodes.start("n2", port2, joining),
     nodes.start("n3", port3, { ...joining, ...third }),
   ]);
-  const url = `http://127.0.0.1:${httpPort}`;
-  const ready = async (): Promise<number> => (await fetch(`${url}/ready`)).status;
+  const ready = async (): Promise<number> =>
+    (await fetch(`http://127.0.0.1:${http3}/ready`)).status;
   const info = async (): Promise<string> => {
-    const args = [built.command, "cluster", "info", "--url", url];
+    const args = [built.command, "cluster", "info", "--url", `http://127.0.0.1:${http1}`];
     const { stdout, stderr } = await promisify(execFile)(process.execPath, args);
     return stdout + stderr;
   };
@@ -70,6 +70,7 @@ test("a follower that cannot be dialled is not ready, and says why", async () =>
     .toContain(
       `2 of 3 voters answer the leader: the cluster works. Broken links: n1 cannot reach n3 at ${address}; n2 cannot reach n3`,
     );
+  expect(await info()).toMatch(/^n3\s.*\sunreachable/m);
 
   block(false);
   await expect.poll(ready, EVENTUALLY).toBe(200);
