@@ -1,9 +1,8 @@
 /**
  * Times of cron expressions. This file alone knows the package that reads them; it is loaded with the first expression.
  *
- * Times of day count as a person reads them off a clock: one that a change of clocks leaves out moves to the end of the gap, one that
- * comes twice counts once. Steps and wildcards in the fields of a time of day go by the time that passes: they skip no hour and repeat
- * none.
+ * A fixed time of day that a change of clocks leaves out moves to the end of the gap, and one that comes twice counts once. An expression
+ * with a wildcard or a step in its time of day matches whatever the clock shows: nothing in a gap, and both passes of a repeated hour.
  */
 import type { Cron, CronOptions } from "croner";
 
@@ -15,6 +14,9 @@ export interface CronTimes {
 
 /** An expression that has a time has one within 28 years of any other: then days of the week and leap days come round. */
 const SOME_DAY = new Date(Date.UTC(2000, 0, 1));
+const DAY_MS = 24 * 3_600_000;
+/** By time zone; creating a format costs far more than using it. */
+const offsetFormats = new Map<string, Intl.DateTimeFormat>();
 
 /** The next times after `after`, in ms since 1970, ascending: at most `count`, fewer when there are no more. */
 export async function cronTimes(
@@ -25,8 +27,47 @@ export async function cronTimes(
   for (const expression of cron) {
     const parsed = await parse(expression, timeZone);
     for (const time of parsed.nextRuns(count, new Date(after))) found.add(time.getTime());
+    for (const time of await gapEnds(expression, timeZone, { after, count })) found.add(time);
   }
   return [...found].toSorted((one, other) => one - other).slice(0, count);
+}
+
+/** The ends of the gaps into which any of the next `count` fixed times fall. The package drops such a time if its gap ends on the next day. */
+async function gapEnds(
+  expression: string,
+  timeZone: string,
+  { after, count }: { readonly after: number; readonly count: number },
+): Promise<number[]> {
+  const timeOfDay = expression.split(" ").slice(0, -3).join(" ");
+  if (timeZone === "UTC" || /[*?/]/.test(timeOfDay) || expression.startsWith("@")) return [];
+  // In UTC the expression yields what the clock would show.
+  const clock = await parse(expression, "UTC");
+  return clock.nextRuns(count, new Date(after + offsetAt(after, timeZone))).flatMap((date) => {
+    const shown = date.getTime();
+    const earlier = offsetAt(shown - DAY_MS, timeZone);
+    const later = offsetAt(shown + DAY_MS, timeZone);
+    let [before, end] = [shown - later, shown - earlier];
+    if (later <= earlier || offsetAt(before, timeZone) !== earlier) return [];
+    if (offsetAt(end, timeZone) !== later) return [];
+    while (end - before > 1) {
+      const middle = Math.floor((before + end) / 2);
+      if (offsetAt(middle, timeZone) === earlier) before = middle;
+      else end = middle;
+    }
+    return [end];
+  });
+}
+
+/** Offset of a zone from UTC at a time, in ms. */
+function offsetAt(time: number, timeZone: string): number {
+  const format =
+    offsetFormats.get(timeZone) ??
+    new Intl.DateTimeFormat("en", { timeZone, timeZoneName: "longOffset" });
+  offsetFormats.set(timeZone, format);
+  const [, sign, hours = 0, minutes = 0, seconds = 0] =
+    /GMT([+-])(\d+):(\d+)(?::(\d+))?/.exec(format.format(time)) ?? [];
+  const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
+  return sign === "-" ? -ms : ms;
 }
 
 /** What is wrong with an expression, in words; null when nothing is. */
