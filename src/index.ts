@@ -150,6 +150,7 @@ export type {
 export type { Saga, SagaCalls, SagaStepOptions } from "./api/saga.ts";
 /** Schedules: runs that are started again and again. */
 export type {
+  BackfillOptions,
   OverlapPolicy,
   Schedule,
   ScheduleCalls,

@@ -18,9 +18,10 @@ export type RunStatus =
  * Why somebody should look at a run. `failed`: it has failed, and no later run of its workflow id has
  * begun. `definition`: no node has its workflow registered. `blocked`: its function cannot go on on the
  * node that is asked. `paused`: the attempts of a step with `whenExhausted: "pause"` are used up.
- * `retrying`: a step has failed three times or more, and is tried again.
+ * `retrying`: a step has failed three times or more, and is tried again. `schedule`: its schedule has
+ * skipped three times or more in a row, because the run has not ended.
  */
-export type LookReason = "failed" | "definition" | "blocked" | "paused" | "retrying";
+export type LookReason = "failed" | "definition" | "blocked" | "paused" | "retrying" | "schedule";
 
 /** One row of a listing. Times are machine time, in ms since 1970. */
 export interface RunSummary {

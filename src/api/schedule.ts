@@ -24,8 +24,9 @@ export interface ScheduleChoices {
   /** Time from one start to the next, 1 s at least. Counted from `startAt`, or from 1970 in UTC. */
   every?: Duration | undefined;
   /**
-   * Time zone of `cron`, such as `"Europe/Berlin"`. A time that a change of clocks leaves out moves to
-   * the end of the gap; one that comes twice counts once. @defaultValue "UTC"
+   * Time zone of `cron`, such as `"Europe/Berlin"`. A fixed time of day that a change of clocks leaves
+   * out moves to the end of the gap; one that comes twice counts once. An expression with `*` or a step
+   * in its time of day runs whenever the clock shows a matching time. @defaultValue "UTC"
    */
   timeZone?: string | undefined;
   /** No time before this one counts. @defaultValue the schedule begins when it is made */
@@ -38,8 +39,8 @@ export interface ScheduleChoices {
    */
   jitter?: Duration | undefined;
   /**
-   * How late a time may still get its run when no node was there, in the order of the times. What is
-   * older gets none. Times up to 10 s late always count. @defaultValue 1 day
+   * How late a time may still get its run, after an outage or while it waits for another run. An older
+   * time gets none. Times up to 10 s late always count. @defaultValue 1 day
    */
   catchUp?: Duration | undefined;
   /**
@@ -67,6 +68,16 @@ export type ScheduleOptions<Input> = ScheduleChoices & {
 export type ScheduleChanges<Input = unknown> = {
   [K in keyof ScheduleChoices]?: ScheduleChoices[K] | null;
 } & { input?: Input | undefined };
+
+/** The past times that `backfill` starts runs for. */
+export interface BackfillOptions {
+  /** Start of the range, included. */
+  from: Date | number;
+  /** End of the range, included. */
+  to: Date | number;
+  /** Also starts the times that have had a run, unless that is still running. @defaultValue false */
+  rerun?: boolean | undefined;
+}
 
 /** A run that a schedule has started. */
 export interface ScheduledRun {
@@ -102,12 +113,24 @@ export interface ScheduleDescription {
   readonly pausedAt: number | null;
   /** What was given to `pause`; null for nothing. */
   readonly pauseReason: string | null;
-  /** The next times that get a run, ten at most. None while it is paused. */
+  /**
+   * The next ten times at most, starting with past ones that wait for their run. None while it is
+   * paused. A future time may yet be skipped, if another run is in progress then.
+   */
   readonly nextTimes: readonly number[];
   /** The newest ten runs, the newest first. */
   readonly recentRuns: readonly ScheduledRun[];
   /** Why the last start did not succeed, as name and message; null when it did. */
   readonly lastError: string | null;
+  /** Times that have got no run because of a run that is still in progress; null if there are none. */
+  readonly skipped: {
+    /** The first of these times. */
+    readonly since: number;
+    /** With `cron`, a count of 1,000 or more is a lower bound. */
+    readonly count: number;
+    /** The run that blocks the schedule. */
+    readonly workflowId: string;
+  } | null;
 }
 
 /**
@@ -126,7 +149,7 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    */
   pause(options?: { reason?: string | undefined }): Promise<void>;
   /**
-   * Goes on with the next time.
+   * Resumes with the next time. Times that were waiting at the pause get no run.
    *
    * @example
    * ```ts
@@ -148,18 +171,20 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
   trigger(): Promise<Run>;
   /**
    * Starts a run for each time from `from` to `to`, both included, that is over and has had none: one
-   * after the other, or all at once with `overlap: "allowAll"`. Resolves when that has been noted.
+   * after the other, or all at once with `overlap: "allowAll"`. The schedule remembers its times
+   * after their runs are forgotten. Resolves when the request is committed.
    *
    * @throws {InvalidArgumentError} when `to` is before `from`.
+   * @throws {UpgradeInProgressError} for `rerun`, until all nodes have a version that knows it.
    * @example
    * ```ts
    * const [from, to] = [new Date("2026-03-01"), new Date("2026-03-08")];
    * await runtime.getSchedule("daily").backfill({ from, to });
    * ```
    */
-  backfill(range: { from: Date | number; to: Date | number }): Promise<void>;
+  backfill(range: BackfillOptions): Promise<void>;
   /**
-   * Changes options. Runs under way keep theirs. With other times the schedule goes on from now.
+   * Changes options from now on. Runs in progress keep theirs, and times that wait keep their run.
    *
    * @throws {InvalidArgumentError} as `runtime.schedule` does.
    * @example

@@ -292,6 +292,8 @@ export interface WorkflowService {
   setQueue(change: QueueChange, bounds: CallBounds): Promise<void>;
   /** Tells how a queue stands. One that nobody has named yet has nothing in it. */
   describeQueue(name: string, bounds: CallBounds): Promise<DescribedQueue>;
+  /** Returns the log clock, in ms since 1970. */
+  now(): number;
   /** Returns name and version of a run, as far as this node knows them; undefined otherwise. */
   workflowOf(target: RunTarget): { readonly name: string; readonly version: number } | undefined;
 }

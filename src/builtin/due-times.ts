@@ -1,6 +1,6 @@
 /**
- * DueTimes says which time of a schedule gets the next run, and leaves out those that get none. It knows no clock, so that every node
- * comes to the same.
+ * DueTimes chooses the times of a schedule under rules 1, until the schedule is switched to rules 2 (schedule-plan.ts). Recorded histories
+ * replay through it, so its behaviour must not change.
  *
  * A time is *overlapped* when it was due while the run of an earlier one was under way. One that is late for another reason is not: after
  * an outage each gets its run, as long as it is within the window.
@@ -19,7 +19,7 @@ export interface DueTimesState {
 }
 
 /** A time in which runs of earlier times were under way; `until` is null while one is. */
-interface BusyTime {
+export interface BusyTime {
   readonly from: number;
   readonly until: number | null;
 }

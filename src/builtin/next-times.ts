@@ -17,6 +17,15 @@ export interface TimesAsked {
   readonly count: number;
 }
 
+/** The period (after, through], in ms since 1970. */
+export interface TimeRange {
+  readonly after: number;
+  readonly through: number;
+}
+
+/** Times of expressions have to be computed one by one, so a count stops here. */
+const CRON_COUNT_MAX = 1000;
+
 /** The next times, ascending: at most `count`, fewer when there are no more. */
 export async function nextTimes(
   timing: ScheduleTiming,
@@ -43,6 +52,27 @@ export async function dueTimes(
     const jitterMs = Math.min(timing.jitterMs, next - time);
     return { time, dueAt: time + Math.floor(jitterMs * shareOf(`${scheduleId}/${time}`)) };
   });
+}
+
+/** Counts the times in a range; those of expressions up to `CRON_COUNT_MAX`. */
+export async function countTimes(timing: ScheduleTiming, range: TimeRange): Promise<number> {
+  const through = Math.min(range.through, timing.endAt ?? range.through);
+  let { after } = range;
+  let count = 0;
+  while (count < CRON_COUNT_MAX) {
+    // Most counts are small, so batches start small and double.
+    const batch = Math.min(count + 2, CRON_COUNT_MAX - count);
+    const times = (await nextTimes(timing, { after, count: batch })).filter(
+      (one) => one <= through,
+    );
+    const [first] = times;
+    if (first === undefined) break;
+    if (timing.everyMs !== null) return Math.floor((through - first) / timing.everyMs) + 1;
+    count += times.length;
+    if (times.length < batch) break;
+    after = times.at(-1) ?? first;
+  }
+  return count;
 }
 
 function intervalTimes(

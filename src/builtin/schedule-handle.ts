@@ -2,9 +2,10 @@
 import type { WorkflowClient } from "../api/client.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { PageOptions } from "../api/description.ts";
-import { describeValue, optionsObject } from "../api/options.ts";
+import { checkFlag, describeValue, optionsObject } from "../api/options.ts";
 import type { RunOf, WorkflowRun } from "../api/run.ts";
 import type {
+  BackfillOptions,
   Schedule,
   ScheduleChanges,
   ScheduleDescription,
@@ -18,9 +19,10 @@ import {
   RunEndedError,
   ScheduleNotFoundError,
   UpdateFailedError,
+  UpgradeInProgressError,
   WorkflowNotFoundError,
 } from "../errors/index.ts";
-import { assertWellFormed, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { assertWellFormed, SCHEDULE_RULES_LEVEL, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import { nextTimes } from "./next-times.ts";
 import { scheduleRunId, scheduleWorkflow } from "./schedule.ts";
 import type { ScheduleState } from "./schedule-messages.ts";
@@ -31,11 +33,13 @@ import {
   type GivenSchedule,
   specOf,
 } from "./schedule-options.ts";
+import { planTimes, upcomingTimes } from "./schedule-plan.ts";
 import { choicesOf, type ScheduleSpec } from "./schedule-spec.ts";
 
 /** The client through which schedules are reached. */
 export interface ScheduleHost extends WorkflowClient, NewestWorkflows {
   readonly payloadBytesMax: number;
+  machineTimeNow(): number;
 }
 
 /** Somebody may delete a schedule as often as it is made. */
@@ -136,8 +140,9 @@ export class ScheduleHandle implements Schedule {
     return run as WorkflowRun;
   }
 
-  async backfill(range: { from: Date | number; to: Date | number }): Promise<void> {
-    const given = optionsObject("backfill", range, { known: ["from", "to"] });
+  async backfill(range: BackfillOptions): Promise<void> {
+    const given = optionsObject("backfill", range, { known: ["from", "to", "rerun"] });
+    const rerun = checkFlag("backfill.rerun", given.rerun);
     const from = checkTime("backfill.from", given.from);
     const through = checkTime("backfill.to", given.to);
     if (through < from) {
@@ -145,7 +150,12 @@ export class ScheduleHandle implements Schedule {
       const expected = `no earlier than from (${start})`;
       throw new InvalidArgumentError({ field: "backfill.to", expected, found: `${found}` });
     }
-    await this.#told(this.#run.update("backfill", { after: from - 1, through }));
+    if (rerun && (await this.#state()).progress === undefined) {
+      const levels = { commandLevel: SCHEDULE_RULES_LEVEL, knownLevel: SCHEDULE_RULES_LEVEL - 1 };
+      throw new UpgradeInProgressError({ call: "backfill with rerun", ...levels });
+    }
+    const backfill = { after: from - 1, through, ...(rerun ? { rerun } : null) };
+    await this.#told(this.#run.update("backfill", backfill));
   }
 
   async update(changes: ScheduleChanges): Promise<void> {
@@ -160,13 +170,11 @@ export class ScheduleHandle implements Schedule {
 
   async describe(): Promise<ScheduleDescription> {
     const { status } = await this.#told(this.#run.describe());
-    const { isDeleted, spec, pause, times, recentRuns, lastError } = await this.#state();
+    const state = await this.#state();
+    const { isDeleted, spec, pause, recentRuns, lastError } = state;
     if (isDeleted || status !== "running") throw this.#notFound();
     const { start, workflowName, input, cron, timeZone, startAt, endAt, overlap } = spec;
-    const { buffered, known, knownThrough } = times;
-    const due = [...(buffered === null ? [] : [buffered]), ...known].map(({ time }) => time);
-    const missing = SHOWN_MAX - due.length;
-    const more = missing > 0 ? await nextTimes(spec, { after: knownThrough, count: missing }) : [];
+    const { nextTimes: next, skipped } = await this.#outlook(state);
     return {
       scheduleId: this.scheduleId,
       workflowName,
@@ -184,9 +192,31 @@ export class ScheduleHandle implements Schedule {
       runTimeout: start.runTimeout,
       pausedAt: pause?.since ?? null,
       pauseReason: pause?.reason ?? null,
-      nextTimes: pause === null ? [...due, ...more].slice(0, SHOWN_MAX) : [],
+      nextTimes: next,
       recentRuns,
       lastError,
+      skipped,
+    };
+  }
+
+  /** Computes the next and the skipped times as of now; the schedule's own state is as old as its last event. */
+  async #outlook(
+    state: ScheduleState,
+  ): Promise<Pick<ScheduleDescription, "nextTimes" | "skipped">> {
+    const { spec, pause, blockedBy: workflowId = null } = state;
+    if (pause !== null) return { nextTimes: [], skipped: null };
+    if (state.progress === undefined)
+      return { nextTimes: await timesByRules1(state), skipped: null };
+    const { progress } = await planTimes(state.progress, {
+      scheduleId: this.scheduleId,
+      spec,
+      now: this.#host.machineTimeNow(),
+      isBlocked: workflowId !== null,
+    });
+    const { skipped } = progress;
+    return {
+      nextTimes: await upcomingTimes(progress, spec, SHOWN_MAX),
+      skipped: skipped === null || workflowId === null ? null : { ...skipped, workflowId },
     };
   }
 
@@ -218,6 +248,14 @@ export class ScheduleHandle implements Schedule {
   #notFound(): ScheduleNotFoundError {
     return new ScheduleNotFoundError({ scheduleId: this.scheduleId });
   }
+}
+
+async function timesByRules1({ spec, times }: ScheduleState): Promise<number[]> {
+  const { buffered, known, knownThrough } = times;
+  const due = [...(buffered === null ? [] : [buffered]), ...known].map(({ time }) => time);
+  const missing = SHOWN_MAX - due.length;
+  const more = missing > 0 ? await nextTimes(spec, { after: knownThrough, count: missing }) : [];
+  return [...due, ...more].slice(0, SHOWN_MAX);
 }
 
 /** The specification, and whether the workflow is there and takes the input. */

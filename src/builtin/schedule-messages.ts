@@ -1,13 +1,18 @@
 /** What a schedule's own run is started with, asked and told. */
-import type { QueryType, UpdateType } from "../api/messages.ts";
+import type { QueryType, SignalType, UpdateType } from "../api/messages.ts";
 import type { ScheduledRun } from "../api/schedule.ts";
+import type { SCHEDULE_RULES } from "../model/names.ts";
 import type { DueTimesState } from "./due-times.ts";
+import type { Progress } from "./schedule-plan.ts";
 import type { ScheduleSpec } from "./schedule-spec.ts";
+import type { StartedTimes } from "./started-times.ts";
 
 /** Past times that are to get a run: those behind `after`, up to `through`. */
 export interface Backfill {
   readonly after: number;
   readonly through: number;
+  /** Includes the times that have had a run. Rules 2 only. @defaultValue false */
+  readonly rerun?: boolean;
 }
 
 /** A pause of a schedule. */
@@ -23,7 +28,12 @@ export interface ScheduleState {
   readonly spec: ScheduleSpec;
   /** Grows with each change of the specification. */
   readonly revision: number;
+  /** Used under rules 1. */
   readonly times: DueTimesState;
+  /** Absent under rules 1. */
+  readonly progress?: Progress;
+  /** Workflow id of the run in progress that prevents the next start. Absent under rules 1. */
+  readonly blockedBy?: string | null;
   readonly pause: SchedulePause | null;
   readonly backfills: readonly Backfill[];
   /** The newest first. */
@@ -38,7 +48,9 @@ export interface ScheduleStart {
   readonly scheduleId: string;
   readonly spec: ScheduleSpec;
   /** Of the run before. @defaultValue the schedule is new */
-  readonly state?: ScheduleState | undefined;
+  readonly state?: Omit<ScheduleState, "spec"> | undefined;
+  /** Of the run before. Absent under rules 1. */
+  readonly started?: StartedTimes | undefined;
 }
 
 /** A new specification. */
@@ -47,6 +59,11 @@ export interface SpecChange {
   /** It was made of this one; null for one that holds in any case. */
   readonly revision: number | null;
 }
+
+/** Signals of a schedule's run. */
+export type ScheduleSignals = {
+  readonly [SCHEDULE_RULES]: SignalType<null>;
+};
 
 /** Queries of a schedule's run. */
 export type ScheduleQueries = {

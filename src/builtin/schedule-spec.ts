@@ -2,6 +2,9 @@
 import type { JsonObject } from "../api/description.ts";
 import type { OverlapPolicy, ScheduleChoices } from "../api/schedule.ts";
 
+/** Times up to this late always get their run, because it may take that long to elect a leader. */
+export const LATE_MS = 10_000;
+
 /** When a schedule starts runs. */
 export interface ScheduleTiming {
   /** Empty for a schedule with an interval. */

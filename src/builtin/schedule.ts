@@ -3,11 +3,12 @@
  * wherever the leader is.
  */
 import { defineWorkflow, type WorkflowDefinition } from "../api/definition.ts";
-import { type None, query, update } from "../api/messages.ts";
-import { SCHEDULE_RUN_PREFIX, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { query, signal, update } from "../api/messages.ts";
+import { SCHEDULE_RULES, SCHEDULE_RUN_PREFIX, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type {
   Backfill,
   ScheduleQueries,
+  ScheduleSignals,
   ScheduleStart,
   ScheduleState,
   ScheduleUpdates,
@@ -19,13 +20,14 @@ import { type ScheduleContext, ScheduleRun } from "./schedule-run.ts";
 export const scheduleWorkflow: WorkflowDefinition<
   ScheduleStart,
   void,
-  None,
+  ScheduleSignals,
   ScheduleQueries,
   ScheduleUpdates
 > = defineWorkflow(
   {
     name: SCHEDULE_WORKFLOW,
     version: 1,
+    signals: { [SCHEDULE_RULES]: signal() },
     queries: { state: query<() => ScheduleState>() },
     updates: {
       set: update<(change: SpecChange) => boolean>(),

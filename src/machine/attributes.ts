@@ -69,7 +69,7 @@ export function forgetAttributes(run: AttributedRun, changes: BatchChanges): voi
 }
 
 function putAttributes(
-  run: AttributedRun,
+  run: MachineRun,
   { before, after }: { before: readonly Attribute[]; after: readonly Attribute[] },
   changes: BatchChanges,
 ): void {
@@ -78,6 +78,7 @@ function putAttributes(
   for (const key of known) if (!wanted.has(key)) changes.remove(key);
   for (const key of wanted) if (!known.has(key)) changes.put(key, NO_VALUE);
   changes.putReadable(attributesKey(run), encodeAttributes(after));
+  changes.runs.troubled.attributesChanged(run, after);
 }
 
 function keysOf(run: AttributedRun, attributes: readonly Attribute[]): Set<string> {

@@ -17,6 +17,7 @@
 import { decodeBatch } from "../model/batch.ts";
 import { decodeCommand, type RunRef, type StreamWrite } from "../model/command.ts";
 import type { Members } from "../model/members.ts";
+import { SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { Published } from "../model/published.ts";
 import {
   commandOf,
@@ -38,6 +39,7 @@ import {
   type PendingOperation,
   type WorkflowInUse,
 } from "./active-runs.ts";
+import { attributesOf } from "./attributes.ts";
 import { type AppliedBatch, BatchChanges } from "./batch-changes.ts";
 import { applyCall } from "./calls.ts";
 import type { ActiveRun, CommandResult, OperationState } from "./effects.ts";
@@ -119,6 +121,9 @@ export class Machine {
   restoreRun(run: NewRun): void {
     const added = this.#runs.add(run);
     if (added.is("exhausted")) this.#runs.troubled.look(added);
+    if (added.workflowName === SCHEDULE_WORKFLOW) {
+      this.#runs.troubled.attributesChanged(added, attributesOf(this.#source, added));
+    }
   }
 
   /**

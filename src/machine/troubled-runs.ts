@@ -5,6 +5,8 @@
  *
  * Invariant: a failed run counts while no later run of its workflow id has begun and it is not forgotten.
  */
+import type { Attribute } from "../model/attribute.ts";
+import { SCHEDULE_BLOCKED_BY, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import { ChurnSet } from "../util/churn-map.ts";
 import type { ActiveRun, PendingOperation } from "./effects.ts";
 
@@ -17,6 +19,12 @@ export class TroubledRuns {
   failed = 0;
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
+  readonly #blockedSchedules = new Map<ActiveRun, string>();
+
+  /** Runs of schedules that keep skipping times, each with the workflow id of the run that blocks it. */
+  get blockedSchedules(): ReadonlyMap<ActiveRun, string> {
+    return this.#blockedSchedules;
+  }
 
   /** Active runs with a step that has failed {@link TROUBLED_ATTEMPTS} times and is tried again. */
   get retrying(): ReadonlyRuns {
@@ -47,10 +55,19 @@ export class TroubledRuns {
     else this.#retrying.delete(run);
   }
 
+  /** A run has these attributes now. */
+  attributesChanged(run: ActiveRun, attributes: readonly Attribute[]): void {
+    if (run.workflowName !== SCHEDULE_WORKFLOW) return;
+    const blockedBy = attributes.find(({ name }) => name === SCHEDULE_BLOCKED_BY)?.value;
+    if (typeof blockedBy === "string") this.#blockedSchedules.set(run, blockedBy);
+    else this.#blockedSchedules.delete(run);
+  }
+
   /** The run has ended. */
   ended(run: ActiveRun): void {
     this.#retrying.delete(run);
     this.#exhausted.delete(run);
+    if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
   }
 }
 

@@ -14,6 +14,12 @@ export const GRAPH_VENDOR = "raftwork:graph";
 export const SCHEDULE_WORKFLOW = "raftwork:schedule";
 /** Begins the workflow ids of these runs. */
 export const SCHEDULE_RUN_PREFIX = "schedule:";
+/** Name of the signal that switches a schedule to rules 2, and of the attribute that its run has afterwards. */
+export const SCHEDULE_RULES = "raftwork:rules";
+/** Members with this command level can replay a schedule under rules 2. */
+export const SCHEDULE_RULES_LEVEL = 3;
+/** Attribute of a schedule's run: the workflow id of the run for which it keeps skipping times. */
+export const SCHEDULE_BLOCKED_BY = "raftwork:blockedBy";
 
 const UNFIT = /[\p{Cc}\p{Surrogate}]/u;
 

@@ -216,6 +216,11 @@ export class RunClient implements WorkflowClient {
     return this.#options.payloadBytesMax;
   }
 
+  /** @internal The log clock, in ms since 1970. */
+  machineTimeNow(): number {
+    return this.#options.service().now();
+  }
+
   /** @internal Finds a workflow by its name, and has the input checked. */
   async newestOf(name: string, input: unknown): Promise<NewestWorkflow> {
     const found = startable(name, undefined, this.#options);

@@ -84,7 +84,9 @@ const rowEntries = {
   historyLength: v.number(),
   historyBytes: v.number(),
   standing: v.string(),
-  needsLook: v.nullable(v.picklist(["failed", "definition", "blocked", "paused", "retrying"])),
+  needsLook: v.nullable(
+    v.picklist(["failed", "definition", "blocked", "paused", "retrying", "schedule"]),
+  ),
   rootCause: nullableText,
   pendingOperations: v.array(pendingOperation),
   shape: v.optional(v.array(shapePiece)),
@@ -332,6 +334,7 @@ export const scheduleAnswer: v.GenericSchema<ScheduleAnswer> = v.object({
     }),
   ),
   lastError: nullableText,
+  skipped: v.nullable(v.object({ since: v.number(), count: v.number(), workflowId: v.string() })),
 });
 
 /** `GET /schedules`. */

@@ -112,7 +112,14 @@ export interface RunRow {
    * because the attempts of a step are used up, or a step has failed three times or more and is tried
    * again. Null when nothing is wrong.
    */
-  readonly needsLook: "failed" | "definition" | "blocked" | "paused" | "retrying" | null;
+  readonly needsLook:
+    | "failed"
+    | "definition"
+    | "blocked"
+    | "paused"
+    | "retrying"
+    | "schedule"
+    | null;
   /** The error behind that, without its wrappers; null when nothing is wrong. */
   readonly rootCause: string | null;
   /** What a running run waits for, at most 8 of them; those that fail come first. */

@@ -41,6 +41,12 @@ export interface ScheduleAnswer {
   }>;
   /** Why the last start did not succeed, as name and message; null when it did. */
   readonly lastError: string | null;
+  /** Times that have got no run because the run `workflowId` is still in progress; null if there are none. */
+  readonly skipped: {
+    readonly since: number;
+    readonly count: number;
+    readonly workflowId: string;
+  } | null;
 }
 
 /** `GET /schedules?limit=&cursor=`, the newest first. `GET /schedules/{schedule}` answers with one of them. */
@@ -60,4 +66,6 @@ export interface TriggeredAnswer {
 export interface BackfillBody {
   readonly from: number | string;
   readonly to: number | string;
+  /** Also starts the times that have had a run. @defaultValue false */
+  readonly rerun?: boolean | undefined;
 }

@@ -18,6 +18,7 @@ const time = v.union([v.number(), v.string()]);
 const backfillBody: v.GenericSchema<unknown, BackfillBody> = v.strictObject({
   from: time,
   to: time,
+  rerun: v.optional(v.boolean()),
 });
 
 /** The routes. */
@@ -93,7 +94,7 @@ export const scheduleRoutes: readonly Route[] = [
     answers: { 204: null },
     handle: async (call) => {
       const [from, to] = [timeOf(call.body.from), timeOf(call.body.to)];
-      return done(scheduleOf(call).backfill({ from, to }));
+      return done(scheduleOf(call).backfill({ from, to, rerun: call.body.rerun }));
     },
   }),
 ];

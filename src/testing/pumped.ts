@@ -37,6 +37,7 @@ export function pumpedService(current: () => WorkflowService, pump: TestPump): W
     countNeedsLook: (bounds) => during((service) => service.countNeedsLook(bounds)),
     setQueue: (change, bounds) => during((service) => service.setQueue(change, bounds)),
     describeQueue: (name, bounds) => during((service) => service.describeQueue(name, bounds)),
+    now: () => current().now(),
     workflowOf: (target) => current().workflowOf(target),
   };
 }

@@ -149,6 +149,7 @@ export class WorkflowGroup {
     this.#proposals = parts.proposals;
     this.#chores = parts.chores;
     this.watchers.add(this.#chores.starts);
+    this.watchers.add(this.#chores.schedules);
     this.#scheduler = parts.scheduler;
     this.#log = parts.log;
   }
@@ -326,6 +327,7 @@ export class WorkflowGroup {
   /** All members know commands up to this level: no other ones are proposed. */
   knownToAll(commandLevel: number): void {
     this.#proposals.knownToAll(commandLevel);
+    this.#chores.schedules.check();
   }
 
   /** Proposes a change of the members; null when this node does not lead, or not for long enough. */

@@ -1,7 +1,7 @@
 // Goal: a schedule's times are those that a person reads off the expression and the clock on the wall, also when that is changed.
 import { describe, expect, test } from "vitest";
 import { cronProblem } from "../../src/builtin/cron.ts";
-import { dueTimes, nextTimes } from "../../src/builtin/next-times.ts";
+import { countTimes, dueTimes, nextTimes } from "../../src/builtin/next-times.ts";
 import type { ScheduleTiming } from "../../src/builtin/schedule-spec.ts";
 
 const HOURLY: ScheduleTiming = {
@@ -50,6 +50,30 @@ describe("on the days on which clocks change", () => {
       times: ["2026-11-01T05:30Z", "2026-11-02T06:30Z"],
     },
     {
+      name: "Nuuk leaves out 23:30: it is the end of the gap, midnight",
+      timing: { cron: ["30 23 * * *"], timeZone: "America/Nuuk" },
+      after: "2026-03-27T12:00Z",
+      times: ["2026-03-28T01:30Z", "2026-03-29T01:00Z", "2026-03-30T00:30Z"],
+    },
+    {
+      name: "the day of such a time is the one before the gap",
+      timing: { cron: ["0 0,30 23 * * SAT"], timeZone: "America/Nuuk" },
+      after: "2026-03-29T00:59:59.999Z",
+      times: ["2026-03-29T01:00Z", "2026-04-05T00:00Z"],
+    },
+    {
+      name: "a step matches both passes of a repeated hour",
+      timing: { cron: ["0 */2 * * *"], timeZone: "Europe/Berlin" },
+      after: "2026-10-24T23:00Z",
+      times: ["2026-10-25T00:00Z", "2026-10-25T01:00Z", "2026-10-25T03:00Z"],
+    },
+    {
+      name: "a step matches nothing in a gap",
+      timing: { cron: ["0 */2 * * *"], timeZone: "Europe/Berlin" },
+      after: "2026-03-28T22:00Z",
+      times: ["2026-03-28T23:00Z", "2026-03-29T02:00Z"],
+    },
+    {
       name: "a list of hours is read as single times",
       timing: { cron: ["30 2,14 * * *"], timeZone: "Europe/Berlin" },
       after: "2026-10-24T20:00Z",
@@ -76,6 +100,13 @@ describe("on the days on which clocks change", () => {
   ])("$name", async ({ timing, after, times }) => {
     expect(await timesOf(timing, after, times.length)).toEqual(times);
   });
+});
+
+test.each([
+  { cron: "0 0 1 * MON", times: ["2026-01-26T00:00Z", "2026-02-01T00:00Z", "2026-02-02T00:00Z"] },
+  { cron: "0 0 1 * +MON", times: ["2026-06-01T00:00Z", "2027-02-01T00:00Z"] },
+])("$cron needs either day to match, or both with a plus", async ({ cron, times }) => {
+  expect(await timesOf({ cron: [cron] }, "2026-01-20T00:00Z", times.length)).toEqual(times);
 });
 
 test("several expressions are one list without doubles", async () => {
@@ -107,6 +138,16 @@ test("startAt and endAt are times themselves", async () => {
     "2026-01-01T07:00Z",
     "2026-01-01T08:00Z",
   ]);
+});
+
+test.each([
+  { timing: {}, hours: 37, count: 37 },
+  { timing: { endAt: 5 * 3_600_000 }, hours: 37, count: 5 },
+  { timing: {}, hours: 5000, count: 1000 },
+  { timing: { cron: [], everyMs: 3_600_000 }, hours: 5000, count: 5000 },
+])("$timing counts $count times in $hours hours", async ({ timing, hours, count }) => {
+  const range = { after: 0, through: hours * 3_600_000 };
+  expect(await countTimes({ ...HOURLY, ...timing }, range)).toBe(count);
 });
 
 test("jitter is the same each time it is asked for, and passes no next time", async () => {

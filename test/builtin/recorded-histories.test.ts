@@ -1,5 +1,5 @@
 // Goal: a schedule that an earlier version of the package has made goes on in every later one. Method: a history that was recorded once is
-// replayed; one that is not there yet is recorded. Code that does not fit it any more belongs in a version 2 of the workflow, beside this one.
+// replayed; one that is not there yet is recorded. Code that does not fit it needs new rules, and a recorded switch to them.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineWorkflow } from "raftwork";
@@ -34,6 +34,16 @@ async function record(): Promise<string> {
   await runtime.restart({ workflows: [] });
   await runtime.sleep("3h");
   await runtime.restart({ workflows: [report] });
+  await hourly.backfill({
+    from: Date.UTC(2026, 0, 1, 1),
+    to: Date.UTC(2026, 0, 1, 1),
+    rerun: true,
+  });
+  await hourly.update({ input: "300m" });
+  await runtime.sleep("12h");
+  await runtime.restart({ downtime: "22h" });
+  await hourly.update({ jitter: "1m", overlap: "bufferAll", input: "1m" });
+  await runtime.sleep("5h");
   await hourly.update({ cron: null, every: "30m", input: "1m" });
   await runtime.sleep("2h");
   await hourly.delete();
@@ -42,9 +52,12 @@ async function record(): Promise<string> {
   return await recordHistory(run.history());
 }
 
-test("the history of a schedule is replayed", async () => {
-  const path = fileURLToPath(new URL("histories/schedule-1.txt", import.meta.url));
-  if (!existsSync(path)) {
+/** The rules that a new schedule is switched to. Histories of earlier rules cannot be recorded again. */
+const CURRENT_RULES = 2;
+
+test.each([1, 2])("the history of a schedule under rules %d is replayed", async (rules) => {
+  const path = fileURLToPath(new URL(`histories/schedule-${rules}.txt`, import.meta.url));
+  if (rules === CURRENT_RULES && !existsSync(path)) {
     const { stackTraceLimit } = Error;
     // Where the source was is nobody's business.
     Error.stackTraceLimit = 0;

@@ -42,10 +42,15 @@ const transfer = defineWorkflow(
   },
 );
 
+/** Started by schedules. It does not end by itself. */
+const report = defineWorkflow({ name: "report", version: 1 }, async (ctx) => {
+  await ctx.waitForSignal("done");
+});
+
 process.on("disconnect", () => process.exit());
 const opened = WorkflowRuntime.open({
   ...JSON.parse(options),
-  workflows: [account, transfer],
+  workflows: [account, transfer, report],
   logLevel: "warn",
 });
 
@@ -60,6 +65,12 @@ const CALLS = {
   },
   /** Calls a method of a run's handle. */
   run: (runtime, workflowId, method, ...args) => runtime.getRun(workflowId)[method](...args),
+  schedule: async (runtime, name, choices) => {
+    await runtime.schedule(name, choices);
+  },
+  /** Calls a method of a schedule's handle. */
+  scheduleCall: (runtime, scheduleId, method, ...args) =>
+    runtime.getSchedule(scheduleId)[method](...args),
 };
 
 process.on("message", ({ id, name, args }) => {

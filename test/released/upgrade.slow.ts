@@ -1,10 +1,12 @@
 /**
- * Goal: a cluster of each release upgrades node by node under load, and no transfer is lost or doubled. Method: three real processes; see
+ * Goal: a cluster of each release upgrades node by node under load, and no transfer is lost or doubled. A schedule that the release has made
+ * keeps its rules until the last node is upgraded, and then follows the new ones. Method: three real processes; see
  * `MixedCluster.upgrade` for the order. The test advances by completed transfers, not by time.
  */
+import type { RunDescription, ScheduleDescription } from "raftwork";
 import { expect, test } from "vitest";
 import { IS_FULL } from "../support/suite.ts";
-import { MixedCluster } from "./mixed-cluster.ts";
+import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
 import { RELEASES } from "./releases.ts";
 import { Transfers } from "./transfers.ts";
 
@@ -13,6 +15,48 @@ const TRANSFERS = IS_FULL ? 100 : 5;
 const TIMEOUT_MS = 600_000;
 /** Releases that do not know the command for pausing a run. */
 const WITHOUT_PAUSE = ["2742880"];
+const WITHOUT_SCHEDULES = ["2742880"];
+const POLL = { interval: 20, timeout: TIMEOUT_MS };
+
+function describeSchedule(cluster: MixedCluster, nodeId: string): Promise<ScheduleDescription> {
+  return cluster.callWithRetry(nodeId, "scheduleCall", "each-second", "describe");
+}
+
+/** Waits for the schedule's first run, or the one after `previous`, which it ends first. Returns its workflow id. */
+async function nextScheduledRun(cluster: MixedCluster, previous?: string): Promise<string> {
+  if (previous !== undefined) {
+    await cluster.callWithRetry("amber", "run", previous, "terminate");
+  }
+  const newest = async (): Promise<string | undefined> =>
+    (await describeSchedule(cluster, "amber")).recentRuns[0]?.workflowId;
+  await expect.poll(newest, POLL).not.toBe(previous);
+  return (await newest()) ?? "";
+}
+
+/** In a mixed cluster every node replays the schedule, and it keeps the release's rules. */
+async function checkOldRules(cluster: MixedCluster, workflowId: string): Promise<void> {
+  for (const nodeId of NODE_IDS) {
+    const { recentRuns, skipped } = await describeSchedule(cluster, nodeId);
+    expect([recentRuns[0]?.workflowId, skipped ?? null]).toEqual([workflowId, null]);
+  }
+  const own = await cluster.callWithRetry<RunDescription>(
+    "amber",
+    "run",
+    "schedule:each-second",
+    "describe",
+  );
+  expect(own.attributes).toEqual({});
+}
+
+/** The run that blocked the schedule before the switch is reported, and the schedule continues when it ends. */
+async function checkNewRules(cluster: MixedCluster, workflowId: string): Promise<void> {
+  for (const nodeId of NODE_IDS) {
+    const run = () => cluster.callWithRetry<RunDescription>(nodeId, "run", workflowId, "describe");
+    await expect.poll(async () => (await run()).needsLook, POLL).toBe("schedule");
+    expect((await describeSchedule(cluster, nodeId)).skipped).toMatchObject({ workflowId });
+  }
+  await nextScheduledRun(cluster, workflowId);
+}
 
 test.each(RELEASES)(
   "a cluster of %s upgrades node by node, with a kill and a rollback",
@@ -20,10 +64,18 @@ test.each(RELEASES)(
     const cluster = await MixedCluster.open(commit);
     const transfers = await Transfers.start(cluster);
     await cluster.callWithRetry("amber", "start", "account", "idle");
+    const hasSchedules = !WITHOUT_SCHEDULES.includes(commit);
+    const options = { scheduleId: "each-second", every: "1s" };
+    if (hasSchedules) await cluster.callWithRetry("amber", "schedule", "report", options);
+    let scheduled = hasSchedules ? await nextScheduledRun(cluster) : null;
     await transfers.progress(TRANSFERS);
 
     await cluster.upgrade(async ({ isMixed }) => {
       await transfers.progress(TRANSFERS);
+      if (isMixed && scheduled !== null) {
+        scheduled = await nextScheduledRun(cluster, scheduled);
+        await checkOldRules(cluster, scheduled);
+      }
       const [upgraded] = cluster.nodesOf("current");
       if (!isMixed || upgraded === undefined || !WITHOUT_PAUSE.includes(commit)) return;
       const pause = cluster.call(upgraded, "run", "idle", "pause", { callTimeout: "5m" });
@@ -32,6 +84,7 @@ test.each(RELEASES)(
 
     await cluster.callWithRetry("amber", "run", "idle", "pause");
     await transfers.stopAndCheck();
+    if (scheduled !== null) await checkNewRules(cluster, scheduled);
   },
   TIMEOUT_MS,
 );

@@ -10,6 +10,7 @@ const NOTHING: LookCounts = {
   blocked: 0,
   paused: 0,
   retrying: 0,
+  schedule: 0,
 };
 
 /** Five attempts in four minutes. */

@@ -272,6 +272,24 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
+  scenario(mode, "a run that blocks its schedule needs a look until it ends", async () => {
+    await using runtime = await openIn(mode, [report]);
+    const options = { scheduleId: "hourly", every: "1h", input: 10.5 * HOUR } as const;
+    const hourly = await runtime.schedule(report, options);
+    await runtime.sleep("5.5h");
+    await runtime.restart();
+    await runtime.sleep("1h");
+    const workflowId = "hourly/2026-01-01T01:00:00Z";
+    const { skipped } = await hourly.describe();
+    expect(skipped).toEqual({ since: START + 2 * HOUR, count: 5, workflowId });
+    const { runs } = await runtime.listRuns({ needsLook: true });
+    expect(runs).toMatchObject([{ workflowId, needsLook: "schedule" }]);
+    await runtime.sleep("6h");
+    expect(await runtime.countNeedsLook()).toMatchObject({ all: 0 });
+    expect((await runsOf(runtime)).map(timeOf)).toEqual([START + HOUR, START + 12 * HOUR]);
+    await hourly.delete();
+  });
+
   scenario(
     mode,
     "a schedule outlives its history, and waits for a workflow that nobody has yet",

@@ -47,6 +47,14 @@ test("it is paused, triggered, resumed, filled and deleted", async () => {
   expect(await run.waitForCompletion(), "of the same time").toEqual(result);
   const range = { from: "2020-01-01T05:00:00Z", to: Date.parse("2021-01-01T05:00:00Z") };
   expect((await served.post("/schedules/new%20year/backfill", range)).status).toBe(204);
+  const rerunRange = { from: range.from, to: range.from, rerun: true };
+  expect((await served.post("/schedules/new%20year/backfill", rerunRange)).status).toBe(204);
+  const runNumberOf = async () => {
+    const { recentRuns } = await served.runtime.getSchedule("new year").describe();
+    return recentRuns[0]?.runNumber;
+  };
+  await expect.poll(() => served.runtime.countRuns({ status: "completed" })).toBe(5);
+  expect(await runNumberOf()).toBe(2);
   expect((await served.post("/schedules/new%20year/resume")).status).toBe(204);
   const url = `${served.server.url}api/v1/schedules/new%20year`;
   expect((await fetch(url, { method: "DELETE" })).status).toBe(204);
@@ -57,6 +65,7 @@ test("it is paused, triggered, resumed, filled and deleted", async () => {
 test.each([
   ["/schedules/none/pause", {}, 404, "ERR_SCHEDULE_NOT_FOUND"],
   ["/schedules/none/pause", { why: "x" }, 400, "ERR_INVALID_ARGUMENT"],
+  ["/schedules/none/backfill", { from: 0, to: 1, rerun: "yes" }, 400, "ERR_INVALID_ARGUMENT"],
   ["/schedules/none/backfill", {}, 400, "ERR_INVALID_ARGUMENT"],
   ["/schedules/none/backfill", { from: "soon", to: 1 }, 400, "ERR_INVALID_ARGUMENT"],
 ])("POST %s with %j is refused", async (path, body, status, code) => {

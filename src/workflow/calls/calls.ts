@@ -245,6 +245,10 @@ export class GroupCalls implements WorkflowService {
     return this.#read(bounds, (reader) => reader.countNeedsLook());
   }
 
+  now(): number {
+    return this.#options.log.machineTimeNow();
+  }
+
   workflowOf(target: RunTarget): { name: string; version: number } | undefined {
     const run = this.#options.host.machine.meantRun(target);
     return run === undefined ? undefined : { name: run.workflowName, version: run.workflowVersion };

@@ -8,6 +8,7 @@ import type { LookCounts, LookReason } from "../../api/description.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import type { Command, Failure } from "../../model/command.ts";
+import { SCHEDULE_RUN_PREFIX } from "../../model/names.ts";
 import { isPublished } from "../../model/published.ts";
 import type { ListingScan } from "../../model/run-listing.ts";
 import { statusKey } from "../../model/state-keys.ts";
@@ -30,22 +31,39 @@ export class RunLook {
   readonly #options: RunLookOptions;
   /** Definitions in use that no node has registered, as `definitionOf` writes them. */
   readonly #missing: ReadonlySet<string>;
+  /** Runs that block a schedule, with its id. */
+  readonly #blocking = new Map<ActiveRun, string>();
 
   constructor(options: RunLookOptions) {
     this.#options = options;
     this.#missing = missingDefinitions(options);
+    for (const [schedule, workflowId] of options.machine.troubled.blockedSchedules) {
+      const run = options.machine.activeRun(workflowId);
+      const scheduleId = schedule.workflowId.slice(SCHEDULE_RUN_PREFIX.length);
+      if (run !== undefined) this.#blocking.set(run, scheduleId);
+    }
   }
 
   /** Why somebody should look at a run; null when nothing is wrong. */
   reasonOf(run: RunView): LookReason | null {
-    const { machine, insight } = this.#options;
+    const { machine } = this.#options;
     if (run.status === "failed") return machine.isNewest(run) ? "failed" : null;
     const active = machine.activeRun(run.workflowId);
-    if (active?.runNumber !== run.runNumber) return null;
+    return active?.runNumber === run.runNumber ? this.#reasonOfActive(active) : null;
+  }
+
+  #reasonOfActive(active: ActiveRun): LookReason | null {
+    const { machine, insight } = this.#options;
     if (this.#missing.has(definitionOf(active))) return "definition";
     if (insight.waitingFor(active) === "blocked") return "blocked";
     if (machine.troubled.exhausted.has(active)) return "paused";
-    return machine.troubled.retrying.has(active) ? "retrying" : null;
+    if (machine.troubled.retrying.has(active)) return "retrying";
+    return this.#blocking.has(active) ? "schedule" : null;
+  }
+
+  /** Runs whose only reason is that they block a schedule. */
+  #onlyBlocking(): ActiveRun[] {
+    return [...this.#blocking.keys()].filter((run) => this.#reasonOfActive(run) === "schedule");
   }
 
   /** The error behind the reason, in words. */
@@ -56,6 +74,11 @@ export class RunLook {
       return standstill === null ? null : `${standstill.name}: ${standstill.message}`;
     }
     if (reason === "retrying" || reason === "paused") return textOf(this.#newestFailure(run));
+    if (reason === "schedule") {
+      const active = this.#options.machine.activeRun(run.workflowId);
+      const scheduleId = JSON.stringify(active && this.#blocking.get(active));
+      return `Schedule ${scheduleId} skips its times until this run ends`;
+    }
     const last = this.#options.lastCommand(run);
     return last.type === "RunFail" ? textOf(last.failure) : null;
   }
@@ -64,7 +87,8 @@ export class RunLook {
   counts(): LookCounts {
     const { machine, insight } = this.#options;
     const { failed, exhausted, retrying } = machine.troubled;
-    const counts = { failed, definition: 0, blocked: 0, paused: 0, retrying: 0 };
+    const schedule = this.#onlyBlocking().length;
+    const counts = { failed, definition: 0, blocked: 0, paused: 0, retrying: 0, schedule };
     counts.paused = exhausted.size;
     counts.retrying = retrying.size;
     // A run counts for the first of its reasons.
@@ -111,6 +135,7 @@ export class RunLook {
     const { exhausted, retrying } = machine.troubled;
     yield* exhausted;
     yield* retrying;
+    yield* this.#onlyBlocking();
     for (const run of insight.blockedRuns()) {
       if (!exhausted.has(run) && !retrying.has(run)) yield run;
     }

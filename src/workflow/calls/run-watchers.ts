@@ -11,8 +11,8 @@ import type { EngineListener } from "../residence/engine-options.ts";
 export interface RunWatcher {
   runStarted?(run: ActiveRun): void;
   /** Something was appended to the history of a run that goes on. */
-  eventAppended(run: ActiveRun, event: RunEvent): void;
-  runEnded(ended: RunEndedEffect): void;
+  eventAppended?(run: ActiveRun, event: RunEvent): void;
+  runEnded?(ended: RunEndedEffect): void;
   /** A run cannot go on on this node. */
   runBlocked?(run: ActiveRun): void;
   /** This node has computed something else than what was committed. */
@@ -41,10 +41,10 @@ export class RunWatchers {
         next.runStarted(run);
       },
       eventAppended: (run, event) => {
-        for (const watcher of this.#all) watcher.eventAppended(run, event);
+        for (const watcher of this.#all) watcher.eventAppended?.(run, event);
       },
       runEnded: (ended) => {
-        for (const watcher of this.#all) watcher.runEnded(ended);
+        for (const watcher of this.#all) watcher.runEnded?.(ended);
         next.runEnded(ended);
       },
       determinismMismatch: (run, mismatch) => {

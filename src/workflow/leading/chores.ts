@@ -5,13 +5,15 @@
 import type { Scheduler } from "../../util/scheduler.ts";
 import { OutboxPump, type OutboxPumpOptions } from "./outbox-pump.ts";
 import { RetentionScan, type RetentionScanOptions } from "./retention-scan.ts";
+import { ScheduleUpgrades, type ScheduleUpgradesOptions } from "./schedule-upgrades.ts";
 import { StartQueues, type StartQueuesOptions } from "./start-queues.ts";
 
 /** What they stand on. */
 export interface ChoresOptions
   extends OutboxPumpOptions,
     Omit<RetentionScanOptions, "machine">,
-    StartQueuesOptions {
+    StartQueuesOptions,
+    ScheduleUpgradesOptions {
   /** For work that nobody waits for. */
   readonly housekeeping: Scheduler;
 }
@@ -20,11 +22,13 @@ export interface ChoresOptions
 export class Chores {
   /** Hears of everything that happens to runs. */
   readonly starts: StartQueues;
+  readonly schedules: ScheduleUpgrades;
   readonly #outbox: OutboxPump;
   readonly #retention: RetentionScan;
 
   constructor(options: ChoresOptions) {
     this.starts = new StartQueues(options);
+    this.schedules = new ScheduleUpgrades(options);
     this.#outbox = new OutboxPump(options);
     this.#retention = new RetentionScan({ ...options, scheduler: options.housekeeping });
   }
@@ -38,6 +42,7 @@ export class Chores {
   leads(term: number): void {
     this.lookAtOutbox();
     this.starts.begin(term);
+    this.schedules.check();
   }
 
   /** Runs that have ended have left something behind. */

@@ -6,6 +6,7 @@
  * that finds no place, or no room in one of its queues, waits in a line (step-lines.ts).
  */
 import type { ActiveRun } from "../../machine/effects.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
 import type { NotBegun, StepReports } from "../../model/step-messages.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import type { StepWork } from "../execution/operation.ts";
@@ -157,6 +158,8 @@ export class StepPlaces {
   seatOf(drive: Drive, work: Pick<StepWork, "runOn" | "queues" | "priority">): StepSeat | null {
     const { runOn, queues, priority } = work;
     if (this.#isUnbounded && typeof runOn === "string" && queues.length === 0) return null;
+    // A schedule must keep time while the steps of its runs use all capacity.
+    if (drive.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
     const { placeSteps } = this.#options.self;
     this.#seats += 1;
     this.#unmet.met({ runId: drive.slot.runId, key: drive.operation.key });
