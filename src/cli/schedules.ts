@@ -4,7 +4,7 @@ import type {
   SchedulesAnswer,
   TriggeredAnswer,
 } from "../server/schedule-answers.ts";
-import { lengthText } from "../view/words.ts";
+import { lengthText, timesText } from "../view/words.ts";
 import { ApiClient, type ServerFlags, schedulePath } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeIds, writeLines } from "./screen.ts";
@@ -128,9 +128,15 @@ function timesOf({ cron, every, timeZone }: ScheduleAnswer): string {
 }
 
 function standingOf(schedule: ScheduleAnswer): { text: string; style: "plain" | "look" | "bad" } {
-  const { pausedAt, pauseReason, lastError, nextTimes } = schedule;
+  const { pausedAt, pauseReason, lastError, nextTimes, skipped } = schedule;
   if (pausedAt !== null) {
     return { text: pauseReason === null ? "Paused" : `Paused: ${pauseReason}`, style: "look" };
+  }
+  // A node of an older version does not send the field.
+  if (skipped) {
+    const { count, since, workflowId } = skipped;
+    const text = `Skipped ${timesText(count)} since ${timeText(since)}: ${workflowId} has not ended`;
+    return { text, style: "look" };
   }
   if (lastError !== null) return { text: lastError, style: "bad" };
   return { text: nextTimes.length === 0 ? "Has no more times" : "Goes on", style: "plain" };

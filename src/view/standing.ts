@@ -8,7 +8,8 @@ export const LOOK_AFTER_ATTEMPTS = 3;
 
 /** What the sentence is made of. */
 export interface StandingRun
-  extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt"> {
+  extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
+    Partial<Pick<RunSummary, "needsLook">> {
   readonly closedAt: number | null;
   readonly pendingOperations: readonly PendingOperation[];
   /** The error behind the trouble, without its wrappers; null when there is none. */
@@ -51,6 +52,10 @@ export function standingOf(run: StandingRun, now: number): Standing {
   const length = lengthText((closedAt ?? now) - startedAt);
   switch (run.status) {
     case "running":
+      if (run.needsLook === "schedule") {
+        const { text } = runningOf(run, now);
+        return { mark: "look", text: `${text}; blocks its schedule`, cause };
+      }
       return runningOf(run, now);
     case "completed":
       return { mark: "done", text: `Completed in ${length}`, cause: null };

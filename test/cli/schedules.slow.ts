@@ -20,3 +20,21 @@ test("commands of schedules.txt", async () => {
   const { expected, actual } = await replay("schedules", shell);
   expect(actual).toBe(expected);
 });
+
+test("describe names the run for which a schedule skips its times", async () => {
+  const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
+    await ctx.waitForSignal("done");
+  });
+  await using served = await openServed([waits]);
+  const shell = new Shell(served.server.url);
+  onTestFinished(() => shell.close());
+  const stuck = await served.runtime.schedule(waits, { scheduleId: "stuck", every: "1s" });
+  await expect
+    .poll(async () => (await stuck.describe()).skipped, { timeout: 60_000 })
+    .not.toBeNull();
+  const { since = 0, workflowId } = (await stuck.describe()).skipped ?? {};
+  const [, line] = (await shell.run("raftwork schedule describe stuck")).split("\n");
+  expect(line?.replace(/^Skipped (once|\d+ times)/, "Skipped")).toBe(
+    `Skipped since ${new Date(since).toISOString().replace(".000", "")}: ${workflowId} has not ended`,
+  );
+});

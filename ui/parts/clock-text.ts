@@ -8,3 +8,26 @@ export function clockText(time: number): string {
   const isToday = new Date(time).toDateString() === new Date().toDateString();
   return (isToday ? TODAY : OTHER_DAY).format(time);
 }
+
+/** Within this distance a weekday names one day only. */
+const WEEKDAY_MS = 5 * 24 * 3_600_000;
+
+/** A time in a named zone, such as `Fri 02:30 Berlin`, or `1 Jan 2027, 06:00 New York` if it is far from `now`. */
+export function zonedText(time: number, timeZone: string, now: number): string {
+  const day: Intl.DateTimeFormatOptions =
+    Math.abs(time - now) < WEEKDAY_MS
+      ? { weekday: "short" }
+      : { day: "numeric", month: "short", year: "numeric" };
+  const second = new Date(time).getUTCSeconds() === 0 ? undefined : "2-digit";
+  const options = { ...day, hour: "2-digit", minute: "2-digit", second } as const;
+  const format = (zone: string): string =>
+    new Intl.DateTimeFormat("en-GB", { ...options, timeZone: zone }).format(time);
+  // In "Etc/GMT+5" the sign is reversed, so the last part alone would mislead.
+  const name = timeZone.startsWith("Etc/") ? timeZone : timeZone.replace(/^.*\//, "");
+  try {
+    return `${format(timeZone)} ${name.replaceAll("_", " ")}`;
+  } catch {
+    // The browser's time zone data may be older than the node's.
+    return `${format("UTC")} UTC`;
+  }
+}

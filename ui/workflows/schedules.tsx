@@ -4,11 +4,12 @@ import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { ScheduleAnswer, SchedulesAnswer } from "../../src/server/schedule-answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { lengthText } from "../../src/view/words.ts";
+import { lengthText, timesText } from "../../src/view/words.ts";
+import { follow, linkTo } from "../app/address.ts";
 import { errorText, read, send } from "../app/api.ts";
 import { now } from "../app/clock.ts";
 import { mayOperate } from "../app/live.ts";
-import { clockText } from "../parts/clock-text.ts";
+import { clockText, zonedText } from "../parts/clock-text.ts";
 
 const SHOWN = 200;
 const PERIOD_MS = 5000;
@@ -91,6 +92,7 @@ function Row({ schedule, onAct }: RowProps) {
       <td>{whenText(schedule)}</td>
       <td>
         {nextText(schedule)}
+        <Skipped schedule={schedule} />
         {lastError !== null && (
           <span class="bad" title={lastError}>
             {" "}
@@ -120,13 +122,37 @@ function Row({ schedule, onAct }: RowProps) {
   );
 }
 
+/** Names the run for which the schedule skips its times, if there is one. */
+function Skipped({ schedule }: { readonly schedule: ScheduleAnswer }) {
+  // A node of an older version does not send the field.
+  if (!schedule.skipped) return null;
+  const { count, since, workflowId } = schedule.skipped;
+  const target = { page: "runs", run: workflowId, number: null, at: null } as const;
+  return (
+    <div class="bad">
+      Skipped {timesText(count)} since {timeText(schedule, since)}:{" "}
+      <a href={linkTo(target)} onClick={follow(target)}>
+        {workflowId}
+      </a>{" "}
+      has not ended
+    </div>
+  );
+}
+
 function whenText({ cron, every, timeZone }: ScheduleAnswer): string {
   return every === null ? `${cron.join(", ")} (${timeZone})` : `every ${lengthText(every)}`;
 }
 
-function nextText({ pausedAt, pauseReason, nextTimes }: ScheduleAnswer): string {
+function nextText(schedule: ScheduleAnswer): string {
+  const { pausedAt, pauseReason, nextTimes } = schedule;
   if (pausedAt !== null) return pauseReason === null ? "Paused" : `Paused: ${pauseReason}`;
   const [next] = nextTimes;
   if (next === undefined) return "none";
-  return `${clockText(next)}, in ${lengthText(next - now.value)}`;
+  const leftMs = next - now.value;
+  return `${timeText(schedule, next)}, ${leftMs > 0 ? `in ${lengthText(leftMs)}` : "due"}`;
+}
+
+/** An interval has no time zone, so its times are in the browser's, like all others on the page. */
+function timeText({ every, timeZone }: ScheduleAnswer, time: number): string {
+  return every === null ? zonedText(time, timeZone, now.value) : clockText(time);
 }
