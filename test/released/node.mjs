@@ -47,10 +47,15 @@ const report = defineWorkflow({ name: "report", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("done");
 });
 
+/** The oldest release has no children. */
+const owner = defineWorkflow({ name: "owner", version: 1 }, async (ctx) =>
+  ctx.runChild(account, undefined, { workflowId: "owned" }),
+);
+
 process.on("disconnect", () => process.exit());
 const opened = WorkflowRuntime.open({
   ...JSON.parse(options),
-  workflows: [account, transfer, report],
+  workflows: [account, transfer, report, owner],
   logLevel: "warn",
 });
 
@@ -62,6 +67,9 @@ const CALLS = {
   info: (runtime) => runtime.cluster.info(),
   start: async (runtime, name, workflowId, input) => {
     await runtime.startWorkflow(name, input, { workflowId });
+  },
+  fork: async (runtime, workflowId) => {
+    await runtime.getRun(workflowId).fork({ callTimeout: "5m" });
   },
   /** Calls a method of a run's handle. */
   run: (runtime, workflowId, method, ...args) => runtime.getRun(workflowId)[method](...args),

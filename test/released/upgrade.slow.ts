@@ -13,7 +13,7 @@ import { Transfers } from "./transfers.ts";
 /** For each client and stage. */
 const TRANSFERS = IS_FULL ? 100 : 5;
 const TIMEOUT_MS = 600_000;
-/** Releases that do not know the command for pausing a run. */
+/** Releases that do not know the command for pausing a run, nor children. */
 const WITHOUT_PAUSE = ["2742880"];
 const WITHOUT_SCHEDULES = ["2742880"];
 const POLL = { interval: 20, timeout: TIMEOUT_MS };
@@ -58,6 +58,11 @@ async function checkNewRules(cluster: MixedCluster, workflowId: string): Promise
   await nextScheduledRun(cluster, workflowId);
 }
 
+async function childStarted(cluster: MixedCluster, runNumber: number): Promise<void> {
+  const child = (): Promise<unknown> => cluster.callWithRetry("amber", "run", "owned", "describe");
+  await expect.poll(child, POLL).toMatchObject({ runNumber, status: "running" });
+}
+
 test.each(RELEASES)(
   "a cluster of %s upgrades node by node, with a kill and a rollback",
   async (commit) => {
@@ -68,6 +73,12 @@ test.each(RELEASES)(
     const options = { scheduleId: "each-second", every: "1s" };
     if (hasSchedules) await cluster.callWithRetry("amber", "schedule", "report", options);
     let scheduled = hasSchedules ? await nextScheduledRun(cluster) : null;
+    const hasChildren = !WITHOUT_PAUSE.includes(commit);
+    if (hasChildren) {
+      await cluster.callWithRetry("amber", "start", "owner", "owner");
+      await childStarted(cluster, 1);
+      await cluster.callWithRetry("amber", "run", "owner", "terminate");
+    }
     await transfers.progress(TRANSFERS);
 
     await cluster.upgrade(async ({ isMixed }) => {
@@ -77,12 +88,19 @@ test.each(RELEASES)(
         await checkOldRules(cluster, scheduled);
       }
       const [upgraded] = cluster.nodesOf("current");
-      if (!isMixed || upgraded === undefined || !WITHOUT_PAUSE.includes(commit)) return;
-      const pause = cluster.call(upgraded, "run", "idle", "pause", { callTimeout: "5m" });
-      await expect(pause).rejects.toMatchObject({ code: "ERR_UPGRADE_IN_PROGRESS" });
+      if (!isMixed || upgraded === undefined) return;
+      // A release sees that a command is too new, but not that a field is, such as the open children of a fork.
+      const tooNew = hasChildren
+        ? cluster.call(upgraded, "fork", "owner")
+        : cluster.call(upgraded, "run", "idle", "pause", { callTimeout: "5m" });
+      await expect(tooNew).rejects.toMatchObject({ code: "ERR_UPGRADE_IN_PROGRESS" });
     });
 
     await cluster.callWithRetry("amber", "run", "idle", "pause");
+    if (hasChildren) {
+      await cluster.callWithRetry("amber", "fork", "owner");
+      await childStarted(cluster, 2);
+    }
     await transfers.stopAndCheck();
     if (scheduled !== null) await checkNewRules(cluster, scheduled);
   },
