@@ -1,6 +1,7 @@
 /** Goal: a fork with `queued: true` waits in its queue like any other run. Method: one node and three, in every mode. */
 import { defineQueue, defineWorkflow, query, type WorkflowDefinition } from "raftwork";
-import { describe, expect } from "vitest";
+import { TestRuntime } from "raftwork/testing";
+import { describe, expect, test } from "vitest";
 import {
   errorOf,
   eventsOf,
@@ -174,6 +175,22 @@ describe.each(MODES)("$mode", (mode) => {
     expect((await eventsOf(fork)).at(-2)).toContain("step:release#0");
     expect(await runtime.getQueue("q").describe()).toMatchObject({ waiting: 0, running: 0 });
   });
+});
+
+test("a restart while a fork waits costs its pending step no attempt", async () => {
+  const provider = new Provider();
+  const queue = defineQueue({ name: "q", concurrency: 1 });
+  const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) =>
+    ctx.step("print", ({ attempt }) => [provider.call(), attempt], ONCE),
+  );
+  await using runtime = await TestRuntime.open({ workflows: [workflow] });
+  await errorOf(runtime.runWorkflow(workflow, undefined, { workflowId: "a" }));
+  provider.isUp = true;
+  await runtime.getQueue("q").pause();
+  await runtime.getRun("a").fork(QUEUED);
+  await runtime.restart();
+  await runtime.getQueue("q").resume();
+  expect(await runtime.getRun("a").waitForCompletion()).toEqual(["printed", 1]);
 });
 
 scenariosAreWhole();
