@@ -63,16 +63,17 @@ async function released(): Promise<Installed> {
   return { command: join(release, "lib/cli.js"), module: join(project, "workflows.mjs") };
 }
 
-// Two nodes cannot form the cluster. The one that starts last is the only one of its version.
+// Two nodes cannot form the cluster, and the one that starts last is the only one of its version. The first id, amber, bootstraps the
+// cluster and is always a released node: a current one would raise the command level, and released nodes could not join.
 test.each([
-  { first: "released", last: "current" },
-  { first: "current", last: "released" },
-] as const)("two $first nodes and a $last one find each other", async ({ first, last }) => {
+  { first: "released", last: "current", order: [0, 1, 2] },
+  { first: "current", last: "released", order: [2, 1, 0] },
+] as const)("two $first nodes and a $last one find each other", async ({ first, last, order }) => {
   if (network === null) return;
   const versions = { released: await released(), current: built };
-  const early = [start(0, versions[first]), start(1, versions[first])];
-  await nodes.says("amber", "waits for its cluster");
-  const voters = await Promise.all([...early, start(2, versions[last])]);
+  const early = [start(order[0], versions[first]), start(order[1], versions[first])];
+  await nodes.says("birch", "waits for its cluster");
+  const voters = await Promise.all([...early, start(order[2], versions[last])]);
   expect(voters).toEqual(NODES.map(() => NODES.join()));
 });
 
