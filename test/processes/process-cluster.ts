@@ -184,6 +184,17 @@ export class ProcessCluster implements AsyncDisposable {
     return leader;
   }
 
+  /** Waits until the leader has given a step to each node. Until then, a step for "others" may run on the leader. */
+  async workersReady(): Promise<void> {
+    const latch = this.latch();
+    latch.open();
+    for (const nodeId of this.#nodeIds) {
+      const input = { count: 1, latch: latch.path, runOn: { label: `node:${nodeId}` } };
+      await this.node(nodeId).insist("start", "away", `ready-${nodeId}`, input);
+      await this.node(nodeId).insist("resultOf", `ready-${nodeId}`);
+    }
+  }
+
   /** Waits until one of the given nodes leads and the others know; gives back which. */
   leader(nodeIds: readonly string[] = this.#nodeIds): Promise<string> {
     return this.#until(nodeIds, (infos) => {

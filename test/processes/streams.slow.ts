@@ -10,6 +10,7 @@ const INPUT = { count: 800, everyMs: 5 };
 
 test.each(["leader", "writer"])("a stream is whole when the %s is killed", async (role) => {
   await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
+  await cluster.workersReady();
   const leader = await cluster.leader();
   let writer = "";
   const begun = cluster.marked((nodeId, _, name) => {

@@ -57,7 +57,7 @@ export function makeWorkflows({ outside, life, mark }) {
     { name: "away", version: 1 },
     async (
       ctx,
-      /** @type {{ count: number, latch: string, runOn?: "leader" }} */ {
+      /** @type {{ count: number, latch: string, runOn?: "leader" | { label: string } }} */ {
         count,
         latch,
         runOn = "others",
