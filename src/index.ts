@@ -27,8 +27,10 @@ export type {
   TransferOptions,
 } from "./api/cluster.ts";
 /** What a workflow's function is given, and what steps are given. */
+/** Calls of a context that reach other runs, or are reached from outside. */
 export type {
   FencingToken,
+  LaterContext,
   ReplicatedVar,
   RunHistory,
   ScopeOptions,
@@ -68,7 +70,6 @@ export type {
 } from "./api/description.ts";
 /** Events of a runtime. */
 export type { EventSource, RunEnd, RuntimeEvents } from "./api/events.ts";
-export type { ForkOptions } from "./api/fork.ts";
 /** Graph workflows: nodes that name the next nodes. */
 export type {
   AnyNextNode,
@@ -91,8 +92,6 @@ export type {
   NextNode,
   NextNodeOptions,
 } from "./api/graph.ts";
-/** Calls of a context that reach other runs, or are reached from outside. */
-export type { LaterContext } from "./api/later-context.ts";
 /** Messages that a definition declares. */
 export {
   type MessageFn,
@@ -133,6 +132,7 @@ export type { QueueDescription, QueueKeyDescription, WorkflowQueue } from "./api
 export type {
   CallOptions,
   DescribeOptions,
+  ForkOptions,
   HistoryOptions,
   RunOf,
   SignalOfStart,
@@ -146,6 +146,17 @@ export type {
   WaitOptions,
   WorkflowRun,
 } from "./api/run.ts";
+/** What runs are listed and counted by. */
+export type {
+  CountOptions,
+  RunCounts,
+  WantedAttribute,
+  WantedPrefix,
+  WantedRange,
+  WantedValue,
+} from "./api/run-filter.ts";
+/** Updates that a run has taken. */
+export type { UpdateRun, UpdateWaitOptions } from "./api/run-handle.ts";
 /** Sagas: parts of a workflow that undo what they have done when they fail. */
 export type { Saga, SagaCalls, SagaStepOptions } from "./api/saga.ts";
 /** Schedules: runs that are started again and again. */
@@ -175,17 +186,6 @@ export type {
   WaitForAnySignal,
   WaitForSignal,
 } from "./api/typed-context.ts";
-/** Updates that a run has taken. */
-export type { UpdateRun, UpdateWaitOptions } from "./api/update-run.ts";
-/** What runs are listed and counted by. */
-export type {
-  CountOptions,
-  RunCounts,
-  WantedAttribute,
-  WantedPrefix,
-  WantedRange,
-  WantedValue,
-} from "./api/wanted.ts";
 /** Sources of nodes that may be there. */
 export type { DiscoveryChoice } from "./cluster/discovery/options.ts";
 export type { Candidate, DiscoveringNode, Discovery } from "./cluster/discovery/source.ts";

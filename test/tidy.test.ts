@@ -28,7 +28,8 @@ const LAYERS: Readonly<Record<string, number>> = {
   workflow: 3,
   view: 3,
   graph: 4,
-  builtin: 4,
+  schedules: 4,
+  commands: 4,
   cluster: 5,
   runtime: 6,
   client: 6,
@@ -43,7 +44,7 @@ const LAYERS: Readonly<Record<string, number>> = {
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
   storage: ["base", "table", "journal", "group", ""],
   cluster: ["discovery", ""],
-  workflow: ["execution", "leading", "steps", "residence", "calls", ""],
+  workflow: ["execution", "dispatch", "worker", "cache", "calls", ""],
   runtime: ["host", "watch", "thread", ""],
 };
 const PURE = ["raft", "model", "machine"];

@@ -21,8 +21,8 @@ import type {
   StartWithUpdate,
   WorkflowRun,
 } from "./run.ts";
+import type { CountOptions, RunCounts } from "./run-filter.ts";
 import type { ScheduleCalls } from "./schedule.ts";
-import type { CountOptions, RunCounts } from "./wanted.ts";
 
 /**
  * Workflows that can be started by name. Optional:

@@ -7,8 +7,10 @@
 import type { RetryPolicy } from "../model/retry-policy.ts";
 import type { Duration } from "../util/duration.ts";
 import type { Logger } from "../util/logger.ts";
+import type { AttributeCalls } from "./attributes.ts";
 import type { WorkflowClient } from "./client.ts";
-import type { LaterContext } from "./later-context.ts";
+import type { RunCalls } from "./other-runs.ts";
+import type { PromiseCalls } from "./promise.ts";
 import type { Queue } from "./queue.ts";
 import type { SagaCalls } from "./saga.ts";
 import type { StreamWriter } from "./streams.ts";
@@ -438,3 +440,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
     },
   ): Promise<T[]>;
 }
+
+// The calls of a context that reach other runs, or by which others reach this one.
+
+/** Durable promises, child workflows, calls to other runs, and attributes. */
+export interface LaterContext extends PromiseCalls, RunCalls, AttributeCalls {}

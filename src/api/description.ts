@@ -1,5 +1,5 @@
 /** Descriptions of runs: plain, flat objects, so that `console.table` shows them well. */
-import type { WantedAttribute, WantedPrefix } from "./wanted.ts";
+import type { WantedAttribute, WantedPrefix } from "./run-filter.ts";
 
 /** An object with plain values. */
 export type JsonObject = { readonly [key: string]: unknown };

@@ -1,29 +1,44 @@
 /** RunHandle translates the answers of a service about one run into values and errors. */
-import { WorkflowNotFoundError } from "../errors/index.ts";
+import {
+  InvalidArgumentError,
+  UpdateFailedError,
+  WorkflowCancelledError,
+  WorkflowContinuedError,
+  WorkflowFailedError,
+  WorkflowNotFoundError,
+  WorkflowTerminatedError,
+  WorkflowTimedOutError,
+} from "../errors/index.ts";
+import { errorOf } from "../model/failure.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { decodePayload } from "../model/payload-codec.ts";
-import { parseTimeLeft } from "../util/duration.ts";
+import type { StreamRowPart } from "../model/stream-commands.ts";
+import { invariant, unreachable } from "../util/assert.ts";
+import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import type { DefinitionDetails } from "./definition.ts";
 import type { HistoryEvent, JsonObject, RunDescription } from "./description.ts";
-import { type ForkOptions, forkOptions } from "./fork.ts";
 import { historyEvent } from "./history-view.ts";
-import { messageInput } from "./message-input.ts";
-import { checkFlag, oneOf, optionsObject } from "./options.ts";
-import type {
-  CallOptions,
-  DescribeOptions,
-  HistoryOptions,
-  SignalOptions,
-  StartUpdateOptions,
-  WaitOptions,
+import { messageInput, signalRequest } from "./message-requests.ts";
+import { checkFlag, describeValue, oneOf, optionsObject } from "./options.ts";
+import {
+  type CallOptions,
+  type DescribeOptions,
+  type ForkOptions,
+  forkOptions,
+  type HistoryOptions,
+  type SignalOptions,
+  type StartUpdateOptions,
+  type WaitOptions,
 } from "./run.ts";
-import { resultOf } from "./run-result.ts";
-import type { CallBounds, RunTarget, WorkflowService } from "./service.ts";
-import { signalRequest } from "./signal-request.ts";
+import type {
+  CallBounds,
+  RunEnding,
+  RunTarget,
+  StartedUpdate,
+  WorkflowService,
+} from "./service.ts";
 import { callBounds, checkedSignal } from "./start-request.ts";
-import { offsetFrom, readStream } from "./stream-reading.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
-import { UpdateHandle } from "./update-run.ts";
 
 /** What all handles of a client share. */
 export interface HandleFrame {
@@ -45,7 +60,7 @@ export interface HandleFrame {
 }
 
 /** The run to which a handle belongs. */
-export interface HandleTarget extends RunTarget {
+interface HandleTarget extends RunTarget {
   readonly started: boolean;
   /** Workflow of the run; null when the handle was made by the id alone. */
   readonly workflow: { readonly name: string; readonly version: number } | null;
@@ -278,4 +293,152 @@ export class RunHandle {
 
 function objectOf(payload: Uint8Array | null, field: string): JsonObject {
   return payload === null ? {} : (decodePayload(payload, field) as JsonObject);
+}
+
+// Reading a stream of a run: parts come in answers of a service, and are told one by one.
+
+/** Where a stream is read. */
+interface StreamSource {
+  readonly service: WorkflowService;
+  readonly callTimeoutMs: number;
+  readonly target: RunTarget;
+}
+
+/** The parts of a stream, in order. @throws {WorkflowNotFoundError} */
+async function* readStream<T>(
+  name: string,
+  options: StreamOptions | undefined,
+  source: StreamSource,
+): AsyncGenerator<StreamPart<T>, void, undefined> {
+  assertWellFormed(name, "stream: name");
+  const known = ["from", "follow", "abortSignal"];
+  const { abortSignal, follow, ...given } = optionsObject("stream", options, { known });
+  let from = offsetFrom("stream.from", given.from);
+  const wait = follow === undefined || checkFlag("stream.follow", follow);
+  const bounds = callBounds("stream", { abortSignal }, source.callTimeoutMs);
+  let { target } = source;
+  const { workflowId, workflowName } = target;
+  let runId: Uint8Array | null = null;
+  for (;;) {
+    // What this node knows is enough once it has shown what there was at the beginning.
+    const request = { name, from, wait, isLocal: runId !== null };
+    const { parts, isLast, ...found } = await source.service.stream(target, request, bounds);
+    // From here on only this run is meant, whatever is started under its id meanwhile, or goes on with it.
+    const { runNumber } = found;
+    target = { workflowId, runNumber, workflowName };
+    if (runId !== null && Buffer.compare(runId, found.runId) !== 0) {
+      throw new WorkflowNotFoundError({ workflowId, runNumber });
+    }
+    ({ runId } = found);
+    for (const part of parts) {
+      const offset = from;
+      from += 1;
+      yield streamPart<T>(part, offset);
+    }
+    if (isLast || (!wait && parts.length === 0)) return;
+  }
+}
+
+/** A place in a history or a stream. @throws {InvalidArgumentError} */
+function offsetFrom(field: string, from: number = 0): number {
+  if (Number.isSafeInteger(from) && from >= 0) return from;
+  const expected = "a whole number from 0 on";
+  throw new InvalidArgumentError({ field, expected, found: describeValue(from) });
+}
+
+function streamPart<T>(part: StreamRowPart, offset: number): StreamPart<T> {
+  const { type, step } = part;
+  if (type === "reset") return { type, offset, step };
+  return { type, offset, step, chunk: decodePayload(part.payload, `chunk ${offset}`) as T };
+}
+
+// UpdateRun is the handle on one update that a run has taken.
+
+/** Options for waiting for the answer to an update. */
+export interface UpdateWaitOptions {
+  /** @defaultValue as long as the run goes on */
+  timeout?: Duration | undefined;
+  /** Ends the waiting. The update goes on. */
+  abortSignal?: AbortSignal | undefined;
+}
+
+/** An update that a run has taken. Its answer is kept as long as its run. */
+export interface UpdateRun<Answer = unknown> {
+  readonly workflowId: string;
+  /** By this id any process finds it again: `run.getUpdate(name, updateId)`. */
+  readonly updateId: string;
+  /**
+   * Waits for the handler's answer.
+   *
+   * @throws {UpdateFailedError} when the handler threw; `cause` is its error.
+   * @throws {RunEndedError} when the run ended without an answer.
+   * @throws {UpdateNotFoundError} when the workflow has taken no such update.
+   * @throws {WaitTimeoutError} when `timeout` is over first.
+   * @example
+   * ```ts
+   * const answer = await run.getUpdate("pay", "payment-7").result({ timeout: "1m" });
+   * ```
+   */
+  result(options?: UpdateWaitOptions): Promise<Answer>;
+}
+
+/** The handle that `startUpdate` and `getUpdate` return, whatever its types. */
+export class UpdateHandle implements UpdateRun {
+  readonly workflowId: string;
+  readonly updateId: string;
+  readonly #name: string;
+  readonly #service: WorkflowService;
+
+  constructor(service: WorkflowService, workflowId: string, { name, updateId }: StartedUpdate) {
+    this.#service = service;
+    this.workflowId = workflowId;
+    this.updateId = updateId;
+    this.#name = name;
+  }
+
+  async result(options?: UpdateWaitOptions): Promise<unknown> {
+    const given = optionsObject("result", options, { known: ["timeout", "abortSignal"] });
+    const { timeout, abortSignal } = given;
+    const { workflowId, updateId } = this;
+    const name = this.#name;
+    const bounds = {
+      timeoutMs: timeout === undefined ? undefined : parseTimeLeft(timeout, "result.timeout"),
+      abortSignal: checkedSignal("result.abortSignal", abortSignal),
+    };
+    const outcome = await this.#service.updateOutcome(workflowId, { name, updateId }, bounds);
+    if (outcome.type === "value") {
+      return decodePayload(outcome.payload, `answer of update ${JSON.stringify(name)}`);
+    }
+    throw new UpdateFailedError({ workflowId, updateName: name, cause: errorOf(outcome.failure) });
+  }
+}
+
+// The end of a run as its result, or as the error that says how it ended.
+
+/** Returns what the function of a run has returned. Throws the error that says how it ended otherwise. */
+export function resultOf(workflowId: string, ending: RunEnding): unknown {
+  const { status, outcome, reason, runNumber = 0 } = ending;
+  switch (status) {
+    case "completed":
+      invariant(outcome?.type === "value", "a completed run has a result");
+      return decodePayload(outcome.payload, "result");
+    case "failed":
+    case "cancelled": {
+      invariant(outcome?.type === "failure", () => `a run that is ${status} has a failure`);
+      const cause = errorOf(outcome.failure);
+      if (status === "cancelled") throw new WorkflowCancelledError({ workflowId, cause });
+      throw new WorkflowFailedError({ workflowId, cause });
+    }
+    case "terminated":
+      throw new WorkflowTerminatedError({ workflowId, reason });
+    case "timedOut":
+      throw new WorkflowTimedOutError({ workflowId });
+    case "continuedAsNew":
+      throw new WorkflowContinuedError({ workflowId, runNumber });
+    case "running":
+      invariant(false, "a run that has ended is running");
+      return undefined;
+    default:
+      return unreachable(status);
+  }
 }

@@ -2,10 +2,18 @@
  * Runs: the options for starting them, and the handle on one. They are the same on a member and
  * from outside.
  */
+
+import { InvalidArgumentError } from "../errors/index.ts";
+import { assertWellFormed } from "../model/names.ts";
 import type { Duration } from "../util/duration.ts";
-import type { OutputOf, QueriesOf, SignalsOf, UpdatesOf } from "./definition.ts";
+import {
+  checkVersion,
+  type OutputOf,
+  type QueriesOf,
+  type SignalsOf,
+  type UpdatesOf,
+} from "./definition.ts";
 import type { HistoryEvent, JsonObject, RunDescription } from "./description.ts";
-import type { ForkOptions } from "./fork.ts";
 import type {
   AnswerOfFn,
   FnNamed,
@@ -19,9 +27,10 @@ import type {
   Signals,
   Updates,
 } from "./messages.ts";
-import type { BeginOptions } from "./start-place.ts";
+import { checkFlag, describeValue, optionsObject } from "./options.ts";
+import type { UpdateRun } from "./run-handle.ts";
+import type { BeginOptions } from "./start-request.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
-import type { UpdateRun } from "./update-run.ts";
 
 /** Options for starting a run. */
 export interface StartOptions extends BeginOptions {
@@ -403,3 +412,62 @@ export interface WorkflowRun<
 
 /** Type of the handle on a run of one definition. */
 export type RunOf<W> = WorkflowRun<OutputOf<W>, SignalsOf<W>, QueriesOf<W>, UpdatesOf<W>>;
+
+// Options of a fork.
+
+/** Where a new run goes on, and as what. */
+export interface ForkOptions extends CallOptions {
+  /**
+   * The first operation that runs again, by its key as `history()` shows it, or the index of the first
+   * event that is not copied; 0 runs everything again.
+   *
+   * @defaultValue the step whose failure ended the run, or the end when the function itself threw; of a
+   * cancelled run, the cancellation
+   */
+  from?: string | number | undefined;
+  /** Workflow id of the new run. @defaultValue that of this run */
+  workflowId?: string | undefined;
+  /** Input of the new run. What is copied must fit it. @defaultValue that of this run */
+  input?: unknown;
+  /** Version of the workflow. @defaultValue that of this run */
+  version?: number | undefined;
+  /** Whether the new run gets the signals and updates that came behind that place. @defaultValue true */
+  keepSignals?: boolean | undefined;
+  /**
+   * Whether the new run waits in the queue of its workflow, with the `queueKey` and `priority` of this
+   * run, and counts against its limits. No effect on a workflow without a queue.
+   *
+   * @defaultValue false: a fork from the middle of a run resumes at once
+   */
+  queued?: boolean | undefined;
+}
+
+/** Returns the options of a fork after checking them. @throws {InvalidArgumentError} */
+export function forkOptions(options: ForkOptions | undefined): ForkOptions {
+  const given = optionsObject("fork", options, {
+    known: [
+      "from",
+      "workflowId",
+      "input",
+      "version",
+      "keepSignals",
+      "queued",
+      "callTimeout",
+      "abortSignal",
+    ],
+  });
+  const { from, workflowId, version, keepSignals, queued } = given;
+  const isIndex = typeof from === "number" && Number.isSafeInteger(from) && from >= 0;
+  if (from !== undefined && !isIndex && (typeof from !== "string" || from === "")) {
+    throw new InvalidArgumentError({
+      field: "fork.from",
+      expected: "the key of an operation, such as step:charge#0, or a whole number from 0 on",
+      found: describeValue(from),
+    });
+  }
+  if (workflowId !== undefined) assertWellFormed(workflowId, "fork.workflowId");
+  checkFlag("fork.keepSignals", keepSignals);
+  checkFlag("fork.queued", queued);
+  if (version !== undefined) checkVersion(version, "fork.version");
+  return given;
+}

@@ -8,7 +8,7 @@ import type { RunEvent, RunStatusWord } from "../model/history-event.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import type { CountRequest } from "../model/run-tally.ts";
 import type { RunName } from "../model/state-keys.ts";
-import type { StreamRowPart } from "../model/stream-codec.ts";
+import type { StreamRowPart } from "../model/stream-commands.ts";
 import type {
   ForkedRun,
   LookCounts,

@@ -1,9 +1,8 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `fork` and `rerun`: what is done to runs from outside. */
 import type { ForkRunRequest, StartedAnswer } from "../server/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
+import { givenJson, givenWhole } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { givenJson } from "./given-json.ts";
-import { givenWhole } from "./given-number.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { printStarted } from "./run.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";

@@ -2,8 +2,7 @@
 import { type RootCommand, script } from "@bomb.sh/tab";
 import tab from "@bomb.sh/tab/commander";
 import type { Command } from "commander";
-import type { RunsAnswer } from "../server/answers.ts";
-import type { WorkflowsAnswer } from "../server/cluster-answers.ts";
+import type { RunsAnswer, WorkflowsAnswer } from "../server/answers.ts";
 import { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 

@@ -5,7 +5,7 @@ import { operationName, placedName } from "../view/operation-name.ts";
 import { errorOfEvent } from "../view/shown-event.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
-import { givenWhole } from "./given-number.ts";
+import { givenWhole } from "./arguments.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
 import { type Cell, Table } from "./table.ts";

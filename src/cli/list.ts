@@ -1,18 +1,18 @@
 /** `raftwork list`: runs, the newest first. */
-import type { RunRow, RunsAnswer } from "../server/answers.ts";
+import type { RunCountsAnswer, RunRow, RunsAnswer } from "../server/answers.ts";
 import { durationOfText, parseDuration } from "../util/duration.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
 import { briefOf, type Mark, standingOf } from "../view/standing.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, type Parameters, type ServerFlags } from "./api-client.ts";
+import { givenWhole } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { givenWhole } from "./given-number.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, type Style, writeIds } from "./screen.ts";
 import { type Cell, tableLines } from "./table.ts";
 
 /** Which runs are meant. */
-export interface SelectionFlags {
+interface SelectionFlags {
   readonly status?: string | undefined;
   readonly workflow?: string | undefined;
   readonly prefix?: string | undefined;
@@ -127,4 +127,39 @@ function rowOf(run: RunRow, now: number): Cell[] {
     `${lengthText(now - run.startedAt)} ago`,
     briefOf(standing),
   ];
+}
+
+// `raftwork count`: how many runs there are, also by their groups.
+
+/** What `count` is given. */
+export interface CountFlags extends ServerFlags, OutputFlags, SelectionFlags {
+  readonly by?: string | undefined;
+}
+
+const GROUP_HEADINGS = [{ name: "RUNS", isFigure: true }, { name: "OF" }] as const;
+
+/** Counts runs. @throws {CommandError} */
+export async function count(flags: CountFlags): Promise<void> {
+  const query = { ...queryOf(flags), by: flags.by };
+  const client = await ApiClient.open(flags);
+  const screen = new Screen();
+  await screen.show(async (): Promise<Frame> => {
+    const answer = await client.ask<RunCountsAnswer>("/run-counts", { query });
+    if (answer.groups === null) {
+      const { count: all } = answer;
+      return { lines: flags.json ? jsonLines([{ count: all }]) : [`${all}`] };
+    }
+    const groups = Object.entries(answer.groups);
+    if (flags.json) {
+      return { lines: jsonLines(groups.map(([name, runs]) => ({ name, count: runs }))) };
+    }
+    if (groups.length === 0) return { lines: [], notes: ["There are no such runs."] };
+    return {
+      lines: tableLines(
+        GROUP_HEADINGS,
+        groups.map(([name, runs]) => [`${runs}`, name]),
+        screen,
+      ),
+    };
+  }, flags.watch);
 }

@@ -6,9 +6,7 @@ import { RaftworkError } from "../errors/index.ts";
 import { ownVersion } from "../util/own-version.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { addPlaceCommands } from "./place-commands.ts";
-import { addRunCommands } from "./run-commands.ts";
-import { addScheduleCommands } from "./schedule-commands.ts";
+import { addPlaceCommands, addRunCommands, addScheduleCommands } from "./commands.ts";
 import type { TokenFlags } from "./token.ts";
 
 /** What a command that reads the configuration is given. */

@@ -1,7 +1,7 @@
 /** `raftwork signal`, `update` and `query`: messages to a run. */
 import type { MessageAnswer } from "../server/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
-import { checkKey, givenJson } from "./given-json.ts";
+import { checkKey, givenJson } from "./arguments.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
 import { oneLine } from "./table.ts";

@@ -1,9 +1,9 @@
 /** `raftwork queue describe`, `pause`, `resume` and `limit`: queues of runs. */
-import type { QueueAnswer, QueueLimitsAnswer } from "../server/queue-answers.ts";
+import type { QueueAnswer, QueueLimitsAnswer } from "../server/answers.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
+import { givenDuration, givenWhole } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { givenDuration, givenWhole } from "./given-number.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
 import { oneLine, tableLines } from "./table.ts";

@@ -1,10 +1,10 @@
 /** `raftwork run`: starts a run, and with `--wait` prints its result. */
-import type { StartedAnswer, StartRunRequest, Value } from "../server/answers.ts";
-import { ApiClient, type ServerFlags } from "./api-client.ts";
-import { givenJson } from "./given-json.ts";
-import { givenDuration, givenNumber } from "./given-number.ts";
+import type { ResultAnswer, StartedAnswer, StartRunRequest, Value } from "../server/answers.ts";
+import { parseDuration } from "../util/duration.ts";
+import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
+import { givenDuration, givenJson, givenNumber } from "./arguments.ts";
+import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
-import { printResult } from "./result.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
 import { oneLine } from "./table.ts";
 
@@ -75,4 +75,64 @@ export function printStarted(answer: StartedAnswer, { json, quiet }: OutputFlags
     const what = started ? "started" : "was there already";
     writeLines([`${oneLine(workflowId)}  run ${runNumber}  ${what}`]);
   }
+}
+
+// `raftwork result`: waits for a run and prints what it returned.
+
+/** What `result` is given. */
+export interface ResultFlags extends ServerFlags, OutputFlags {
+  readonly run?: string | undefined;
+  /** How long to wait; without it until the run has ended. */
+  readonly timeout?: string | undefined;
+}
+
+/** How long one request waits, in ms: less than proxies do. */
+const WAIT_MS = 25_000;
+
+/** Prints the result of a run. @throws {CommandError} with exit code 1 when it has none. */
+export async function result(workflowId: string, flags: ResultFlags): Promise<void> {
+  const { timeout, run } = flags;
+  const waitMs =
+    timeout === undefined
+      ? Number.POSITIVE_INFINITY
+      : parseDuration(asLength(timeout), "--timeout");
+  const client = await ApiClient.open(flags);
+  await printResult(client, { workflowId, run, waitMs, isJson: flags.json === true });
+}
+
+/** Waits for the end of a run and prints its result. @throws {CommandError} with exit code 1 when it has none. */
+async function printResult(
+  client: ApiClient,
+  asked: {
+    readonly workflowId: string;
+    readonly run: string | number | undefined;
+    readonly waitMs: number;
+    readonly isJson: boolean;
+  },
+): Promise<void> {
+  const { workflowId, run, isJson } = asked;
+  const endsAt = Date.now() + asked.waitMs;
+  let answer: ResultAnswer;
+  do {
+    const wait = Math.max(0, Math.min(WAIT_MS, endsAt - Date.now()));
+    const query = { run, wait: `${wait}ms` };
+    answer = await client.ask<ResultAnswer>(runPath(workflowId, "result"), { query });
+  } while (answer.status === "running" && Date.now() < endsAt);
+  const { status, error, value, areValuesHidden } = answer;
+  if (isJson) writeLines(jsonLines([answer]));
+  if (status === "running") {
+    throw new CommandError(`${workflowId} still runs`, EXIT.unreached);
+  }
+  if (error !== null) {
+    const why = error.message === "" ? "" : `: ${error.message}`;
+    const name = status === "failed" ? `${error.name}${why}` : `${status}${why}`;
+    throw new CommandError(`${workflowId} has no result: ${name}`, EXIT.failed);
+  }
+  if (areValuesHidden) process.stderr.write("This server shows values to admins only.\n");
+  if (!isJson && value !== undefined) writeLines(jsonLines([value]));
+}
+
+/** A plain number is one of ms. */
+function asLength(text: string): `${number}ms` {
+  return (/^\d+$/.test(text) ? `${text}ms` : givenDuration(text)) as `${number}ms`;
 }

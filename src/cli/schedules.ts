@@ -1,9 +1,5 @@
 /** `raftwork schedule`: what starts runs at certain times. */
-import type {
-  ScheduleAnswer,
-  SchedulesAnswer,
-  TriggeredAnswer,
-} from "../server/schedule-answers.ts";
+import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "../server/answers.ts";
 import { lengthText, timesText } from "../view/words.ts";
 import { ApiClient, type ServerFlags, schedulePath } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";

@@ -1,6 +1,5 @@
 /** `raftwork stream`: what the steps of a run write while they work. */
-import type { RunAnswer } from "../server/answers.ts";
-import type { StreamPartAnswer } from "../server/stream-answers.ts";
+import type { RunAnswer, StreamPartAnswer } from "../server/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";

@@ -2,8 +2,7 @@
 import { oneOf } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { Role } from "../server/answers.ts";
-import { ROLES } from "../server/roles.ts";
-import { newToken } from "../server/tokens.ts";
+import { newToken, ROLES } from "../server/tokens.ts";
 import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
 
 /** What `token create` is given. */

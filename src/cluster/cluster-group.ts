@@ -4,7 +4,7 @@
  */
 import type { PublishedWorkflow } from "../model/published.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
-import type { StepDoor } from "../workflow/leading/step-link.ts";
+import type { StepDoor } from "../workflow/dispatch/step-link.ts";
 import type { WatchedGroup } from "./definition-watch.ts";
 
 /** The workflows of one group on this node. */
@@ -17,7 +17,7 @@ export interface ClusterGroup extends WatchedGroup {
   readonly steps: StepDoor;
   /** Takes a call that another node has carried here, and says what became of it. @throws {MalformedBytesError} when it is none. */
   accept(command: Uint8Array): Promise<Forwarded>;
-  /** Answers a question of another node, both as bytes: see workflow/calls/ask-messages.ts. @throws {MalformedBytesError} when it is none. */
+  /** Answers a question of another node, both as bytes: see workflow/calls/query-calls.ts. @throws {MalformedBytesError} when it is none. */
   answer(question: Uint8Array): Promise<Uint8Array>;
 }
 

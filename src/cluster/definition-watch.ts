@@ -12,9 +12,9 @@ import type { Status } from "../raft/status.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import { canLead, handOver } from "./hand-over.ts";
 import type { PublishingGroup } from "./publishing.ts";
 import { Repeating } from "./repeating.ts";
+import { canLead, handOver } from "./transfer.ts";
 
 /** What it asks of the group. */
 export interface WatchedGroup extends PublishingGroup {

@@ -14,8 +14,8 @@ import type { Replica } from "../replica/replica.ts";
 import { invariant } from "../util/assert.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import { canLead, successorOf } from "./hand-over.ts";
 import { Repeating } from "./repeating.ts";
+import { canLead, successorOf } from "./transfer.ts";
 
 /** What it stands on. */
 export interface HostWatchOptions {

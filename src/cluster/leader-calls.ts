@@ -3,11 +3,12 @@ import { PeerMismatchError, RemoteCallError } from "../errors/index.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Forwarded, LeaderLink } from "../workflow/calls/leader-link.ts";
+import type { StepLinkAnswer, StepMethod } from "../workflow/dispatch/step-link.ts";
 import { ONLY_GROUP } from "./form.ts";
 import { decodeForwarded, encodeGroupCall, METHODS } from "./messages.ts";
 
 /** A call, and what it goes by. */
-export interface LeaderCall {
+interface LeaderCall {
   readonly transport: Transport;
   readonly logger: Logger;
   /** Encoded. */
@@ -59,4 +60,28 @@ export function isUndelivered(error: unknown): boolean {
     "maybeDelivered" in error &&
     error.maybeDelivered === false
   );
+}
+
+// Messages about steps on their way between the leader and the nodes that run steps for it.
+
+/** A node that does not answer is asked again after this long, in ms. */
+const TIMEOUT_MS = 2000;
+
+/** Gives a message to a node, and tells what became of it. Never rejects. */
+export async function askAboutSteps(
+  nodeId: string,
+  message: { readonly method: StepMethod; readonly payload: Uint8Array },
+  { transport, logger }: { readonly transport: Transport; readonly logger: Logger },
+): Promise<StepLinkAnswer> {
+  const { method, payload } = message;
+  try {
+    const call = { payload, timeoutMs: TIMEOUT_MS };
+    return { type: "answered", payload: await transport.call(nodeId, METHODS[method], call) };
+  } catch (error) {
+    logger.debug({ nodeId, method, err: error }, "a message about steps was not answered");
+    if (error instanceof RemoteCallError && error.reason === "unknownMethod") {
+      return { type: "tooOld" };
+    }
+    return { type: isUndelivered(error) ? "unreached" : "unclear" };
+  }
 }

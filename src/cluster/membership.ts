@@ -15,9 +15,9 @@ import { NO_BYTES } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import { isCaughtUp, successorOf } from "./hand-over.ts";
 import type { KnownNode } from "./messages.ts";
 import { Repeating } from "./repeating.ts";
+import { isCaughtUp, successorOf } from "./transfer.ts";
 
 /** What it asks of the group. */
 export interface MemberGroup {

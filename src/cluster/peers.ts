@@ -2,7 +2,7 @@
 import type { Members } from "../model/members.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Peer } from "../transport/transport.ts";
-import type { AddressBook } from "./address-book.ts";
+import type { AddressBook } from "./gossip.ts";
 
 /**
  * The members, and whoever else is known: the state of a node that was away does not name those who have joined since, one of

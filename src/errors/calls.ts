@@ -2,7 +2,13 @@
  * Errors that reject a call: on the runtime, on the handle of a run, or when a definition is
  * registered.
  */
-import { type InvalidValue, RaftworkError, type RaftworkErrorOptions, textOf } from "./base.ts";
+import {
+  type InvalidValue,
+  namesOf,
+  RaftworkError,
+  type RaftworkErrorOptions,
+  textOf,
+} from "./base.ts";
 
 /** An argument, option or name is outside of what the call accepts. */
 export class InvalidArgumentError extends RaftworkError {
@@ -348,5 +354,139 @@ export class PackageIncompleteError extends RaftworkError {
   constructor({ missing, cause }: { missing: "thread" | "level" | "superjson"; cause: unknown }) {
     const [expected, help] = PARTS[missing];
     super(`Expected ${expected}, and could not load it. ${help}`, { cause });
+  }
+}
+
+// Errors of those who fork a run.
+
+/** Children that an error names. */
+const NAMED_MAX = 10;
+
+/**
+ * A run cannot be forked from this place: it is still running and a child of it is open, or there
+ * are more events to copy than one fork takes. Another place may do.
+ */
+export class ForkRefusedError extends RaftworkError {
+  readonly code = "ERR_FORK_REFUSED";
+  readonly retryable = false;
+  readonly workflowId: string;
+  /** Keys of the children that were open, such as `child:ship#0`. */
+  readonly openChildren: readonly string[];
+
+  constructor({
+    workflowId,
+    index,
+    ...why
+  }: {
+    workflowId: string;
+    /** Of the first event that would not be copied. */
+    index: number;
+  } & ({ openChildren: readonly string[] } | { events: number; eventsMax: number })) {
+    const from = `a fork of ${JSON.stringify(workflowId)} from event ${index}`;
+    const openChildren = "openChildren" in why ? why.openChildren : [];
+    const named = openChildren.slice(0, NAMED_MAX).join(", ");
+    const more =
+      openChildren.length > NAMED_MAX ? ` and ${openChildren.length - NAMED_MAX} more` : "";
+    super(
+      "events" in why
+        ? `Expected ${from} to copy at most ${why.eventsMax} events, found ${why.events}`
+        : `Expected the children to have ended that were open at ${from}, found none of the ends of ${named}${more}`,
+    );
+    this.workflowId = workflowId;
+    this.openChildren = openChildren;
+  }
+}
+
+// Errors of those who settle a durable promise.
+
+/**
+ * The promise is settled already, or its time is over: somebody else was first. The call changed
+ * nothing.
+ */
+export class PromiseSettledError extends RaftworkError {
+  readonly code = "ERR_PROMISE_SETTLED";
+  readonly retryable = false;
+  readonly workflowId: string;
+  /** Key of the promise in its run, such as `promise:approval#0`. */
+  readonly key: string;
+
+  constructor({ workflowId, key }: { workflowId: string; key: string }) {
+    super(
+      `Expected ${key} of workflow ${JSON.stringify(workflowId)} to wait for its value, found that it is settled or its time is over`,
+    );
+    this.workflowId = workflowId;
+    this.key = key;
+  }
+}
+
+/** No run that is kept has made a promise with this id. */
+export class PromiseNotFoundError extends RaftworkError {
+  readonly code = "ERR_PROMISE_NOT_FOUND";
+  readonly retryable = false;
+
+  constructor() {
+    super("There is no promise with this id; its run may have been forgotten since");
+  }
+}
+
+// Errors of schedules.
+
+/** There is no schedule with this id, or it has been deleted. */
+export class ScheduleNotFoundError extends RaftworkError {
+  readonly code = "ERR_SCHEDULE_NOT_FOUND";
+  readonly retryable = false;
+  readonly scheduleId: string;
+
+  constructor({ scheduleId }: { scheduleId: string }) {
+    super(`There is no schedule ${JSON.stringify(scheduleId)}`);
+    this.scheduleId = scheduleId;
+  }
+}
+
+// Errors of commands that are sent to all nodes.
+
+/** A node has no handler for a command: its program did not call `registerCommandHandler` for it. */
+export class CommandNotHandledError extends RaftworkError {
+  readonly code = "ERR_COMMAND_NOT_HANDLED";
+  readonly retryable = false;
+  readonly command: string;
+  readonly nodeId: string;
+  /** Commands that the node has handlers for, in alphabetical order. */
+  readonly known: readonly string[];
+
+  constructor({
+    command,
+    nodeId,
+    known,
+  }: { command: string; nodeId: string; known: readonly string[] }) {
+    super(
+      `Node ${JSON.stringify(nodeId)} has no handler for command ${JSON.stringify(command)}: it has ${namesOf(known)}`,
+    );
+    this.command = command;
+    this.nodeId = nodeId;
+    this.known = known;
+  }
+}
+
+/**
+ * A node has not carried out a command within its `timeout`: it is down, busy, or still at it. Its
+ * handler was told to stop.
+ */
+export class CommandTimeoutError extends RaftworkError {
+  readonly code = "ERR_COMMAND_TIMEOUT";
+  readonly retryable = true;
+  readonly command: string;
+  readonly nodeId: string;
+
+  constructor({
+    command,
+    nodeId,
+    timeoutMs,
+  }: { command: string; nodeId: string; timeoutMs: number }) {
+    super(
+      `Node ${JSON.stringify(nodeId)} did not carry out command ${JSON.stringify(command)} within ${timeoutMs} ms`,
+    );
+    this.command = command;
+    this.nodeId = nodeId;
   }
 }

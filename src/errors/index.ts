@@ -10,12 +10,12 @@ export {
   type RaftworkErrorOptions,
 } from "./base.ts";
 export * from "./calls.ts";
+export * from "./calls.ts";
+export * from "./calls.ts";
+export * from "./calls.ts";
+export * from "./calls.ts";
 export * from "./cluster.ts";
-export * from "./commands.ts";
-export * from "./forks.ts";
-export * from "./graphs.ts";
-export * from "./promises.ts";
-export * from "./sagas.ts";
-export * from "./schedules.ts";
 export * from "./storage.ts";
+export * from "./workflows.ts";
+export * from "./workflows.ts";
 export * from "./workflows.ts";

@@ -5,12 +5,12 @@ import { oneOf, optionsObject } from "../api/options.ts";
 import type { StandardSchemaV1 } from "../api/standard-schema.ts";
 import { GRAPH_VENDOR } from "../model/names.ts";
 import { type GraphPlan, planOf } from "./graph-plan.ts";
+import { isPlain } from "./graph-state.ts";
+import type { Renewal } from "./interpreter.ts";
 import { Interpreter } from "./interpreter.ts";
 import type { GraphRunContext } from "./node-context.ts";
 import { type NextItem, nextItems } from "./outcome.ts";
-import { isPlain } from "./patch.ts";
 import { refuse } from "./refuse.ts";
-import type { Renewal } from "./renewal.ts";
 
 /** A start as the log has it: checked, with the first nodes. */
 export interface CheckedInput {

@@ -9,12 +9,15 @@
 import { EventEmitter, once } from "node:events";
 import type { StepContext } from "../api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../api/definition.ts";
+import type { HistoryEvent } from "../api/description.ts";
 import type {
   GraphDefinition,
+  GraphExecution,
   GraphInput,
   GraphRegistry,
   GraphRun,
   GraphStart,
+  GraphStatus,
   NamedGraphNode,
 } from "../api/graph.ts";
 import { optionsObject } from "../api/options.ts";
@@ -23,13 +26,13 @@ import { UnknownGraphNodeError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { graphWorkflow } from "./define-graph.ts";
 import { type AnyGraphNode, EXECUTIONS_MAX, type GraphPlan, nodeOf } from "./graph-plan.ts";
-import { graphRunOf } from "./graph-run.ts";
+import { type GraphReport, QUERIES } from "./graph-report.ts";
 import { refuse } from "./refuse.ts";
 
 type NodesGraph = GraphDefinition<unknown, Record<string, unknown>>;
 
 /** What the registry needs of its runtime. */
-export interface GraphHost {
+interface GraphHost {
   register(definition: AnyWorkflow): void;
   /** Highest version of a workflow that any node of the cluster has; 0 when none has it. */
   versionOf(workflowName: string): number;
@@ -158,3 +161,65 @@ const START_KEYS = [
   "attributes",
   "memo",
 ];
+
+// GraphRun is the handle on a run of a graph. What it tells of the graph it asks the run's function.
+
+/** Returns the handle of a graph run. */
+function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {
+  return {
+    workflowId: run.workflowId,
+    started: run.started,
+    waitForCompletion: (options) => run.waitForCompletion(options),
+    getStatus: () => statusOf(run),
+    describe: async (options) => {
+      const { format } = optionsObject("describe", options, { known: ["format"] });
+      if (format !== "mermaid") refuse("describe.format", '"mermaid"', format);
+      return (await run.query(QUERIES.drawing)) as string;
+    },
+    pause: (options) => run.pause(options),
+    resume: (options) => run.resume(options),
+    stop: () => run.cancel(),
+    retryNode: (id) => run.signal("retryNode", id),
+    discardNode: (id) => run.signal("discardNode", id),
+    subscribe: () => eventsOf(run),
+  };
+}
+
+/** Also those of the runs that it continues as. */
+async function* eventsOf(run: WorkflowRun): AsyncGenerator<HistoryEvent, void, undefined> {
+  for (let isLast = false; !isLast; ) {
+    isLast = true;
+    for await (const event of run.history({ follow: true })) {
+      isLast = event.type !== "RunContinueAsNew";
+      yield event;
+    }
+  }
+}
+
+async function statusOf<State>(run: WorkflowRun<State>): Promise<GraphStatus<State>> {
+  const { workflowId, status, pausedAt, pauseReason } = await run.describe();
+  const answer = (await run.query(QUERIES.status, status !== "running")) as GraphReport;
+  const { executed, executing, nodes: _nodes, ...report } = answer;
+  return {
+    ...report,
+    workflowId,
+    status,
+    pausedAt,
+    pauseReason,
+    state: report.state as State,
+    executed: await executedOf(run, executed),
+    executing: executing.map(({ nodeName }) => nodeName),
+  };
+}
+
+/** Asks for the first `count` executions, some at a time: later ones are not in the answer about the status. */
+async function executedOf(run: WorkflowRun, count: number): Promise<GraphExecution[]> {
+  const executed: GraphExecution[] = [];
+  while (executed.length < count) {
+    const page = (await run.query(QUERIES.executed, executed.length)) as readonly GraphExecution[];
+    // The run has continued as new meanwhile.
+    if (page.length === 0) break;
+    executed.push(...page);
+  }
+  return executed.slice(0, count);
+}

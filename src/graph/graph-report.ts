@@ -1,8 +1,7 @@
 /** What a graph run tells of itself when it is asked: its state, what runs and waits, and a drawing of what ran. */
 import type { GraphConflict, GraphExecution, GraphItem, GraphStatus } from "../api/graph.ts";
-import { drawingOf, type Edges } from "./graph-drawing.ts";
 import type { GraphState } from "./graph-state.ts";
-import type { Item } from "./item.ts";
+import type { Item } from "./interpreter.ts";
 import type { GraphRunContext } from "./node-context.ts";
 import type { NextItem } from "./outcome.ts";
 
@@ -15,7 +14,7 @@ export const QUERIES = {
 } as const;
 
 /** Most items in each list of an answer: ten thousand of them would not fit one. */
-export const LISTED_MAX = 100;
+const LISTED_MAX = 100;
 
 /** Executions in one answer. */
 const PAGE = 1000;
@@ -43,7 +42,7 @@ export interface GraphReport {
 }
 
 /** What a report is made of. */
-export interface Reported {
+interface Reported {
   readonly state: GraphState;
   readonly items: ReadonlyMap<string, Item>;
   readonly edges: Edges;
@@ -125,4 +124,40 @@ function listOf(items: readonly Item[]): GraphItem[] {
     until,
     error,
   }));
+}
+
+// A drawing of what ran: nodes and how often each followed which, as a Mermaid diagram.
+
+/** How often a node followed another one; by the name of that, which is empty for the start, and its own. */
+export type Edges = Map<string, Map<string, number>>;
+
+/** Counts one more execution of `to` that `from` led to. */
+export function countEdge(edges: Edges, from: string, to: string): void {
+  const tos = edges.get(from) ?? new Map<string, number>();
+  edges.set(from, tos.set(to, (tos.get(to) ?? 0) + 1));
+}
+
+/** Returns the diagram of executions. */
+function drawingOf(edges: Edges): string {
+  const ids = new Map<string, string>();
+  const idOf = (name: string): string => {
+    const id = ids.get(name) ?? `n${ids.size}`;
+    ids.set(name, id);
+    return id;
+  };
+  const arrows = [...edges].flatMap(([from, tos]) =>
+    [...tos].map(([to, count]) => {
+      const label = count === 1 ? "-->" : `-->|${count}|`;
+      return `  ${idOf(from)} ${label} ${idOf(to)}`;
+    }),
+  );
+  const nodes = [...ids].map(([name, id]) =>
+    name === "" ? `  ${id}(( ))` : `  ${id}["${labelOf(name)}"]`,
+  );
+  return ["flowchart TD", ...nodes, ...arrows, ""].join("\n");
+}
+
+/** Mermaid reads quotes, brackets and markup in labels: they are written as entities of theirs. */
+function labelOf(name: string): string {
+  return name.replaceAll(/[^\p{L}\p{N} _.:/-]/gu, (found) => `#${found.codePointAt(0)};`);
 }

@@ -6,15 +6,12 @@
  * Invariants: the state is never changed in place. The operations that are created depend on consumed
  * events, the graph and the start alone: recorded histories must fit later versions.
  */
-import type { GraphExecution } from "../api/graph.ts";
+import type { GraphConflict, GraphExecution } from "../api/graph.ts";
 import { GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
-import { type Done, undo } from "./compensation.ts";
-import { countEdge, type Edges } from "./graph-drawing.ts";
+import type { Logger } from "../util/logger.ts";
 import type { AnyGraphNode, GraphPlan } from "./graph-plan.ts";
-import { answerFor } from "./graph-report.ts";
+import { answerFor, countEdge, type Edges } from "./graph-report.ts";
 import { copyOf, GraphState } from "./graph-state.ts";
-import type { Item } from "./item.ts";
-import { Joins } from "./joins.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
 import {
   type Before,
@@ -24,11 +21,9 @@ import {
   type Outcome,
   outcomeOf,
 } from "./outcome.ts";
-import { ReadyItems } from "./ready-items.ts";
-import { type Renewal, standingOf } from "./renewal.ts";
 
 /** What a run begins with, beside its first nodes. */
-export interface GraphRunStart {
+interface GraphRunStart {
   readonly state: unknown;
   readonly metadata: Readonly<Record<string, string>>;
   readonly keepsDeadLetters: boolean;
@@ -402,4 +397,271 @@ export class Interpreter {
     this.#leave(item);
     this.#go();
   }
+}
+
+// Compensations undo what graph nodes did, when their run has failed: the newest first, each as a step.
+
+/** An execution that can be undone. */
+interface Done {
+  readonly node: AnyGraphNode;
+  readonly nodeName: string;
+  readonly config: unknown;
+  readonly data: unknown;
+}
+
+/** Calls all compensations, also those behind one that fails. A cancellation does not reach them. */
+async function undo(ctx: GraphRunContext, done: readonly Done[], logger: Logger): Promise<void> {
+  if (done.length === 0) return;
+  await ctx.scope(
+    "undo",
+    async (scoped) => {
+      for (const { node, nodeName, config, data } of done.toReversed()) {
+        try {
+          await scoped.step(nodeName, async (step) => {
+            await node.compensate?.(step, { config, data });
+          });
+        } catch (error) {
+          logger.error({ err: error, nodeName }, "a graph node could not be undone");
+        }
+      }
+    },
+    { shield: true },
+  );
+}
+
+// Renewal is what a long graph passes on when its run continues as new, because a history has a limit: nodes that wait, dead letters, joins
+// and counts. Nodes that have ended are not passed on; the state has what came of them.
+
+/** Events from which on a run continues as new as soon as none of its nodes runs. */
+const RENEWED_EVENTS = 5000;
+
+/** An execution that may have to be undone. */
+interface CarriedDone {
+  readonly nodeName: string;
+  readonly config: unknown;
+  readonly data: unknown;
+}
+
+/** What the next run of a graph begins with, beside the state. */
+export interface Renewal {
+  readonly items: readonly Item[];
+  readonly keys: ReadonlySet<string>;
+  /** Number of items that each name has had. */
+  readonly counts: ReadonlyMap<string, number>;
+  /** Nodes that have ended since each join began last. */
+  readonly joined: ReadonlyMap<string, ReadonlySet<string>>;
+  readonly done: readonly CarriedDone[];
+  readonly edges: Edges;
+  readonly conflicts: readonly GraphConflict[];
+  readonly begun: number;
+  readonly age: number;
+}
+
+/** How a history stands: `fine`; `long`, so that the run renews itself when no node runs; `full`, so that no other node begins before. */
+function standingOf({
+  length,
+  continueAsNewSuggested,
+}: {
+  readonly length: number;
+  readonly continueAsNewSuggested: boolean;
+}): "fine" | "long" | "full" {
+  if (continueAsNewSuggested) return "full";
+  return length >= RENEWED_EVENTS ? "long" : "fine";
+}
+
+// Joins are nodes that begin by themselves: once all nodes in their list have ended and none of those
+// is left. A node that never comes holds a join up only until nothing else is left to run.
+
+/** The joins of one run. */
+class Joins {
+  readonly #lists: ReadonlyMap<string, readonly string[]>;
+  /** Nodes that have ended since each join began last. */
+  readonly #ended = new Map<string, Set<string>>();
+  /** Number of items that have not ended, by node. */
+  readonly #open = new Map<string, number>();
+
+  /** `ended` is what the run before this one has passed on. */
+  constructor(
+    lists: ReadonlyMap<string, readonly string[]>,
+    ended: ReadonlyMap<string, ReadonlySet<string>> = new Map(),
+  ) {
+    this.#lists = lists;
+    for (const join of lists.keys()) this.#ended.set(join, new Set(ended.get(join)));
+  }
+
+  /** Nodes that have ended since each join began last. */
+  get ended(): ReadonlyMap<string, ReadonlySet<string>> {
+    return this.#ended;
+  }
+
+  /** Notes that a node is to run. */
+  opened(nodeName: string): void {
+    this.#open.set(nodeName, (this.#open.get(nodeName) ?? 0) + 1);
+  }
+
+  /** Notes that a node has run, or never will. */
+  closed(nodeName: string): void {
+    this.#open.set(nodeName, (this.#open.get(nodeName) ?? 0) - 1);
+    for (const [join, names] of this.#lists) {
+      if (names.includes(nodeName)) this.#ended.get(join)?.add(nodeName);
+    }
+  }
+
+  /** Takes a join that is complete; null when there is none. */
+  take(): string | null {
+    return this.#takeIf(
+      (names, ended) =>
+        ended.size === new Set(names).size && names.every((name) => this.#isDone(name)),
+    );
+  }
+
+  /** Takes the first join of which some nodes have ended, when the others will never come. */
+  takeIncomplete(): string | null {
+    return this.#takeIf((_names, ended) => ended.size > 0);
+  }
+
+  /** The nodes in the list of a join; empty for any other node. */
+  listOf(nodeName: string): readonly string[] {
+    return this.#lists.get(nodeName) ?? [];
+  }
+
+  #takeIf(isDue: (names: readonly string[], ended: ReadonlySet<string>) => boolean): string | null {
+    for (const [join, names] of this.#lists) {
+      const ended = this.#ended.get(join);
+      if (ended === undefined || !isDue(names, ended)) continue;
+      ended.clear();
+      return join;
+    }
+    return null;
+  }
+
+  #isDone(nodeName: string): boolean {
+    return (this.#open.get(nodeName) ?? 0) === 0;
+  }
+}
+
+// ReadyItems are nodes that may run as far as time goes, and wait for room or for `canStart`. They
+// stand in one line for each name, so that many of one kind are no work for the others.
+//
+// Who begins next follows from the items and the state alone: it is the same on every node.
+
+/** The limits of one name. */
+interface LineRules {
+  readonly concurrency: number;
+  /** Undefined when nothing but room is waited for. */
+  readonly mayStart: ((item: Item) => boolean) | undefined;
+}
+
+interface Line {
+  readonly rules: LineRules;
+  /** By priority, then by age. */
+  readonly items: Item[];
+  running: number;
+  /** Version of the state with which none of the items may start; -1 when not asked yet. */
+  refusedAt: number;
+}
+
+/** The items that are ready, and the count of those that run. */
+class ReadyItems {
+  readonly #concurrency: number;
+  readonly #rulesOf: (nodeName: string) => LineRules;
+  readonly #lines = new Map<string, Line>();
+  #running = 0;
+
+  constructor(concurrency: number, rulesOf: (nodeName: string) => LineRules) {
+    this.#concurrency = concurrency;
+    this.#rulesOf = rulesOf;
+  }
+
+  /** An item has to wait no longer for its time. */
+  add(item: Item): void {
+    const line = this.#lineOf(item.next.nodeName);
+    const { items } = line;
+    let [low, high] = [0, items.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      const other = items[middle];
+      if (other !== undefined && isBefore(other, item)) low = middle + 1;
+      else high = middle;
+    }
+    items.splice(low, 0, item);
+    line.refusedAt = -1;
+  }
+
+  /** An item is discarded. */
+  remove(item: Item): void {
+    const { items } = this.#lineOf(item.next.nodeName);
+    const at = items.indexOf(item);
+    if (at >= 0) items.splice(at, 1);
+  }
+
+  /** Takes the item that begins next; null when none may begin. It counts as running from then on. */
+  take(stateVersion: number): Item | null {
+    if (this.#running >= this.#concurrency) return null;
+    let best: { readonly line: Line; readonly at: number; readonly item: Item } | null = null;
+    for (const line of this.#lines.values()) {
+      const at = firstOf(line, stateVersion);
+      const item = line.items[at];
+      if (item !== undefined && (best === null || isBefore(item, best.item))) {
+        best = { line, at, item };
+      }
+    }
+    if (best === null) return null;
+    best.line.items.splice(best.at, 1);
+    best.line.running += 1;
+    this.#running += 1;
+    return best.item;
+  }
+
+  /** An item that was taken has ended. */
+  ended(item: Item): void {
+    this.#lineOf(item.next.nodeName).running -= 1;
+    this.#running -= 1;
+  }
+
+  #lineOf(nodeName: string): Line {
+    const found = this.#lines.get(nodeName);
+    if (found !== undefined) return found;
+    const line = { rules: this.#rulesOf(nodeName), items: [], running: 0, refusedAt: -1 };
+    this.#lines.set(nodeName, line);
+    return line;
+  }
+}
+
+function isBefore(one: Item, other: Item): boolean {
+  const [mine, its] = [one.next.priority ?? 0, other.next.priority ?? 0];
+  return mine === its ? one.age < other.age : mine > its;
+}
+
+/** Index of the first item of a line that may start; -1 when there is none. */
+function firstOf(line: Line, stateVersion: number): number {
+  const { rules, items, running } = line;
+  if (items.length === 0 || running >= rules.concurrency || line.refusedAt === stateVersion) {
+    return -1;
+  }
+  if (rules.mayStart === undefined) return 0;
+  const at = items.findIndex(rules.mayStart);
+  if (at < 0) line.refusedAt = stateVersion;
+  return at;
+}
+
+// Item is one node that is to run, runs, or has failed for good.
+
+/** One node of a run. */
+export interface Item {
+  /** Name and count, as `ocr#3`: unique in the run. */
+  readonly id: string;
+  readonly next: NextItem;
+  /** The node that named it; null for first ones, and for a join of several. */
+  readonly previous: string | null;
+  /** Grows from item to item. */
+  readonly age: number;
+  /** `dead` is a dead letter, which can be retried. `failed` and `cancelled` are final: the run is ending. */
+  state: "delayed" | "ready" | "gated" | "running" | "dead" | "failed" | "cancelled";
+  /** Machine time in ms at which it came into this state. */
+  since: number;
+  /** Machine time in ms until which it is delayed; null when it is not. */
+  until: number | null;
+  /** Message of the error with which it failed for good; null when it has not. */
+  error: string | null;
 }

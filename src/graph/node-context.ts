@@ -1,7 +1,7 @@
 /** The contexts of graph nodes: those of a step or a workflow, with the calls of a graph beside them. */
 import type { None } from "../api/messages.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
-import type { Item } from "./item.ts";
+import type { Item } from "./interpreter.ts";
 
 /** The context of the workflow that runs a graph. */
 export type GraphRunContext = TypedWorkflowContext<unknown, None, None, None>;

@@ -3,7 +3,7 @@ import { optionsObject } from "../api/options.ts";
 import { UnknownGraphNodeError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
-import { type Change, difference, isPlain } from "./patch.ts";
+import { type Change, difference, isPlain } from "./graph-state.ts";
 import { refuse } from "./refuse.ts";
 
 /** A next node as the log has it: checked, its delay in ms. Fields are left out that say nothing. */

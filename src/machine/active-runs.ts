@@ -6,16 +6,29 @@
  * common is there once, and what only runs with pending operations need is made when the first one comes.
  */
 
+import type { Attribute } from "../model/attribute.ts";
 import { START_KEY } from "../model/command.ts";
+import { SCHEDULE_BLOCKED_BY, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import {
+  decodeQueueRecord,
+  decodeQueueStarts,
+  parseQueueKey,
+  parseQueueStartsKey,
+} from "../model/queue-commands.ts";
 import type { RowTail, TailOwner } from "../model/row-tail.ts";
-import { RUN_FLAGS, type RunFlag } from "../model/run-flags.ts";
-import type { RunName } from "../model/state-keys.ts";
+import {
+  decodeHistoryRecord,
+  decodeOperationRecord,
+  RUN_FLAGS,
+  type RunFlag,
+  type RunRecord,
+} from "../model/run-record.ts";
+import { parseHistoryKey, parseOperationStateKey, type RunName } from "../model/state-keys.ts";
+import type { StateRow } from "../model/state-reader.ts";
 import { invariant } from "../util/assert.ts";
-import { ChurnMap } from "../util/churn-map.ts";
-import { DebouncedRuns } from "./debounced-runs.ts";
+import { ChurnMap, ChurnSet } from "../util/churn-map.ts";
 import type { ActiveRun, PendingOperation } from "./effects.ts";
 import { Queues } from "./queues.ts";
-import { TroubledRuns } from "./troubled-runs.ts";
 
 export type { PendingOperation, StepProgress } from "./effects.ts";
 
@@ -327,4 +340,187 @@ export class ActiveRuns {
     this.#newestWorkflow = workflow;
     return workflow;
   }
+}
+
+// DebouncedRuns finds the run that waits to begin for later starts with its key. It is kept as batches are applied and made anew when a state is
+// loaded; nothing of it is state itself.
+
+/** Of one group, by workflow and key. */
+class DebouncedRuns<R extends ActiveRun> {
+  readonly #byKey = new ChurnMap<string, R>();
+
+  /** The run that later starts of a workflow are for. One that was cancelled ends without having begun, and is for none. */
+  find(workflowName: string, debounceKey: string): R | undefined {
+    const run = this.#byKey.get(nameOf(workflowName, debounceKey));
+    return run?.cancelRequested === true ? undefined : run;
+  }
+
+  /** An operation of a run has changed: what is known of it was `before`, and is `now`; undefined for nothing. */
+  changed(run: R, before: PendingOperation | undefined, now: PendingOperation | undefined): void {
+    if (now?.debounceKey !== undefined) {
+      if (!run.cancelRequested) this.#byKey.set(nameOf(run.workflowName, now.debounceKey), run);
+    } else if (before?.debounceKey !== undefined) {
+      const name = nameOf(run.workflowName, before.debounceKey);
+      // Another one may wait in the place of one that was cancelled.
+      if (this.#byKey.get(name) === run) this.#byKey.delete(name);
+    }
+  }
+}
+
+/** Neither has a control character. */
+function nameOf(workflowName: string, debounceKey: string): string {
+  return `${workflowName}\n${debounceKey}`;
+}
+
+// TroubledRuns knows which runs a human should look at, as far as the state tells: runs that have failed, and active ones with a step that
+// fails again and again, or has given up and paused its run. It is kept as batches are applied and made anew when a state is loaded;
+// nothing of it is state itself.
+//
+// Invariant: a failed run counts while no later run of its workflow id has begun and it is not forgotten.
+
+/** From so many failed attempts on, a step that is tried again is told of. */
+const TROUBLED_ATTEMPTS = 3;
+
+/** The troubled runs of one group. */
+export class TroubledRuns {
+  /** How many have failed. */
+  failed = 0;
+  readonly #retrying = new ChurnSet<ActiveRun>();
+  readonly #exhausted = new ChurnSet<ActiveRun>();
+  readonly #blockedSchedules = new Map<ActiveRun, string>();
+
+  /** Runs of schedules that keep skipping times, each with the workflow id of the run that blocks it. */
+  get blockedSchedules(): ReadonlyMap<ActiveRun, string> {
+    return this.#blockedSchedules;
+  }
+
+  /** Active runs with a step that has failed {@link TROUBLED_ATTEMPTS} times and is tried again. */
+  get retrying(): ReadonlyRuns {
+    return this.#retrying;
+  }
+
+  /** Active runs that are paused because the attempts of a step are used up. */
+  get exhausted(): ReadonlyRuns {
+    return this.#exhausted;
+  }
+
+  /** An operation of a run has changed: what is known of it was `before`, and is `now`; undefined for nothing. */
+  changed(
+    run: ActiveRun,
+    before: PendingOperation | undefined,
+    now: PendingOperation | undefined,
+  ): void {
+    if (isTroubled(now) && !run.is("exhausted")) this.#retrying.add(run);
+    else if (isTroubled(before)) this.look(run);
+  }
+
+  /** Looks at a run anew. */
+  look(run: ActiveRun): void {
+    const isExhausted = run.is("exhausted");
+    if (isExhausted) this.#exhausted.add(run);
+    else this.#exhausted.delete(run);
+    if (!isExhausted && hasTrouble(run)) this.#retrying.add(run);
+    else this.#retrying.delete(run);
+  }
+
+  /** A run has these attributes now. */
+  attributesChanged(run: ActiveRun, attributes: readonly Attribute[]): void {
+    if (run.workflowName !== SCHEDULE_WORKFLOW) return;
+    const blockedBy = attributes.find(({ name }) => name === SCHEDULE_BLOCKED_BY)?.value;
+    if (typeof blockedBy === "string") this.#blockedSchedules.set(run, blockedBy);
+    else this.#blockedSchedules.delete(run);
+  }
+
+  /** The run has ended. */
+  ended(run: ActiveRun): void {
+    this.#retrying.delete(run);
+    this.#exhausted.delete(run);
+    if (this.#blockedSchedules.size > 0) this.#blockedSchedules.delete(run);
+  }
+}
+
+/** Some runs, to be read. */
+interface ReadonlyRuns extends Iterable<ActiveRun> {
+  readonly size: number;
+  has(run: ActiveRun): boolean;
+}
+
+function isTroubled(operation: PendingOperation | undefined): boolean {
+  return operation !== undefined && operation.attempt >= TROUBLED_ATTEMPTS;
+}
+
+function hasTrouble(run: ActiveRun): boolean {
+  for (const operation of run.pendingOperations()) if (isTroubled(operation)) return true;
+  return false;
+}
+
+// Loading: what a host hands to a new machine, from the rows it has read.
+
+/**
+ * An active run from its record and the last row of its history.
+ *
+ * @throws {MalformedBytesError} when a row is not what it should be.
+ * @throws {InvariantError} when the run has ended.
+ */
+export function loadedRun(
+  name: RunName,
+  { record, last }: { readonly record: RunRecord; readonly last: StateRow },
+): NewRun {
+  const { workflowId, runNumber } = name;
+  invariant(
+    record.status === "running",
+    () => `run ${runNumber} of ${workflowId} is ${record.status}`,
+  );
+  const { seq } = parseHistoryKey(last.key);
+  return {
+    workflowId,
+    runNumber,
+    runId: record.runId,
+    workflowName: record.workflowName,
+    workflowVersion: record.workflowVersion,
+    startedAt: record.startedAt,
+    lastSeq: seq,
+    historyBytes: decodeHistoryRecord(last.value).historyBytes,
+    cancelRequested: record.cancelRequested,
+    flags: record.flags,
+    pauseSeq: record.pauseSeq,
+    forkedTo: record.forkedTo,
+    parkedThrough: record.parkedThrough,
+    retentionMs: record.retentionMs,
+  };
+}
+
+/** A pending operation from its row, and the run that it belongs to. */
+export interface LoadedOperation {
+  readonly run: RunName;
+  readonly operation: PendingOperation;
+}
+
+/** A pending operation from its row. @throws {MalformedBytesError} when the row is none. */
+export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperation {
+  const { deadline, attempt, ...rest } = decodeOperationRecord(value);
+  const { startedAttempt, interruptions, lastHeartbeat, replicaId = 0 } = rest;
+  const { child, place, debounceKey } = rest;
+  const hasHeartbeat = lastHeartbeat !== null;
+  const hasProgress = startedAttempt > 0 || interruptions > 0 || hasHeartbeat;
+  const progress = hasProgress ? { startedAttempt, interruptions, hasHeartbeat, replicaId } : null;
+  const { key, ...run } = parseOperationStateKey(rowKey);
+  return { run, operation: { key, deadline, attempt, progress, child, place, debounceKey } };
+}
+
+/** Takes what somebody has set of a queue. @throws {MalformedBytesError} when the row is none. */
+export function restoreQueue(queues: Queues, { key, value }: StateRow): void {
+  const record = decodeQueueRecord(value);
+  queues.change(parseQueueKey(key), (queue) => {
+    queue.record = record;
+  });
+}
+
+/** Takes starts of a queue, the oldest first. @throws {MalformedBytesError} when the row is none. */
+export function restoreStarts(queues: Queues, { key, value }: StateRow): void {
+  const { name, machineTime } = parseQueueStartsKey(key);
+  const counts = decodeQueueStarts(value);
+  queues.change(name, (queue) => {
+    queue.began(counts, machineTime);
+  });
 }

@@ -2,7 +2,7 @@
  * Adoption: a fork takes over the children that its copied events started and that had not reported their end.
  *
  * A history does not hold a child's workflow id, policy or input, but the function does. So the fork starts with a placeholder for each
- * such child, and its leader proposes a ChildAdopt once it has replayed the function (workflow/leading/child-adoptions.ts).
+ * such child, and its leader proposes a ChildAdopt once it has replayed the function (workflow/dispatch/child-adoptions.ts).
  *
  * Invariants: a placeholder is resolved once. A child has one parent at a time.
  */
@@ -14,16 +14,16 @@ import {
   type ForkOrigin,
   type RunStart,
 } from "../model/command.ts";
-import { outboxKey } from "../model/link-keys.ts";
 import { isChildKey } from "../model/operation-key.ts";
+import { outboxKey } from "../model/run-links.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
+import { APPLIED, NOT_PENDING, NOT_REACHED } from "./batch-changes.ts";
 import { isReasonOfParent, moveChild, parentOf, settleChild } from "./children.ts";
 import type { ActiveRun, CommandResult, PendingOperation } from "./effects.ts";
 import { recordsOf } from "./forks.ts";
 import { awaitChild } from "./operations.ts";
-import { APPLIED, NOT_PENDING, NOT_REACHED } from "./results.ts";
 import { entryOf } from "./run-events.ts";
 import { findMeantRun, findRun, type RunView, readHead } from "./run-view.ts";
 import { startRun } from "./starts.ts";

@@ -3,16 +3,20 @@
  *
  * Invariant: each value that the row of a run has is one key among `attribute/`, and nothing else is there.
  */
-import { type Attribute, decodeAttributes, encodeAttributes } from "../model/attribute.ts";
-import { attributesKey, keysOfAttribute } from "../model/attribute-keys.ts";
+import {
+  type Attribute,
+  attributesKey,
+  decodeAttributes,
+  encodeAttributes,
+  keysOfAttribute,
+} from "../model/attribute.ts";
 import type { AttributesSet } from "../model/command.ts";
-import { RUN_FLAGS } from "../model/run-flags.ts";
+import { RUN_FLAGS } from "../model/run-record.ts";
 import type { RunName } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
 import type { MachineRun } from "./active-runs.ts";
-import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
+import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
-import { APPLIED } from "./results.ts";
 import { appendEvent, type Entry, putRunRecord } from "./run-events.ts";
 
 /** A run, as its attributes know it. */

@@ -7,9 +7,9 @@
 import type { MalformedBytesError } from "../errors/index.ts";
 import type { RowTail } from "../model/row-tail.ts";
 import type { AppliedChanges, StateReader } from "../model/state-reader.ts";
+import { compareUtf8 } from "../util/utf8-order.ts";
 import type { ActiveRuns } from "./active-runs.ts";
 import type { CommandResult, Effect } from "./effects.ts";
-import type { KnownIds } from "./known-ids.ts";
 import type { RunSource } from "./run-view.ts";
 
 /** Value of rows that are there for their keys. */
@@ -109,5 +109,51 @@ export class BatchChanges implements RunSource {
       effects: this.effects,
       results: this.results,
     };
+  }
+}
+
+// Results that have nothing to say but themselves.
+
+/** The command did what it says. */
+export const APPLIED: CommandResult = Object.freeze({ type: "applied" });
+/** Of another run than the active one, or of one that has ended. */
+export const NO_SUCH_RUN: CommandResult = Object.freeze({ type: "ignored", reason: "noSuchRun" });
+/** Of a timer or an operation that is not pending, or not due. */
+export const NOT_PENDING: CommandResult = Object.freeze({ type: "ignored", reason: "notPending" });
+/** It has happened already. */
+export const REPEATED: CommandResult = Object.freeze({ type: "ignored", reason: "repeated" });
+/** The request id belongs to a call of another kind. */
+export const OTHER_REQUEST: CommandResult = Object.freeze({
+  type: "ignored",
+  reason: "otherRequest",
+});
+/** No attempt of a paused run begins, and no timer fires. */
+export const PAUSED: CommandResult = Object.freeze({ type: "ignored", reason: "paused" });
+/** It speaks of an event that the history does not have. */
+export const NOT_REACHED: CommandResult = Object.freeze({ type: "ignored", reason: "notReached" });
+
+// KnownIds tells of most new workflow ids that nothing is known of them, without a look at the state: ids that nobody chose begin with
+// the time (RFC 9562, section 5.7), so a new one comes after all others.
+//
+// Invariant: no row is there for a workflow id behind the last one. That rows go again changes nothing.
+
+/** How far in the order of keys there are workflow ids. */
+export class KnownIds {
+  /** The last one in the order of UTF-8 bytes; null while a host has not said what is in the state. */
+  #last: string | null = null;
+
+  /** What a host found when it loaded: the last id in the state, empty when there is none. */
+  restore(last: string): void {
+    this.#last = last;
+  }
+
+  /** Rows for an id are written now. */
+  add(workflowId: string): void {
+    if (this.#last !== null && this.isNew(workflowId)) this.#last = workflowId;
+  }
+
+  /** True when the state has nothing of an id for certain. */
+  isNew(workflowId: string): boolean {
+    return this.#last !== null && compareUtf8(workflowId, this.#last) > 0;
   }
 }

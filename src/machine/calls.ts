@@ -16,7 +16,7 @@ import type { BatchChanges } from "./batch-changes.ts";
 import type { CallOutcome, CallResult, CommandResult } from "./effects.ts";
 import { isSettledPromise, keepSettled } from "./operations.ts";
 import { pause, resume, resumeForCancel } from "./pauses.ts";
-import { admitForCancel } from "./places.ts";
+import { admitForCancel } from "./queues.ts";
 import {
   forgetRequest,
   holdRequest,

@@ -7,9 +7,14 @@
  */
 import { type ChildEnded, INHERITED_CHILD_PREFIX, type ParentRef } from "../model/command.ts";
 import type { RunStatusWord } from "../model/history-event.ts";
-import { decodeParent, encodeOutbox, encodeParent } from "../model/link-codec.ts";
-import { outboxKey, parentKey } from "../model/link-keys.ts";
 import type { OutboxCall } from "../model/run-links.ts";
+import {
+  decodeParent,
+  encodeOutbox,
+  encodeParent,
+  outboxKey,
+  parentKey,
+} from "../model/run-links.ts";
 import { type ChildRecord, commandOf } from "../model/run-record.ts";
 import type { RunName } from "../model/state-keys.ts";
 import { readValue } from "../model/state-rows.ts";

@@ -8,8 +8,13 @@ import type { Failure, Place } from "../model/command.ts";
 import type { RunEvent, RunStatusWord } from "../model/history-event.ts";
 import type { HistorySize } from "../model/limits.ts";
 import type { Members } from "../model/members.ts";
-import type { RunFlag } from "../model/run-flags.ts";
-import type { CallOutcome, ChildRecord, RequestKind, StartOutcome } from "../model/run-record.ts";
+import type {
+  CallOutcome,
+  ChildRecord,
+  RequestKind,
+  RunFlag,
+  StartOutcome,
+} from "../model/run-record.ts";
 import type { RunName } from "../model/state-keys.ts";
 
 export type { CallOutcome, StartOutcome };

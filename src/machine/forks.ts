@@ -6,8 +6,8 @@
  * run later. A queued fork stops after the copied events until it is admitted.
  */
 import { type Resume, type RunFork, type StepAttemptFailed } from "../model/command.ts";
-import type { HistoryRecord } from "../model/history-record.ts";
 import { isChildKey } from "../model/operation-key.ts";
+import type { HistoryRecord } from "../model/run-record.ts";
 import {
   decodeHistoryRecord,
   decodeRequestRecord,

@@ -32,6 +32,7 @@ import { MACHINE_KEY, operationStateKey, type RunName, requestKey } from "../mod
 import type { StateReader } from "../model/state-reader.ts";
 import { readValue } from "../model/state-rows.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
+import type { TroubledRuns } from "./active-runs.ts";
 import {
   ActiveRuns,
   type MachineRun,
@@ -40,19 +41,17 @@ import {
   type WorkflowInUse,
 } from "./active-runs.ts";
 import { attributesOf } from "./attributes.ts";
-import { type AppliedBatch, BatchChanges } from "./batch-changes.ts";
+import { type AppliedBatch, BatchChanges, KnownIds, NO_SUCH_RUN } from "./batch-changes.ts";
 import { applyCall } from "./calls.ts";
 import type { ActiveRun, CommandResult, OperationState } from "./effects.ts";
 import { applyFork } from "./forks.ts";
-import { KnownIds } from "./known-ids.ts";
 import { applyMemberChange, readMembers, readPublished } from "./members.ts";
 import { applyDeliver } from "./outbox.ts";
 import { applyToRun, isOwn } from "./own-commands.ts";
-import { applyAdmit, applyQueueSet } from "./places.ts";
 import type { Queues } from "./queues.ts";
+import { applyAdmit, applyQueueSet } from "./queues.ts";
 import { type RequestName, type RequestRef, requestResult } from "./requests.ts";
-import { NO_SUCH_RUN } from "./results.ts";
-import { applyRetire } from "./retire.ts";
+import { applyRetire } from "./retention.ts";
 import type { Entry } from "./run-events.ts";
 import {
   findMeantRun,
@@ -64,7 +63,6 @@ import {
 } from "./run-view.ts";
 import { applyStart } from "./starts.ts";
 import { type StreamedResult, streamedResult } from "./streams.ts";
-import type { TroubledRuns } from "./troubled-runs.ts";
 
 export type { RunView };
 

@@ -23,9 +23,8 @@ import { operationStateKey, timerKey } from "../model/state-keys.ts";
 import { readValue } from "../model/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation } from "./active-runs.ts";
-import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
+import { APPLIED, type BatchChanges, NO_VALUE, NOT_PENDING, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
-import { APPLIED, NOT_PENDING, REPEATED } from "./results.ts";
 import { appendEvent, type Entry, later, putRunRecord, removeRows } from "./run-events.ts";
 
 /** A duration counts from an instant within the ms that machine time shows, so a timer gets this on top. */

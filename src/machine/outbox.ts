@@ -1,12 +1,11 @@
 /** Deliver: what runs that have ended still have to do to others is done, and its rows go. A row that is gone has been carried out. */
 import type { Deliver } from "../model/command.ts";
-import { decodeOutbox } from "../model/link-codec.ts";
-import { outboxKey } from "../model/link-keys.ts";
+import { decodeOutbox, outboxKey } from "../model/run-links.ts";
 import { readValue } from "../model/state-rows.ts";
 import type { BatchChanges } from "./batch-changes.ts";
+import { APPLIED } from "./batch-changes.ts";
 import { applyCall } from "./calls.ts";
 import type { CommandResult } from "./effects.ts";
-import { APPLIED } from "./results.ts";
 import { entryOf } from "./run-events.ts";
 
 /** Carries out these rows of the outbox. */

@@ -4,24 +4,39 @@
 import {
   type Command,
   type RunComplete,
+  type RunContinueAsNew,
   type RunFail,
   type RunParked,
   type RunRef,
   type RunStart,
+  type Send,
+  type Sent,
+  type SentCall,
   START_KEY,
   type StepAttemptStarted,
   TIMEOUT_KEY,
   type TimerFired,
   type UpdateCompleted,
 } from "../model/command.ts";
-import { unreachable } from "../util/assert.ts";
+import { decodeHistoryRecord } from "../model/run-record.ts";
+import { historyKey, type RunName } from "../model/state-keys.ts";
+import { invariant, unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { adoptChild } from "./adoption.ts";
-import { setAttributes } from "./attributes.ts";
-import type { BatchChanges } from "./batch-changes.ts";
-import { continueAsNew } from "./continuing.ts";
+import { attributesOf, setAttributes } from "./attributes.ts";
+import {
+  APPLIED,
+  type BatchChanges,
+  NOT_PENDING,
+  NOT_REACHED,
+  PAUSED,
+  REPEATED,
+} from "./batch-changes.ts";
+import { applyCall, takeCancel } from "./calls.ts";
+import { inheritChildren, parentOf } from "./children.ts";
 import type { CommandResult } from "./effects.ts";
 import {
+  awaitChild,
   cancelTimer,
   failAttempt,
   isTimerDue,
@@ -32,15 +47,17 @@ import {
   setTimer,
   startAttempt,
 } from "./operations.ts";
-import { answerRequest } from "./requests.ts";
-import { APPLIED, NOT_PENDING, NOT_REACHED, PAUSED, REPEATED } from "./results.ts";
+import { pause } from "./pauses.ts";
+import { keepPlace } from "./queues.ts";
+import { answerRequest, moveRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
-import { appendEvent, type Entry, putRunRecord } from "./run-events.ts";
-import { applySend } from "./sends.ts";
+import { appendEvent, copyOf, type Entry, entryOf, putRunRecord } from "./run-events.ts";
+import { findRun, readHead } from "./run-view.ts";
+import { applyStart, startRun } from "./starts.ts";
 import { endWriter, resetStreams, writeStreams } from "./streams.ts";
 
 /** A command of a run's own making: for that run, while it is active. */
-export type OwnCommand = Exclude<Extract<Command, RunRef>, RunStart>;
+type OwnCommand = Exclude<Extract<Command, RunRef>, RunStart>;
 
 /** Tells without making a new entry: this is asked for every checkpoint. */
 export function isOwn(entry: Entry): entry is Entry<OwnCommand> {
@@ -180,4 +197,157 @@ function endByFunction(
   const status = command.type === "RunComplete" ? "completed" : (command.kind ?? "failed");
   endRun(run, { ...entry, status }, changes);
   return APPLIED;
+}
+
+// Continuing as new: one run ends and the next one of its workflow id begins, in one command. What was sent to the first and nobody has
+// taken there is carried over.
+//
+// Invariant: each message that was accepted belongs to exactly one of the two runs. It stays a row in the history of the first, whose last
+// event says what has gone on.
+
+/** Commands that are sent to a run from outside, and go on with it. */
+type Carried = Extract<Command, { readonly type: "Signal" | "Update" | "Cancel" }>;
+
+/** Ends a run as continued, and begins the next one with what is carried over. */
+function continueAsNew(
+  run: MachineRun,
+  entry: Entry<RunContinueAsNew>,
+  changes: BatchChanges,
+): CommandResult {
+  const { command } = entry;
+  const { workflowId, runNumber } = run;
+  // Before the end: it may pack these rows into one.
+  const carried = carriedEvents(run, command, changes);
+  const paused = run.pauseSeq === null ? null : eventAt(run, run.pauseSeq, changes);
+  const parent = run.is("changedParent") ? parentOf(run, changes) : command.start.parent;
+  endRun(run, { ...entry, status: "continuedAsNew" }, changes);
+  const { chainFrom = runNumber, ...head } = readHead(changes, workflowId);
+  // As they are now, which its leader need not have known.
+  const attributes = attributesOf(changes, run);
+  const searchable = attributes.length === 0 ? undefined : attributes;
+  const start = entryOf({ ...command.start, workflowId, searchable, parent }, changes.machineTime);
+  const next = startRun(start, { ...head, chainFrom }, changes);
+  keepPlace({ from: run, to: next }, changes);
+  inheritChildren({ from: run, to: next }, changes);
+  for (const event of carried) {
+    moveRequest(event.command, { from: run, to: next }, changes);
+    const { command: sent } = event;
+    if (sent.type === "Cancel") takeCancel(next, { ...event, command: sent }, changes);
+    else appendEvent(next, event, changes);
+  }
+  // Behind a Cancel, which would resume it.
+  if (paused?.command.type === "Pause") {
+    pause(next, { ...paused, command: paused.command }, changes);
+  }
+  return APPLIED;
+}
+
+/** In the order of the log, each once, whatever the ranges say. */
+function carriedEvents(
+  run: MachineRun,
+  { kept, consumedThrough }: RunContinueAsNew,
+  changes: BatchChanges,
+): Entry<Carried>[] {
+  const carried: Entry<Carried>[] = [];
+  let next = 0;
+  const ranges = [...kept, { from: consumedThrough + 1, through: run.lastSeq }];
+  for (const { from, through } of ranges.toSorted((one, other) => one.from - other.from)) {
+    const last = Math.min(through, run.lastSeq);
+    for (next = Math.max(next, from); next <= last; next += 1) {
+      const entry = eventAt(run, next, changes);
+      if (isCarried(entry)) carried.push(entry);
+    }
+  }
+  return carried;
+}
+
+function eventAt(run: MachineRun, seq: number, changes: BatchChanges): Entry {
+  const row = run.tail?.row(seq) ?? changes.get(historyKey(run, seq));
+  invariant(row !== undefined, () => `event ${seq} of ${run.workflowId} is missing`);
+  const { command } = decodeHistoryRecord(row);
+  return copyOf({ command, machineTime: changes.machineTime });
+}
+
+/** False for what the run did itself. */
+function isCarried(entry: Entry): entry is Entry<Carried> {
+  const { type } = entry.command;
+  return type === "Signal" || type === "Update" || type === "Cancel";
+}
+
+// Send: a run calls another one, or itself. The call is carried out as if it had come from outside, and its outcome is the next event of
+// the sender, in the same entry: nothing of it can be half done, and no leader can lose it.
+
+/** Carries out what a run sends. */
+function applySend(run: MachineRun, command: Send, changes: BatchChanges): CommandResult {
+  const { call, child, key } = command;
+  if (isRepeated(call, changes)) return REPEATED;
+  const { machineTime } = changes;
+  const result =
+    call.type === "RunStart"
+      ? applyStart(entryOf(call, machineTime), changes)
+      : applyCall(entryOf(call, machineTime), changes);
+  // The run that was found takes no signal any more: the same start is made again when it has ended.
+  if (result.type === "start" && result.outcome === "closing") return NOT_REACHED;
+  // It may have ended the sender: by a start that takes its workflow id.
+  if (changes.runs.get(run.workflowId) !== run) return APPLIED;
+  const sent = sentOf(command, result, changes);
+  appendEvent(run, entryOf(sent, machineTime), changes);
+  if (child !== null && sent.outcome === "started") {
+    const { runNumber } = sent;
+    awaitChild(
+      run,
+      { key, child: { workflowId: call.workflowId, runNumber, policy: child } },
+      changes,
+    );
+  }
+  return APPLIED;
+}
+
+/** The engine makes the request id of the operation, so a known one has been carried out; that of a sender's own is everybody's. */
+function isRepeated(call: SentCall, changes: BatchChanges): boolean {
+  if (call.type === "Signal" && call.keepId === true) return false;
+  const known = requestResult(call, changes);
+  return known !== undefined && !(known.type === "start" && known.outcome === "closing");
+}
+
+/** What the sender is told. */
+function sentOf(command: Send, result: CommandResult, changes: BatchChanges): Sent {
+  const { workflowId, runId, key, call } = command;
+  const sent = { type: "Sent", workflowId, runId, key } as const;
+  if (result.type === "start") {
+    const { outcome, runNumber } = result;
+    const existing = outcome === "idConflict" ? result.existing : null;
+    const status = findRun(changes, call.workflowId, runNumber)?.status ?? "running";
+    return { ...sent, outcome, runNumber, status, existing };
+  }
+  if (result.type !== "call") {
+    // The id that the sender has given to a signal belongs to a call of another kind.
+    return { ...sent, outcome: "otherWorkflow", runNumber: 0, status: "running", existing: null };
+  }
+  const { outcome, runNumber, status } = result;
+  const target: RunName = { workflowId: call.workflowId, runNumber };
+  return {
+    ...sent,
+    outcome,
+    runNumber,
+    status: status ?? "running",
+    ...detailsOf(outcome, target, changes),
+  };
+}
+
+/** What the error says that the sender gets. */
+function detailsOf(
+  outcome: Sent["outcome"],
+  { workflowId, runNumber }: RunName,
+  changes: BatchChanges,
+): Pick<Sent, "existing" | "full"> {
+  const found =
+    outcome === "otherWorkflow" || outcome === "historyLimit"
+      ? findRun(changes, workflowId, runNumber)
+      : undefined;
+  if (found === undefined) return { existing: null };
+  const { workflowName, workflowVersion, historyLength, historyBytes } = found;
+  return outcome === "otherWorkflow"
+    ? { existing: { workflowName, workflowVersion } }
+    : { existing: null, full: { historyLength, historyBytes } };
 }

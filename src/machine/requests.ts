@@ -12,9 +12,8 @@ import { heldKey, type RunName, requestKey, requestTimeKey } from "../model/stat
 import { readValue } from "../model/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
-import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
+import { type BatchChanges, NO_VALUE, OTHER_REQUEST } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
-import { OTHER_REQUEST } from "./results.ts";
 import { putRunRecord } from "./run-events.ts";
 import { findRun, type RunSource } from "./run-view.ts";
 import { isStartOutcome, startResult } from "./start-policy.ts";

@@ -11,7 +11,7 @@ import {
 import { headKey, type RunName, runKey } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
 import type { ActiveRuns } from "./active-runs.ts";
-import type { KnownIds } from "./known-ids.ts";
+import type { KnownIds } from "./batch-changes.ts";
 import { runningRecord } from "./run-events.ts";
 
 /** One run, active or ended, as the state has it. */

@@ -2,29 +2,43 @@
  * Starts: what becomes of a RunStart, by the policies of start-policy.ts, and the rows of a new run.
  */
 import {
+  type FirstSignal,
   type Place,
   type RunStart,
+  type Signal,
   START_KEY,
   type TerminateRun,
   TIMEOUT_KEY,
 } from "../model/command.ts";
-import { encodeHead, type RequestRecord, type WorkflowHead } from "../model/run-record.ts";
-import { headKey, type RunName, statusKey } from "../model/state-keys.ts";
+import { RUN_STATUSES } from "../model/command-choices.ts";
+import { historyStanding } from "../model/limits.ts";
+import {
+  decodeRequestRecord,
+  encodeHead,
+  type RequestRecord,
+  type WorkflowHead,
+} from "../model/run-record.ts";
+import { fenceKey, headKey, type RunName, requestKey, statusKey } from "../model/state-keys.ts";
+import { readValue } from "../model/state-rows.ts";
 import { invariant } from "../util/assert.ts";
-import type { MachineRun } from "./active-runs.ts";
+import type { MachineRun, PendingOperation } from "./active-runs.ts";
 import { giveAttributes } from "./attributes.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { linkToParent } from "./children.ts";
-import { beginning, joinNoMore, joinWaiting } from "./debounces.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
-import { giveFirstSignal, runOfFirstSignal, signalFound } from "./first-signals.ts";
-import { deadlineAfter, putPlace, setTimer } from "./operations.ts";
-import { forgetRequest, putRequest, requestResult } from "./requests.ts";
+import { deadlineAfter, moveDeadline, putPlace, setTimer } from "./operations.ts";
+import { forgetRequest, holdRequest, putRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
-import { type Entry, entryOf, putRunRecord, recordEvent } from "./run-events.ts";
+import {
+  appendEvent,
+  type Entry,
+  entryOf,
+  later,
+  putRunRecord,
+  recordEvent,
+} from "./run-events.ts";
 import { findRun, readHead } from "./run-view.ts";
 import { decideStart, startResult } from "./start-policy.ts";
-import { putFences } from "./status-fences.ts";
 
 /** Starts a run, or says what is there instead; a repeated request gets its first outcome. */
 export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): CommandResult {
@@ -161,4 +175,139 @@ function replace(workflowId: string, changes: BatchChanges): void {
   const reason = "replaced by a new run of the same workflow id";
   const command: TerminateRun = { type: "Terminate", workflowId, runId: run.runId, reason };
   endRun(run, { status: "terminated", ...entryOf(command, changes.machineTime) }, changes);
+}
+
+// Debounce: a start that finds its run waiting to begin gives it its input, and has it wait anew.
+
+/** Gives a waiting run what a later start brings; null when there is none that waits, or the start does not ask for it. */
+function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult["outcome"] | null {
+  const { command, commandBytes } = entry;
+  const { workflowId, workflowName, signal, historyEventsMax = 0, historyBytesMax = 0 } = command;
+  if (command.debounceMs === undefined) return null;
+  const run = changes.runs.get(workflowId);
+  const waiting = run?.pending(START_KEY);
+  if (run === undefined || waiting === undefined || run.workflowName !== workflowName) return null;
+  // It is about to end without having done anything.
+  if (run.cancelRequested) return null;
+  // Its copied events depend on its input.
+  if (run.is("queuedFork")) return null;
+  const limits = { historyEventsMax, historyBytesMax };
+  if (historyStanding(run, limits, commandBytes) === "full") return "historyLimit";
+  // Nothing of it has to be in memory for this.
+  const isParked = run.parkedThrough === run.lastSeq;
+  appendEvent(run, entry, changes);
+  if (isParked) stayParked(run, changes);
+  const { machineTime } = changes;
+  const deadline = Math.max(machineTime, beginning(command, run.startedAt, machineTime));
+  // One that waits for nothing but its turn goes on with that when there is no more time to wait.
+  const isMoved = deadline > machineTime || (waiting.deadline ?? 0) > machineTime;
+  if (isMoved) beginAt(run, { waiting, deadline }, changes);
+  return signal === undefined ? "existing" : signalFound({ ...command, signal }, changes);
+}
+
+/** Has a run begin with what it has, as soon as it can: later starts with its key are for another one. */
+function joinNoMore(run: MachineRun, changes: BatchChanges): void {
+  const waiting = run.pending(START_KEY);
+  if (waiting === undefined) return;
+  const { machineTime: deadline } = changes;
+  beginAt(run, { waiting: { ...waiting, debounceKey: undefined }, deadline }, changes);
+}
+
+function beginAt(
+  run: MachineRun,
+  { waiting, deadline }: { readonly waiting: PendingOperation; readonly deadline: number },
+  changes: BatchChanges,
+): void {
+  const timeout = run.pending(TIMEOUT_KEY);
+  moveDeadline(run, waiting, { deadline, changes });
+  // The time in which it must end counts from there.
+  if (timeout === undefined || timeout.deadline === null || waiting.deadline === null) return;
+  const laterMs = deadline - waiting.deadline;
+  moveDeadline(run, timeout, { deadline: later(timeout.deadline, laterMs), changes });
+}
+
+function stayParked(run: MachineRun, changes: BatchChanges): void {
+  run.parkedThrough = run.lastSeq;
+  putRunRecord(run, changes);
+}
+
+/** When a run begins if no later start comes, in ms of machine time. `startedAt`: of the first one. */
+export function beginning(
+  { debounceMs = 0, debounceMaxMs, startDelayMs = 0 }: RunStart,
+  startedAt: number,
+  machineTime: number,
+): number {
+  const waitMs = Math.max(debounceMs, startDelayMs);
+  if (waitMs === 0) return machineTime;
+  const deadline = deadlineAfter(machineTime, waitMs);
+  return debounceMaxMs === undefined
+    ? deadline
+    : Math.min(deadline, later(startedAt, debounceMaxMs));
+}
+
+// First signals come with a start, in the same command: the run that is started takes its signal before any other one, and a run that was
+// there takes it as if it had been sent alone.
+
+/** A start with a signal. */
+type SignalledStart = RunStart & { readonly signal: FirstSignal };
+
+/** The run that has taken the signal of a start before; null when none has. */
+function runOfFirstSignal({ workflowId, signal }: RunStart, changes: BatchChanges): number | null {
+  const requestId = signal?.requestId ?? null;
+  if (requestId === null || changes.knownIds.isNew(workflowId)) return null;
+  const known = readValue(changes, requestKey(workflowId, requestId), decodeRequestRecord);
+  return known?.kind === "signal" && known.outcome === "done" ? known.runNumber : null;
+}
+
+/** Gives the signal to the active run, unless that takes none. */
+function signalFound(start: SignalledStart, changes: BatchChanges): StartResult["outcome"] {
+  const run = changes.runs.get(start.workflowId);
+  if (run === undefined) return "alreadyClosed";
+  if (run.is("closing")) return "closing";
+  const { historyEventsMax = 0, historyBytesMax = 0, signal } = start;
+  const limits = { historyEventsMax, historyBytesMax };
+  if (historyStanding(run, limits, signal.payload.length) === "full") return "historyLimit";
+  giveFirstSignal(run, start, changes);
+  return "existing";
+}
+
+/** Writes the signal of a start into the history of an active run. */
+function giveFirstSignal(
+  run: MachineRun,
+  { workflowId, requestId: startId, signal }: SignalledStart,
+  changes: BatchChanges,
+): void {
+  const { machineTime } = changes;
+  const { requestId, name, payload } = signal;
+  const command: Signal = {
+    type: "Signal",
+    workflowId,
+    runNumber: null,
+    requestId: requestId ?? startId,
+    name,
+    payload,
+    historyEventsMax: 0,
+    historyBytesMax: 0,
+    ...(requestId === null ? null : { keepId: true }),
+  };
+  appendEvent(run, entryOf(command, machineTime), changes);
+  if (requestId === null) return;
+  // It may have been refused before, by a run that had ended.
+  forgetRequest({ workflowId, requestId }, changes);
+  const { runNumber } = run;
+  const record = { machineTime, kind: "signal", outcome: "done", runNumber, status: null } as const;
+  holdRequest({ workflowId, requestId }, record, changes);
+}
+
+// Fences stand between the runs of one status and those of the next. A scan finds out where its range ends by the next row that is there,
+// and would pass over the removed rows of all runs that have ended lately: the running ones are in the midst of the others.
+//
+// Invariant: whether they are there follows from the log. A start that a node of version 0.1 may apply makes none.
+
+/** Puts all of them with the first start that may. */
+function putFences({ rules = 0 }: RunStart, changes: BatchChanges): void {
+  if (rules === 0 || changes.runs.areFenced) return;
+  changes.runs.areFenced = true;
+  if (changes.get(fenceKey("running")) !== undefined) return;
+  for (const status of RUN_STATUSES) changes.putReadable(fenceKey(status), NO_VALUE);
 }

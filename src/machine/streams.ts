@@ -6,7 +6,7 @@
  */
 import type { StreamWrite } from "../model/command.ts";
 import { RETIRE_ROWS_MAX } from "../model/limits.ts";
-import { RUN_FLAGS } from "../model/run-flags.ts";
+import { RUN_FLAGS } from "../model/run-record.ts";
 import type { RunName } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
 import {
@@ -24,19 +24,17 @@ import {
   type StreamRecord,
   type StreamsRecord,
   type StreamWriterRecord,
-} from "../model/stream-codec.ts";
-import {
   streamKey,
   streamRowKey,
   streamsKey,
   streamUseKey,
   streamWriterKey,
-} from "../model/stream-keys.ts";
+} from "../model/stream-commands.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
+import { APPLIED, NOT_REACHED, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
-import { APPLIED, NOT_REACHED, REPEATED } from "./results.ts";
 import { putRunRecord } from "./run-events.ts";
 
 /** A row that has as many bytes is followed by another one. */

@@ -6,12 +6,11 @@
  */
 import { type Command, START_KEY } from "../model/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
-import { RUN_FLAGS } from "../model/run-flags.ts";
-import { decodeRunEvent, decodeRunEvents } from "../model/run-record.ts";
+import { decodeRunEvent, decodeRunEvents, RUN_FLAGS } from "../model/run-record.ts";
 import { historyKey, type RunName } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
-import { beginning } from "./debounces.ts";
 import type { ActiveRun } from "./effects.ts";
+import { beginning } from "./starts.ts";
 
 type Run = RunName & Pick<ActiveRun, "startedAt" | "flags" | "executingSince">;
 

@@ -1,5 +1,11 @@
 /** Commands that are of no run: what the group forgets, and who its members are. */
-import type { PublishedWorkflow } from "./published.ts";
+
+import { raftwork } from "../gen/raftwork.js";
+import { commandForm, type FormsOf } from "./command-form.ts";
+import { commandLevelFromWire } from "./command-levels.ts";
+import { RETIRE_REQUESTS_MAX, RETIRE_ROWS_MAX, RETIRE_RUNS_MAX } from "./limits.ts";
+import { type PublishedWorkflow, publishedFromWire, publishedToWire } from "./published.ts";
+import { flag, id, malformed, name, text, uint64 } from "./wire.ts";
 
 /** Part of the history of an ended run; the part that has its last event takes the run itself along. */
 export interface RetiredRun {
@@ -69,3 +75,143 @@ export interface MemberPublish {
 
 /** Commands about members. */
 export type MemberChange = MemberJoin | MemberLeave | MemberPublish;
+
+// MemberJoin, MemberLeave and MemberPublish from bytes.
+
+/** Bytes of an address at most. */
+const ADDRESS_MAX = 512;
+
+/** Reads a MemberJoin. @throws {MalformedBytesError} when a field is not what it should be. */
+export function memberJoinFromWire(wire: raftwork.MemberJoin.$Properties): MemberJoin {
+  const address = text(wire.address, "MemberJoin.address");
+  if (address.length > ADDRESS_MAX) {
+    malformed("MemberJoin.address", `at most ${ADDRESS_MAX} characters`, `${address.length}`);
+  }
+  return {
+    type: "MemberJoin",
+    nodeId: name(wire.nodeId, "MemberJoin.nodeId"),
+    incarnation: uint64(wire.incarnation, "MemberJoin.incarnation"),
+    address,
+    replicaId: uint64(wire.replicaId, "MemberJoin.replicaId"),
+    commandLevel: commandLevelFromWire(wire.commandLevel, "MemberJoin.commandLevel"),
+  };
+}
+
+/** Reads a MemberLeave. @throws {MalformedBytesError} when a field is not what it should be. */
+export function memberLeaveFromWire(wire: raftwork.MemberLeave.$Properties): MemberLeave {
+  return {
+    type: "MemberLeave",
+    nodeId: name(wire.nodeId, "MemberLeave.nodeId"),
+    replicaId: uint64(wire.replicaId, "MemberLeave.replicaId"),
+  };
+}
+
+/** Reads a MemberPublish. @throws {MalformedBytesError} when a field is not what it should be. */
+export function memberPublishFromWire(wire: raftwork.MemberPublish.$Properties): MemberPublish {
+  const handsOver = flag(wire.handsOver, "MemberPublish.handsOver");
+  return {
+    type: "MemberPublish",
+    nodeId: name(wire.nodeId, "MemberPublish.nodeId"),
+    incarnation: uint64(wire.incarnation, "MemberPublish.incarnation"),
+    workflows: publishedFromWire(wire.workflows, "MemberPublish.workflows"),
+    ...(handsOver ? { handsOver } : null),
+  };
+}
+
+// Retire from bytes: the one command that names many runs, and whose size is bounded for that.
+
+/** Reads a Retire. @throws {MalformedBytesError} when a field is not what it should be, or past its bound. */
+export function retireFromWire(wire: raftwork.Retire.$Properties): Retire {
+  const runs = atMost(RETIRE_RUNS_MAX, wire.runs, "Retire.runs").map(runFromWire);
+  const rows = runs.reduce((sum, { fromSeq, throughSeq }) => sum + throughSeq - fromSeq + 1, 0);
+  if (rows > RETIRE_ROWS_MAX) {
+    malformed("Retire.runs", `at most ${RETIRE_ROWS_MAX} history rows`, `${rows}`);
+  }
+  const requests = atMost(RETIRE_REQUESTS_MAX, wire.requests, "Retire.requests");
+  const held = atMost(RETIRE_REQUESTS_MAX, wire.held, "Retire.held").map(heldFromWire);
+  atMost(
+    RETIRE_REQUESTS_MAX,
+    held.flatMap(({ requestIds }) => requestIds),
+    "HeldRequests.requestIds",
+  );
+  return {
+    type: "Retire",
+    runs,
+    requests: requests.map(requestFromWire),
+    requestsBefore: uint64(wire.requestsBefore, "Retire.requestsBefore"),
+    ...(held.length === 0 ? null : { held }),
+  };
+}
+
+function heldFromWire(wire: raftwork.HeldRequests.$Properties): HeldRequests {
+  return {
+    workflowId: name(wire.workflowId, "HeldRequests.workflowId"),
+    runNumber: uint64(wire.runNumber, "HeldRequests.runNumber"),
+    runId: id(wire.runId, "HeldRequests.runId"),
+    requestIds: (wire.requestIds ?? []).map((one) => id(one, "HeldRequests.requestIds")),
+  };
+}
+
+function runFromWire(wire: raftwork.RetiredRun.$Properties): RetiredRun {
+  const fromSeq = uint64(wire.fromSeq, "RetiredRun.fromSeq");
+  const throughSeq = uint64(wire.throughSeq, "RetiredRun.throughSeq");
+  if (throughSeq < fromSeq) {
+    malformed("RetiredRun.throughSeq", `at least ${fromSeq}`, `${throughSeq}`);
+  }
+  return {
+    workflowId: name(wire.workflowId, "RetiredRun.workflowId"),
+    runNumber: uint64(wire.runNumber, "RetiredRun.runNumber"),
+    runId: id(wire.runId, "RetiredRun.runId"),
+    fromSeq,
+    throughSeq,
+  };
+}
+
+function requestFromWire(wire: raftwork.RetiredRequest.$Properties): RetiredRequest {
+  return {
+    workflowId: name(wire.workflowId, "RetiredRequest.workflowId"),
+    requestId: id(wire.requestId, "RetiredRequest.requestId"),
+  };
+}
+
+function atMost<T>(limit: number, given: readonly T[] | null | undefined, field: string): T[] {
+  const list = given ?? [];
+  if (list.length > limit) malformed(field, `at most ${limit}`, `${list.length}`);
+  return [...list];
+}
+
+// Commands that are of no run, to bytes and back.
+
+/** By type. */
+export const GROUP_FORMS: FormsOf<Retire | MemberJoin | MemberLeave | MemberPublish> = {
+  Retire: commandForm(23, "retire", {
+    message: raftwork.Retire,
+    toWire: ({ runs, requests, requestsBefore, held = [] }: Retire) => ({
+      runs: [...runs],
+      requests: [...requests],
+      requestsBefore,
+      held: held.map(({ requestIds, ...run }) => ({ ...run, requestIds: [...requestIds] })),
+    }),
+    fromWire: retireFromWire,
+  }),
+  MemberJoin: commandForm(24, "memberJoin", {
+    message: raftwork.MemberJoin,
+    toWire: ({ replicaId, ...rest }: MemberJoin) => ({ ...rest, replicaId: replicaId || null }),
+    fromWire: memberJoinFromWire,
+  }),
+  MemberLeave: commandForm(25, "memberLeave", {
+    message: raftwork.MemberLeave,
+    toWire: (command: MemberLeave) => command,
+    fromWire: memberLeaveFromWire,
+  }),
+  MemberPublish: commandForm(26, "memberPublish", {
+    message: raftwork.MemberPublish,
+    toWire: ({ nodeId, incarnation, workflows, handsOver }: MemberPublish) => ({
+      nodeId,
+      incarnation,
+      workflows: publishedToWire(workflows),
+      handsOver: handsOver === true ? true : null,
+    }),
+    fromWire: memberPublishFromWire,
+  }),
+};

@@ -6,6 +6,7 @@
  * of another realm are read once and are not met again by whoever writes.
  */
 import { PayloadTooLargeError, RaftworkError, UnserializableValueError } from "../errors/index.ts";
+import { builtInName } from "../util/built-in.ts";
 import {
   classNameBeside,
   classNamesOf,
@@ -13,12 +14,10 @@ import {
   errorClassBack,
   OWN_PLACES,
 } from "./error-revival.ts";
-import { isBytes, textOfBytes } from "./payload-bytes.ts";
-import { classBack, describeRefused } from "./payload-classes.ts";
 import { NESTING_MAX, type PayloadOptions, setField } from "./payload-walk.ts";
 
 /** A value as it is written. */
-export interface ExactCopy {
+interface ExactCopy {
   /** It is more than plain JSON. */
   readonly isRich: boolean;
   readonly copy: unknown;
@@ -333,4 +332,132 @@ class Copying {
 
 function step(key: string): string {
   return IDENTIFIER.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
+}
+
+// What the objects in a value are: of which class they come back, and what users can do about those that cannot.
+
+/**
+ * The built-in class as which an object comes back; null when it cannot. An instance of another class is taken for what that class
+ * extends if it adds no methods: rows of database drivers, entities of object mappers and the dates of fake timers are such.
+ * Where that is a plain object it adds no getters either, so that whatever the type promises is there.
+ */
+function classBack(value: object): string | null {
+  let prototype: unknown = Object.getPrototypeOf(value);
+  if (prototype === null) return "Object";
+  let isPlain = true;
+  while (isObject(prototype)) {
+    const name = builtInName(prototype);
+    if (name !== null) return name === "Object" && !isPlain ? null : name;
+    if (hasMethods(prototype)) return null;
+    isPlain &&= Reflect.ownKeys(prototype).every((key) => key === "constructor");
+    prototype = Object.getPrototypeOf(prototype);
+  }
+  return null;
+}
+
+/** Says what an object is that cannot come back, and what could be kept in its place. */
+function describeRefused(value: object): string {
+  if ("then" in value) return "a promise (forgot await?)";
+  const what = `an instance of class ${classOf(value)}`;
+  const instead = insteadOf(value);
+  return instead === null ? what : `${what}; keep ${instead}`;
+}
+
+function insteadOf(value: object): string | null {
+  if (value instanceof Date) return "new Date(value)";
+  if (hasMethod(value, "arrayBuffer")) return "what its arrayBuffer(), json() or text() gives";
+  if (hasMethod(value, "toJSON")) return "what its toJSON() gives";
+  if (hasMethod(value, Symbol.asyncIterator)) return "what it gives when it is read";
+  if (hasMethod(value, Symbol.iterator)) return "[...value]";
+  const fields = Object.values(value);
+  if (fields.length === 0) return null;
+  return fields.every(mayComeBack) ? "{ ...value }" : "the fields of it that you need";
+}
+
+/** At the first look; what is in it is not looked at. */
+function mayComeBack(value: unknown): boolean {
+  return typeof value !== "function" && (!isObject(value) || classBack(value) !== null);
+}
+
+function hasMethods(prototype: object): boolean {
+  return Reflect.ownKeys(prototype).some((key) => {
+    const property = Object.getOwnPropertyDescriptor(prototype, key);
+    return key !== "constructor" && typeof property?.value === "function";
+  });
+}
+
+function hasMethod(value: object, key: PropertyKey): boolean {
+  return typeof Reflect.get(value, key) === "function";
+}
+
+function classOf(value: object): string {
+  const made: unknown = Reflect.get(value, "constructor");
+  return typeof made === "function" && made.name !== "" ? made.name : "without a name";
+}
+
+function isObject(value: unknown): value is object {
+  return typeof value === "object" && value !== null;
+}
+
+// Bytes in values: typed arrays, Buffers and ArrayBuffers as text, as `Float64Array;AAAAAAAA8D8=`.
+//
+// Blanks behind the base64 tell a Buffer and an ArrayBuffer from the Uint8Array that has the same text. Every version passes over them: those
+// that know neither read a Uint8Array.
+
+type TypedArrayClass = new (
+  buffer: ArrayBuffer,
+) => ArrayBufferView & { readonly BYTES_PER_ELEMENT: number };
+
+/** By name, those that are read back: a class that only newer versions of Node have could not be read by all nodes. */
+const TYPED_ARRAYS: ReadonlyMap<string, TypedArrayClass> = new Map<string, TypedArrayClass>([
+  ["Uint8Array", Uint8Array],
+  ["Uint8ClampedArray", Uint8ClampedArray],
+  ["Int8Array", Int8Array],
+  ["Uint16Array", Uint16Array],
+  ["Int16Array", Int16Array],
+  ["Uint32Array", Uint32Array],
+  ["Int32Array", Int32Array],
+  ["Float32Array", Float32Array],
+  ["Float64Array", Float64Array],
+  ["BigUint64Array", BigUint64Array],
+  ["BigInt64Array", BigInt64Array],
+]);
+
+const BUFFER_MARK = " ";
+const ARRAY_BUFFER_MARK = "  ";
+
+/** Typed arrays are written as they lie in memory, which all of Node's platforms but s390x order like this. */
+const IS_LITTLE_ENDIAN = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1;
+
+/** True for a value that {@link textOfBytes} writes. `name` is the built-in class as which it comes back. */
+function isBytes(value: object, name: string | null): value is ArrayBufferView | ArrayBuffer {
+  if (name === "ArrayBuffer") return true;
+  return (
+    name !== null && ArrayBuffer.isView(value) && (name === "Buffer" || TYPED_ARRAYS.has(name))
+  );
+}
+
+/** The text of bytes. @throws {TypeError} for numbers of several bytes where their order is another one. */
+function textOfBytes(value: ArrayBufferView | ArrayBuffer, name: string): string {
+  if (!ArrayBuffer.isView(value))
+    return written("Uint8Array", Buffer.from(value), ARRAY_BUFFER_MARK);
+  const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+  if (name === "Buffer") return written("Uint8Array", bytes, BUFFER_MARK);
+  if (!IS_LITTLE_ENDIAN && name !== "Uint8Array") throw new TypeError("big-endian typed array");
+  return written(name, bytes, "");
+}
+
+/** What a text stands for, with memory of its own. @throws {TypeError} when it is none of ours. */
+export function bytesOfText(text: string): ArrayBufferView | ArrayBuffer {
+  const at = text.indexOf(";");
+  const typed = TYPED_ARRAYS.get(text.slice(0, at));
+  if (typed === undefined) throw new TypeError("unknown typed array");
+  // A copy: what the user holds must not hold Node's pool.
+  const { buffer } = new Uint8Array(Buffer.from(text.slice(at + 1), "base64"));
+  if (text.endsWith(ARRAY_BUFFER_MARK)) return buffer;
+  return text.endsWith(BUFFER_MARK) ? Buffer.from(buffer) : new typed(buffer);
+}
+
+function written(name: string, bytes: Buffer, mark: string): string {
+  return `${name};${bytes.toString("base64")}${mark}`;
 }

@@ -2,8 +2,7 @@
 import { SuperJSON } from "superjson";
 import { PackageIncompleteError } from "../errors/index.ts";
 import { type ErrorParts, reviveError } from "./error-revival.ts";
-import { bytesOfText } from "./payload-bytes.ts";
-import { isErrorParts, WrittenBytes } from "./payload-copy.ts";
+import { bytesOfText, isErrorParts, WrittenBytes } from "./payload-copy.ts";
 
 let made: SuperJSON | null = null;
 

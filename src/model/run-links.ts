@@ -4,11 +4,33 @@
  * A Send is carried out by apply as if its call had come from outside, and its outcome is written into the sender's history in the same
  * entry: nothing of it can be half done.
  */
-import type { Cancel, PromiseSettled, RunRef, RunStart, Signal, TerminateCall } from "./command.ts";
+
+import { raftwork } from "../gen/raftwork.js";
+import { CALL_FORMS, parentFromWire, startFromWire, startToWire } from "./call-commands.ts";
+import type {
+  Cancel,
+  ParentRef,
+  PromiseSettled,
+  RunRef,
+  RunStart,
+  Signal,
+  TerminateCall,
+} from "./command.ts";
+import { REQUEST_OUTCOMES, RUN_STATUSES } from "./command-choices.ts";
+import {
+  type CommandForm,
+  commandForm,
+  type FormsOf,
+  keyFromWire,
+  refFromWire,
+} from "./command-form.ts";
 import type { RunStatusWord } from "./history-event.ts";
-import type { HistorySize } from "./limits.ts";
+import { below, END_OF_ID, orderedNumber } from "./key-parts.ts";
+import { DELIVER_ROWS_MAX, type HistorySize } from "./limits.ts";
 import type { ChildRecord, RequestRecord } from "./run-record.ts";
-import type { RunName } from "./state-keys.ts";
+import { keyInRun, parseKeyInRun, type RunName } from "./state-keys.ts";
+import type { KeyRange } from "./state-reader.ts";
+import { bytes, choice, decodeWith, flag, malformed, name, text, uint32, uint64 } from "./wire.ts";
 
 /** What becomes of a child when its parent ends, and when the scope is cancelled that it was started in. */
 export interface ChildPolicy {
@@ -77,4 +99,207 @@ export interface OutboxRow extends RunName {
 export interface Deliver {
   readonly type: "Deliver";
   readonly rows: readonly OutboxRow[];
+}
+
+// Links between runs, to bytes and back.
+
+const ON_CLOSE: readonly ChildPolicy["onClose"][] = ["terminate", "cancel", "abandon"];
+const ON_CANCEL: readonly ChildPolicy["onCancel"][] = ["wait", "try", "abandon"];
+
+/** By type. */
+export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver> = {
+  Sent: commandForm(13, "sent", {
+    message: raftwork.Sent,
+    toWire: ({ outcome, status, existing, full, ...rest }: Sent) => ({
+      ...rest,
+      ...existing,
+      ...full,
+      outcome: REQUEST_OUTCOMES.indexOf(outcome),
+      status: RUN_STATUSES.indexOf(status),
+    }),
+    fromWire: sentFromWire,
+  }),
+  ChildEnded: commandForm(14, "childEnded", {
+    message: raftwork.ChildEnded,
+    toWire: ({ status, ...rest }: ChildEnded) => ({
+      ...rest,
+      status: RUN_STATUSES.indexOf(status),
+    }),
+    fromWire: (wire): ChildEnded => ({
+      type: "ChildEnded",
+      ...refFromWire(wire, "ChildEnded"),
+      key: keyFromWire(wire.key, "ChildEnded.key"),
+      status: choice(RUN_STATUSES, wire.status, "ChildEnded.status"),
+      end: bytes(wire.end, "ChildEnded.end"),
+    }),
+  }),
+  ChildAdopt: commandForm(37, "childAdopt", {
+    message: raftwork.ChildAdopt,
+    toWire: ({ child, restart, ...rest }: ChildAdopt) => ({
+      ...rest,
+      childWorkflowId: child.workflowId,
+      childRunNumber: child.runNumber,
+      policy: childPolicyToWire(child.policy),
+      restart: restart === null ? null : startToWire(restart),
+    }),
+    fromWire: (wire): ChildAdopt => ({
+      type: "ChildAdopt",
+      ...refFromWire(wire, "ChildAdopt"),
+      key: keyFromWire(wire.key, "ChildAdopt.key"),
+      child: {
+        workflowId: name(wire.childWorkflowId, "ChildAdopt.childWorkflowId"),
+        runNumber: uint64(wire.childRunNumber, "ChildAdopt.childRunNumber"),
+        policy: childPolicyFromWire(wire.policy ?? {}),
+      },
+      restart: wire.restart ? startFromWire(wire.restart) : null,
+    }),
+  }),
+  Deliver: commandForm(27, "deliver", {
+    message: raftwork.Deliver,
+    toWire: ({ rows }: Deliver) => ({ rows: [...rows] }),
+    fromWire: deliverFromWire,
+  }),
+  Send: commandForm(30, "send", {
+    message: raftwork.Send,
+    toWire: ({ child, call, ...rest }: Send) => ({
+      ...rest,
+      call: encodeCall(call),
+      child: child === null ? null : { ...childPolicyToWire(child), keepOnContinueAsNew: null },
+      keepsChild: child?.keepOnContinueAsNew === true ? true : null,
+    }),
+    fromWire: (wire): Send => ({
+      type: "Send",
+      ...refFromWire(wire, "Send"),
+      key: keyFromWire(wire.key, "Send.key"),
+      call: decodeSentCall(bytes(wire.call, "Send.call")),
+      child: wire.child ? childPolicyFromWire(wire.child, wire.keepsChild) : null,
+    }),
+  }),
+};
+
+/** Those that a run can send. */
+const SENT_FORMS = [
+  CALL_FORMS.RunStart,
+  CALL_FORMS.Signal,
+  CALL_FORMS.Cancel,
+  CALL_FORMS.PromiseSettled,
+] as const;
+
+function encodeCall(call: SentCall | OutboxCall): Uint8Array {
+  // The form of its type takes this call, which the compiler cannot see.
+  const { toWire } = CALL_FORMS[call.type] as Pick<CommandForm<never>, "toWire">;
+  return raftwork.Command.encode(toWire(call as never)).finish();
+}
+
+function decodeSentCall(encoded: Uint8Array): SentCall {
+  const wire = raftwork.Command.decode(encoded);
+  for (const { pick } of SENT_FORMS) {
+    const call = pick(wire);
+    if (call !== null) return call;
+  }
+  return malformed("Send.call", "a call that a run can send", "another command");
+}
+
+/** Writes a policy. */
+export function childPolicyToWire({
+  onClose,
+  onCancel,
+  keepOnContinueAsNew,
+}: ChildPolicy): raftwork.ChildPolicy.$Properties {
+  return {
+    onClose: ON_CLOSE.indexOf(onClose),
+    onCancel: ON_CANCEL.indexOf(onCancel),
+    keepOnContinueAsNew: keepOnContinueAsNew === true ? true : null,
+  };
+}
+
+/** Reads a policy. @throws {MalformedBytesError} when it is none. */
+export function childPolicyFromWire(
+  wire: raftwork.ChildPolicy.$Properties,
+  keeps: unknown = wire.keepOnContinueAsNew,
+): ChildPolicy {
+  return {
+    onClose: choice(ON_CLOSE, wire.onClose, "ChildPolicy.onClose"),
+    onCancel: choice(ON_CANCEL, wire.onCancel, "ChildPolicy.onCancel"),
+    ...(flag(keeps, "ChildPolicy.keepOnContinueAsNew") ? { keepOnContinueAsNew: true } : null),
+  };
+}
+
+function sentFromWire(wire: raftwork.Sent.$Properties): Sent {
+  const workflowName = text(wire.workflowName, "Sent.workflowName");
+  const workflowVersion = uint32(wire.workflowVersion, "Sent.workflowVersion");
+  const historyLength = uint64(wire.historyLength, "Sent.historyLength");
+  const historyBytes = uint64(wire.historyBytes, "Sent.historyBytes");
+  return {
+    type: "Sent",
+    ...refFromWire(wire, "Sent"),
+    key: keyFromWire(wire.key, "Sent.key"),
+    outcome: choice(REQUEST_OUTCOMES, wire.outcome, "Sent.outcome"),
+    runNumber: uint64(wire.runNumber, "Sent.runNumber"),
+    status: choice(RUN_STATUSES, wire.status, "Sent.status"),
+    existing: workflowName === "" ? null : { workflowName, workflowVersion },
+    ...(historyLength === 0 ? null : { full: { historyLength, historyBytes } }),
+  };
+}
+
+function deliverFromWire(wire: raftwork.Deliver.$Properties): Deliver {
+  const rows = (wire.rows ?? []).map(
+    (row): OutboxRow => ({
+      workflowId: name(row.workflowId, "OutboxRow.workflowId"),
+      runNumber: uint64(row.runNumber, "OutboxRow.runNumber"),
+      key: keyFromWire(row.key, "OutboxRow.key"),
+    }),
+  );
+  if (rows.length > DELIVER_ROWS_MAX) {
+    malformed("Deliver.rows", `at most ${DELIVER_ROWS_MAX}`, `${rows.length}`);
+  }
+  return { type: "Deliver", rows };
+}
+
+/** The bytes of a row under `parent/`. */
+export function encodeParent(parent: ParentRef): Uint8Array {
+  return raftwork.ParentRef.encode(parent).finish();
+}
+
+/** Who waits for the end of a run. @throws {MalformedBytesError} when the row is none. */
+export function decodeParent(encoded: Uint8Array): ParentRef {
+  return decodeWith("ParentRef", () => parentFromWire(raftwork.ParentRef.decode(encoded)));
+}
+
+/** The bytes of a row under `outbox/`. */
+export function encodeOutbox(call: OutboxCall): Uint8Array {
+  return raftwork.OutboxRecord.encode({ call: encodeCall(call) }).finish();
+}
+
+/** What is to be done. @throws {MalformedBytesError} when the row is none. */
+export function decodeOutbox(encoded: Uint8Array): OutboxCall {
+  return decodeWith("OutboxRecord", () => {
+    const { call } = raftwork.OutboxRecord.decode(encoded);
+    const wire = raftwork.Command.decode(bytes(call, "OutboxRecord.call"));
+    const done = CALL_FORMS.Cancel.pick(wire) ?? CALL_FORMS.Terminate.pick(wire);
+    if (done !== null && "requestId" in done) return done;
+    return malformed("OutboxRecord.call", "a Cancel or a Terminate", "another command");
+  });
+}
+
+// Keys of what ties runs to each other, beside those of state-keys.ts.
+
+/** Key of who waits for the end of a run. */
+export function parentKey({ workflowId, runNumber }: RunName): string {
+  return `parent/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
+}
+
+/** Key of what a run that has ended has to do to the run of one of its operations. */
+export function outboxKey(run: RunName, key: string): string {
+  return keyInRun("outbox", run, key);
+}
+
+/** What all runs that have ended still have to do. */
+export function allOutbox(): KeyRange {
+  return below("outbox/");
+}
+
+/** What a key of the outbox says. @throws {MalformedBytesError} when it is none. */
+export function parseOutboxKey(key: string): RunName & { key: string } {
+  return parseKeyInRun("outbox", key);
 }

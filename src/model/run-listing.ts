@@ -18,15 +18,15 @@
  * number, all downwards. A filter that few runs fit may give a page that is short, even empty, and has a cursor all the same: no page
  * looks at more than LIST_EXAMINED_MAX runs.
  */
+
+import { InvalidArgumentError } from "../errors/index.ts";
 import { invariant } from "../util/assert.ts";
 import { compareUtf8 } from "../util/utf8-order.ts";
-import type { Attribute } from "./attribute.ts";
-import { parseAttributeKey, runsBetween, runsWithValue } from "./attribute-keys.ts";
+import { type Attribute, parseAttributeKey, runsBetween, runsWithValue } from "./attribute.ts";
 import { RUN_STATUSES } from "./command-choices.ts";
 import type { RunStatusWord } from "./history-event.ts";
 import { END_OF_ID } from "./key-parts.ts";
 import { LIST_EXAMINED_MAX } from "./limits.ts";
-import { decodeCursor, encodeCursor } from "./run-cursor.ts";
 import {
   type AttributeCondition,
   isWanted,
@@ -70,7 +70,7 @@ export interface ListingScan {
 }
 
 /** One page of runs. */
-export interface ListedPage<Run> {
+interface ListedPage<Run> {
   readonly runs: readonly Run[];
   readonly nextCursor: string | null;
 }
@@ -117,7 +117,7 @@ function* pageBelow<Run extends ListedRun>(
 }
 
 /** What is searched, and who takes it. */
-export interface RunSearch<Run> {
+interface RunSearch<Run> {
   readonly wanted: RunConditions;
   readonly source: ListingSource<Run>;
   /** True when that is enough. */
@@ -330,4 +330,37 @@ function placeOfRecord({ key, value }: StateRow): string {
 
 function newestFirst(places: string[]): readonly string[] {
   return places.sort((one, other) => compareUtf8(other, one));
+}
+
+// Cursors of listings: a place between two pages, opaque to whoever holds it.
+//
+// A run keeps its place for ever (it is made of its start and its name), so that no run is told twice or left out
+// however many start or end between two pages. A cursor bears a check over its place and the filter it was made for.
+
+/** The cursor behind the run at `place`, for the filter that `filter` describes. */
+export function encodeCursor(place: string, filter: string): string {
+  return Buffer.from(`${checkOf(place, filter)}${place}`).toString("base64url");
+}
+
+/** The place of a cursor. @throws {InvalidArgumentError} when it is none, or of another filter. */
+export function decodeCursor(cursor: string, filter: string): string {
+  const text = Buffer.from(cursor, "base64url").toString();
+  const place = text.slice(CHECK_DIGITS);
+  if (place !== "" && encodeCursor(place, filter) === cursor) return place;
+  throw new InvalidArgumentError({
+    field: "cursor",
+    expected: "the nextCursor of a page with the same filter",
+    found: JSON.stringify(cursor.slice(0, 100)),
+  });
+}
+
+const CHECK_DIGITS = 8;
+
+/** FNV-1a with 32 bits: against mistakes, not against anybody who wants to forge a place. */
+function checkOf(place: string, filter: string): string {
+  let hash = 0x811c9dc5;
+  for (const byte of Buffer.from(`${filter}\u0000${place}`)) {
+    hash = Math.imul(hash ^ byte, 0x01000193);
+  }
+  return (hash >>> 0).toString(16).padStart(CHECK_DIGITS, "0");
 }

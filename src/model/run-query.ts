@@ -8,7 +8,7 @@ import {
   runsWithValue,
   type SingleValue,
   type ValueRange,
-} from "./attribute-keys.ts";
+} from "./attribute.ts";
 import type { RunStatusWord } from "./history-event.ts";
 import { allWith } from "./key-parts.ts";
 import { SCHEDULE_WORKFLOW } from "./names.ts";

@@ -9,7 +9,7 @@ import {
   runsWithAttribute,
   runsWithValue,
   type SingleValue,
-} from "./attribute-keys.ts";
+} from "./attribute.ts";
 import type { RunStatusWord } from "./history-event.ts";
 import { allWith } from "./key-parts.ts";
 import { SCHEDULE_RUN_PREFIX } from "./names.ts";

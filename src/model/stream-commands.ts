@@ -1,5 +1,11 @@
 /** StreamWrite is what steps write to streams of their run while they work. */
+
+import { raftwork } from "../gen/raftwork.js";
 import type { RunRef } from "./command.ts";
+import { commandForm, type FormsOf, keyFromWire, refFromWire } from "./command-form.ts";
+import { END_OF_ID, orderedNumber } from "./key-parts.ts";
+import type { RunName } from "./state-keys.ts";
+import { bytes, decodeWith, flag, malformed, name, text, uint32, uint64 } from "./wire.ts";
 
 /** Chunks that an attempt of a step has written, in their order. No history event. */
 export interface StreamWrite extends RunRef {
@@ -22,4 +28,224 @@ export interface StreamChunks {
   readonly stream: string;
   /** Payloads. */
   readonly chunks: readonly Uint8Array[];
+}
+
+// The command and the records of streams, to bytes and back. Everything read is checked here once.
+
+/** By type. */
+export const STREAM_FORMS: FormsOf<StreamWrite> = {
+  StreamWrite: commandForm(36, "streamWrite", {
+    message: raftwork.StreamWrite,
+    toWire: ({ first, written, ...rest }: StreamWrite) => ({
+      ...rest,
+      first: first || null,
+      written: written.map(({ stream, chunks }) => ({ stream, chunks: [...chunks] })),
+    }),
+    fromWire: writeFromWire,
+  }),
+};
+
+function writeFromWire(wire: raftwork.StreamWrite.$Properties): StreamWrite {
+  return {
+    type: "StreamWrite",
+    ...refFromWire(wire, "StreamWrite"),
+    key: keyFromWire(wire.key, "StreamWrite.key"),
+    term: uint64(wire.term, "StreamWrite.term"),
+    attempt: uint32(wire.attempt, "StreamWrite.attempt"),
+    first: uint64(wire.first, "StreamWrite.first"),
+    bytesMax: uint64(wire.bytesMax, "StreamWrite.bytesMax"),
+    written: (wire.written ?? []).map(
+      ({ stream, chunks }): StreamChunks => ({
+        stream: name(stream, "StreamWrite.written.stream"),
+        chunks: payloads(chunks, "StreamWrite.written.chunks"),
+      }),
+    ),
+  };
+}
+
+/** A payload is never empty. */
+function payloads(wire: readonly Uint8Array[] | null | undefined, field: string): Uint8Array[] {
+  return (wire ?? []).map((chunk) => {
+    const found = bytes(chunk, field);
+    return found.length > 0 ? found : malformed(field, "payloads", "an empty one");
+  });
+}
+
+/** What the streams of a run come to. */
+export interface StreamsRecord {
+  readonly bytes: number;
+  /** "" for none. */
+  readonly lastStream: string;
+  /** Key of a step; "" for none. */
+  readonly lastWriter: string;
+  /** The run is being forgotten, and some of it is gone. */
+  readonly isGoing: boolean;
+}
+
+/** The bytes of what streams come to. */
+export function encodeStreams(record: StreamsRecord): Uint8Array {
+  return raftwork.StreamsRecord.encode({ ...record, isGoing: record.isGoing || null }).finish();
+}
+
+/** Reads what streams come to. @throws {MalformedBytesError} when the bytes are none. */
+export function decodeStreams(encoded: Uint8Array): StreamsRecord {
+  const wire = decodeWith("StreamsRecord", () => raftwork.StreamsRecord.decode(encoded));
+  return {
+    bytes: uint64(wire.bytes, "StreamsRecord.bytes"),
+    lastStream: text(wire.lastStream, "StreamsRecord.lastStream"),
+    lastWriter: text(wire.lastWriter, "StreamsRecord.lastWriter"),
+    isGoing: flag(wire.isGoing, "StreamsRecord.isGoing"),
+  };
+}
+
+/** One stream. */
+export interface StreamRecord {
+  /** Chunks and resets. */
+  readonly length: number;
+  readonly rows: number;
+  /** The stream of the run that came before it; "" for none. */
+  readonly previous: string;
+}
+
+/** The bytes of a stream's record. */
+export function encodeStream(record: StreamRecord): Uint8Array {
+  return raftwork.StreamRecord.encode(record).finish();
+}
+
+/** Reads a stream's record. @throws {MalformedBytesError} when the bytes are none. */
+export function decodeStream(encoded: Uint8Array): StreamRecord {
+  const wire = decodeWith("StreamRecord", () => raftwork.StreamRecord.decode(encoded));
+  return {
+    length: uint64(wire.length, "StreamRecord.length"),
+    rows: uint64(wire.rows, "StreamRecord.rows"),
+    previous: text(wire.previous, "StreamRecord.previous"),
+  };
+}
+
+/** A step that has written: its newest attempt. */
+export interface StreamWriterRecord {
+  readonly term: number;
+  readonly attempt: number;
+  /** That it has written so far. */
+  readonly chunks: number;
+  /** The newest stream that it has written to; "" for none. */
+  readonly lastStream: string;
+  /** Key of the step that wrote before it; "" for none. */
+  readonly previous: string;
+  /** The step has come to an end. */
+  readonly isOver: boolean;
+}
+
+/** The bytes of a writer's record. */
+export function encodeStreamWriter(record: StreamWriterRecord): Uint8Array {
+  const { isOver, ...rest } = record;
+  return raftwork.StreamWriterRecord.encode({ ...rest, isOver: isOver || null }).finish();
+}
+
+/** Reads a writer's record. @throws {MalformedBytesError} when the bytes are none. */
+export function decodeStreamWriter(encoded: Uint8Array): StreamWriterRecord {
+  const wire = decodeWith("StreamWriterRecord", () => raftwork.StreamWriterRecord.decode(encoded));
+  return {
+    term: uint64(wire.term, "StreamWriterRecord.term"),
+    attempt: uint32(wire.attempt, "StreamWriterRecord.attempt"),
+    chunks: uint64(wire.chunks, "StreamWriterRecord.chunks"),
+    lastStream: text(wire.lastStream, "StreamWriterRecord.lastStream"),
+    previous: text(wire.previous, "StreamWriterRecord.previous"),
+    isOver: flag(wire.isOver, "StreamWriterRecord.isOver"),
+  };
+}
+
+/** The bytes of a writer's use of a stream: the one that it has written to before, or "". */
+export function encodeStreamUse(previous: string): Uint8Array {
+  return raftwork.StreamUse.encode({ previous }).finish();
+}
+
+/** Reads it. @throws {MalformedBytesError} when the bytes are none. */
+export function decodeStreamUse(encoded: Uint8Array): string {
+  const wire = decodeWith("StreamUse", () => raftwork.StreamUse.decode(encoded));
+  return text(wire.previous, "StreamUse.previous");
+}
+
+/** One part of a stream. */
+export type StreamRowPart =
+  | { readonly type: "chunk"; readonly step: string; readonly payload: Uint8Array }
+  | { readonly type: "reset"; readonly step: string };
+
+/** Parts of a stream in one row. */
+export interface StreamRow {
+  /** Offset of the first one. */
+  readonly from: number;
+  readonly parts: readonly StreamRowPart[];
+}
+
+/** What begins a row whose first part has an offset. */
+export function beginStreamRow(from: number): Uint8Array {
+  return raftwork.StreamRow.encode({ from: from || null }).finish();
+}
+
+/** Chunks of a step as they stand in a row, behind whatever is there. */
+export function chunksInRow(step: string, chunks: readonly Uint8Array[]): Uint8Array {
+  return raftwork.StreamRow.encode({ parts: [{ step, chunks: [...chunks] }] }).finish();
+}
+
+/** The same of a reset. */
+export function resetInRow(step: string): Uint8Array {
+  return raftwork.StreamRow.encode({ parts: [{ step, isReset: true }] }).finish();
+}
+
+/** Reads a row; its payloads are views. @throws {MalformedBytesError} when it is none. */
+export function decodeStreamRow(encoded: Uint8Array): StreamRow {
+  const wire = decodeWith("StreamRow", () => raftwork.StreamRow.decode(encoded));
+  return {
+    from: uint64(wire.from, "StreamRow.from"),
+    parts: wire.parts.flatMap((parts): StreamRowPart[] => {
+      const step = text(parts.step, "StreamRow.parts.step");
+      if (flag(parts.isReset, "StreamRow.parts.isReset")) return [{ type: "reset", step }];
+      return payloads(parts.chunks, "StreamRow.parts.chunks").map((payload) => {
+        return { type: "chunk", step, payload };
+      });
+    }),
+  };
+}
+
+// Keys of what a run has written to streams, among those of state-keys.ts.
+//
+// ```
+// streams/<workflow id>NUL<run number>                          what all of it comes to
+// stream/<workflow id>NUL<run number>/<name>                    one stream
+// streamRow/<workflow id>NUL<run number>/<name>NUL<row>         a part of it
+// streamWriter/<workflow id>NUL<run number>/<key>               the newest attempt of a step that has written
+// streamUse/<workflow id>NUL<run number>/<key>NUL<name>         a stream that this attempt has written to
+// ```
+//
+// Rows of a stream are counted from 0. Streams, steps, and the streams of a step each name the one that came before, so that all of it is
+// found by key.
+
+/** Key of what the streams of a run come to. */
+export function streamsKey(run: RunName): string {
+  return `streams/${runOf(run)}`;
+}
+
+/** Key of one stream. */
+export function streamKey(run: RunName, name: string): string {
+  return `stream/${runOf(run)}/${name}`;
+}
+
+/** Key of a part of a stream. */
+export function streamRowKey(run: RunName, name: string, row: number): string {
+  return `streamRow/${runOf(run)}/${name}${END_OF_ID}${orderedNumber(row)}`;
+}
+
+/** Key of a step that has written. */
+export function streamWriterKey(run: RunName, key: string): string {
+  return `streamWriter/${runOf(run)}/${key}`;
+}
+
+/** Key of a stream that the newest attempt of a step has written to. */
+export function streamUseKey(run: RunName, key: string, name: string): string {
+  return `streamUse/${runOf(run)}/${key}${END_OF_ID}${name}`;
+}
+
+function runOf({ workflowId, runNumber }: RunName): string {
+  return `${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
 }

@@ -12,7 +12,7 @@ import {
   entersJoint,
   isLeaveJoint,
 } from "./conf-change.ts";
-import type { InflightLimits } from "./inflights.ts";
+import type { InflightLimits } from "./progress.ts";
 import { Progress } from "./progress.ts";
 import {
   assertConfiguration,

@@ -8,13 +8,12 @@
  */
 import { invariant } from "../util/assert.ts";
 import { type ConfChange, decodeConfChange, encodeConfChange } from "./conf-change.ts";
-import type { RaftConfig } from "./config.ts";
+import { checkConfig, type RaftConfig } from "./config.ts";
 import { entriesBytes } from "./entry-size.ts";
-import { applyConfChange } from "./membership.ts";
+import { applyConfChange, restoreConfState } from "./membership.ts";
 import { isLocalType, isResponseType, isWellFormed } from "./message-check.ts";
-import type { Peer } from "./peer.ts";
+import { Peer } from "./peer.ts";
 import { collectReady, storageAppendResponse, storageApplyResponse } from "./ready.ts";
-import { startPeer } from "./start-peer.ts";
 import { type BasicStatus, basicStatusOf, type Status, statusOf } from "./status.ts";
 import { step, tick } from "./step.ts";
 import {
@@ -24,6 +23,7 @@ import {
   ENTRY_NORMAL,
   type Entry,
   type HardState,
+  isEmptyHardState,
   isSameHardState,
   isThread,
   type Message,
@@ -38,7 +38,7 @@ import {
 } from "./types.ts";
 
 /** What kind of entry carries a configuration change. */
-export interface ProposeConfChangeOptions {
+interface ProposeConfChangeOptions {
   /** Write it as a single change, which never makes a joint configuration. @defaultValue false */
   readonly single?: boolean;
 }
@@ -312,4 +312,22 @@ export class RawNode {
     this.#isInside = false;
     return result;
   }
+}
+
+// From options and storage to a peer that runs: as a follower, with what it had when it stopped.
+
+/**
+ * Starts a peer.
+ *
+ * @throws {InvariantError} when an option is out of range or the storage contradicts itself.
+ */
+export function startPeer(config: RaftConfig): Peer {
+  const checked = checkConfig(config);
+  const peer = new Peer(checked);
+  const { hardState, confState } = checked.storage.initialState();
+  restoreConfState(peer, confState);
+  if (!isEmptyHardState(hardState)) peer.loadHardState(hardState);
+  if (checked.applied > 0) peer.log.appliedTo(checked.applied, 0);
+  peer.becomeFollower(peer.term, NO_PEER);
+  return peer;
 }

@@ -6,7 +6,7 @@
  * progress for exactly the members. All lists are ascending: visits happen in that order.
  */
 import { invariant } from "../util/assert.ts";
-import type { InflightLimits } from "./inflights.ts";
+import type { InflightLimits } from "./progress.ts";
 import { Progress } from "./progress.ts";
 import {
   type CastVote,

@@ -19,9 +19,8 @@ import { type Logger, silentLogger } from "../util/logger.ts";
 import { type Random, SeededRandom } from "../util/random.ts";
 import { type Scheduler, systemScheduler, type TimerHandle } from "../util/scheduler.ts";
 import { TaskGroup } from "../util/task-group.ts";
-import { Crowds, type CrowdsOptions } from "./crowds.ts";
+import { Crowds, type CrowdsOptions } from "./flush-batches.ts";
 import type { HostFigures } from "./host-figures.ts";
-import { Mail } from "./mail.ts";
 import {
   checkLimits,
   checkTiming,
@@ -30,11 +29,11 @@ import {
   type Timing,
   type TimingOptions,
 } from "./options.ts";
+import { Mail } from "./outgoing-messages.ts";
 import { Replica } from "./replica.ts";
 import type { ReplicaHost, SendSnapshot } from "./replica-host.ts";
-import { Saver } from "./saver.ts";
+import { Saver } from "./saves.ts";
 import type { FlushWork } from "./storage-work.ts";
-import { Ticker } from "./ticker.ts";
 
 /** What a node's groups stand on. */
 export interface LogHostOptions {
@@ -403,4 +402,65 @@ export class LogHost implements ReplicaHost<Replica> {
 /** Whether a flush must begin now, for the core or for commands that wait. */
 function needsFlush(replica: Replica): boolean {
   return replica.isUrgent || replica.waitingCommands > 0;
+}
+
+// Ticker counts time for the groups of a node: one timer for all, from the monotonic clock.
+//
+// A tick that comes late is put behind the network input that waits: Node runs timers before sockets after a stall, and the
+// heartbeats of that time may still be in the sockets.
+
+/** What it is made with. */
+interface TickerOptions {
+  readonly scheduler: Scheduler;
+  /** Length of a tick, in ms. */
+  readonly tickMs: number;
+  /** So many ticks have passed since the last call, at least one. */
+  readonly onTicks: (ticks: number) => void;
+}
+
+/** Ticks until it is stopped. */
+class Ticker {
+  readonly #options: TickerOptions;
+  #tickedAt: number;
+  #timer: TimerHandle | null = null;
+  #late: TimerHandle | null = null;
+  #isStopped = false;
+
+  constructor(options: TickerOptions) {
+    this.#options = options;
+    this.#tickedAt = options.scheduler.now();
+    this.#arm();
+  }
+
+  /** No tick comes any more. Idempotent. */
+  stop(): void {
+    const { scheduler } = this.#options;
+    this.#isStopped = true;
+    if (this.#timer !== null) scheduler.clearTimeout(this.#timer);
+    if (this.#late !== null) scheduler.clearImmediate(this.#late);
+  }
+
+  #arm(): void {
+    const { scheduler, tickMs } = this.#options;
+    this.#timer = scheduler.setTimeout(() => {
+      const late = scheduler.now() - this.#tickedAt - tickMs;
+      if (late > tickMs / 2) {
+        this.#late = scheduler.setImmediate(() => {
+          this.#late = null;
+          this.#tick();
+        });
+      } else {
+        this.#tick();
+      }
+    }, tickMs);
+  }
+
+  #tick(): void {
+    const { scheduler, tickMs, onTicks } = this.#options;
+    const now = scheduler.now();
+    const ticks = Math.max(1, Math.floor((now - this.#tickedAt) / tickMs));
+    this.#tickedAt = now;
+    onTicks(ticks);
+    if (!this.#isStopped) this.#arm();
+  }
 }

@@ -9,7 +9,7 @@ import { NoQuorumError } from "../errors/index.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { ReadState } from "../raft/types.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import { Contact } from "./contact.ts";
+import { Contact } from "./leader-lease.ts";
 import type { Timing } from "./options.ts";
 
 interface ReadWaiter {

@@ -1,4 +1,6 @@
 /** What a replica asks of the host that drives it, and what it is made of. */
+
+import type { DropReason, LogEvent } from "../model/replicated-log.ts";
 import type { Message } from "../raft/types.ts";
 import type { GroupStore } from "../storage/group/store.ts";
 import type { Logger } from "../util/logger.ts";
@@ -54,4 +56,35 @@ export interface ReplicaOptions<R> {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
+}
+
+// Outbox gathers what the host of a log is to be told, in order, until it is told.
+
+/** Events of one group. */
+export class Outbox {
+  #events: LogEvent[] = [];
+  #dropped: LogEvent[] = [];
+
+  /** Whether something waits. */
+  get isEmpty(): boolean {
+    return this.#events.length === 0 && this.#dropped.length === 0;
+  }
+
+  push(event: LogEvent): void {
+    this.#events.push(event);
+  }
+
+  /** Proposals were dropped. Told after everything that is committed: a drop depends on nothing. */
+  drop(tickets: readonly number[], reason: DropReason): void {
+    if (tickets.length > 0) this.#dropped.push({ type: "dropped", tickets, reason });
+  }
+
+  /** Takes everything out. */
+  take(): readonly LogEvent[] {
+    const events = this.#events;
+    this.#events = [];
+    for (const event of this.#dropped) events.push(event);
+    this.#dropped = [];
+    return events;
+  }
 }

@@ -8,6 +8,8 @@
  * Invariants: the core is entered from one place at a time (`#exclusively`); responses that vouch for a write leave only after it; entries
  * reach the sink in index order, each once; a command is appended only in the term it was proposed under.
  */
+
+import { batchMachineTime } from "../model/batch.ts";
 import type {
   AppliedPosition,
   DropReason,
@@ -18,27 +20,30 @@ import type {
   ReplicatedLog,
 } from "../model/replicated-log.ts";
 import type { StateChanges, StateReader } from "../model/state-reader.ts";
-import type { RawNode } from "../raft/raw-node.ts";
+import type { LogStorage } from "../raft/log-storage.ts";
+import { RawNode } from "../raft/raw-node.ts";
 import type { Status } from "../raft/status.ts";
-import { APPEND_THREAD, APPLY_THREAD, type Message, type Ready } from "../raft/types.ts";
+import {
+  APPEND_THREAD,
+  APPLY_THREAD,
+  type Entry,
+  type Message,
+  type Ready,
+  type SoftState,
+} from "../raft/types.ts";
 import type { GroupFlush, SnapshotSwitch } from "../storage/group/flush.ts";
 import type { GroupStore } from "../storage/group/store.ts";
 import { invariant } from "../util/assert.ts";
-import { AppliedState } from "./applied-state.ts";
-import { ConfHistory } from "./conf-history.ts";
-import { makeClock, makeCore, newestMachineTime, observeEntries } from "./core.ts";
-import { Deliveries } from "./deliveries.ts";
+import { AppliedState, Deliveries } from "./applied-state.ts";
+import { ConfHistory, isAlone } from "./conf-history.ts";
 import type { ReplicaFigures } from "./host-figures.ts";
-import { Leadership } from "./leadership.ts";
-import type { LogClock } from "./log-clock.ts";
+import { LogClock } from "./log-clock.ts";
 import { OUTSIDE_SHARE } from "./options.ts";
-import { Outbox } from "./outbox.ts";
 import { ProposalQueue } from "./proposal-queue.ts";
 import { ReadWaiters } from "./read-waiters.ts";
-import type { ReplicaOptions } from "./replica-host.ts";
+import { Outbox, type ReplicaOptions } from "./replica-host.ts";
 import { Saves } from "./saves.ts";
-import type { ChunkSource } from "./snapshot-receiver.ts";
-import { Snapshots } from "./snapshots.ts";
+import { type ChunkSource, Snapshots } from "./snapshots.ts";
 import { type FlushWork, flushOf, StorageWork } from "./storage-work.ts";
 
 /** One group on one node. */
@@ -408,5 +413,107 @@ export class Replica implements ReplicatedLog {
     }
     if (outgoing.length > 0) this.#options.host.send(this.group, outgoing);
     if (messages.length > 0) this.#options.host.schedule(this);
+  }
+}
+
+// How a replica's consensus core and clock are made from its store and the host's options.
+
+/**
+ * The core of a group of this node, behind its applied index. A group of one campaigns at once: nobody else
+ * can lead, and waiting for an election timeout would only delay the start.
+ */
+function makeCore<R>(options: ReplicaOptions<R>): RawNode {
+  const { store, timing, limits, random, logger } = options;
+  const node = new RawNode({
+    id: store.replicaId,
+    electionTicks: timing.electionTicks,
+    electionTicksMax: Math.max(timing.electionTicks, timing.electionTicksMax),
+    heartbeatTicks: timing.heartbeatTicks,
+    storage: store,
+    applied: store.appliedIndex,
+    asyncStorageWrites: true,
+    maxSizePerMessage: limits.entryBytesMax,
+    maxCommittedSizePerReady: limits.windowBytes,
+    checkQuorum: true,
+    preVote: true,
+    commitInVotes: true,
+    durableCampaigns: true,
+    disableProposalForwarding: true,
+    stepDownOnRemoval: true,
+    random,
+    logger,
+  });
+  if (isAlone(store.replicaId, store.initialState().confState)) node.campaign();
+  return node;
+}
+
+/** The log clock of a group, from a machine time on. */
+function makeClock<R>(options: ReplicaOptions<R>, machineTime: number): LogClock {
+  const { scheduler, timing, logger, store } = options;
+  const onJump = (jumpMs: number): void =>
+    logger.warn({ group: store.group, jumpMs }, "log clock followed the wall clock in a jump");
+  return new LogClock({ scheduler, clockSkewMaxMs: timing.clockSkewMaxMs, onJump }, machineTime);
+}
+
+/** Entries of another leader set the clock. */
+function observeEntries(clock: LogClock, entries: readonly Entry[]): void {
+  for (const { type, data } of entries) {
+    if (type === "normal" && data.length > 0) clock.observe(batchMachineTime(data));
+  }
+}
+
+/** Machine time of the newest batch in a log, committed or not; 0 when it has none. */
+function newestMachineTime(log: LogStorage): number {
+  const first = log.firstIndex();
+  for (let index = log.lastIndex(); index >= first; index -= 1) {
+    const entries = log.entries({ low: index, high: index + 1, maxBytes: Infinity });
+    const entry = typeof entries === "string" ? undefined : entries[0];
+    if (entry?.type === "normal" && entry.data.length > 0) return batchMachineTime(entry.data);
+  }
+  return 0;
+}
+
+// Leadership notes who leads and whether this peer does, and says what its host has to be told.
+//
+// Invariant: a term that was won is lost before another one is won.
+
+/** What has changed; null where nothing has. In this order. */
+interface LeadershipChange {
+  /** The term that this peer led in. */
+  readonly lost: number | null;
+  /** The term that it leads in, and its first entry. */
+  readonly won: { readonly term: number; readonly firstIndex: number } | null;
+  /** Replica id of the leader that it follows, 0 when it knows none. */
+  readonly leader: number | null;
+}
+
+/** Who leads a group, as one of its peers knows. */
+class Leadership {
+  #soft: SoftState = { leader: 0, role: "follower" };
+  #term = 0;
+
+  /** Term that the host was told this peer leads in; 0 when none. */
+  get term(): number {
+    return this.#term;
+  }
+
+  /** Takes note of a Ready in `term`. */
+  update({ softState, entries }: Ready, term: number): LeadershipChange | null {
+    const before = this.#soft;
+    const isOldTerm = this.#term !== 0 && this.#term !== term;
+    if (softState === null && !isOldTerm) return null;
+    const soft = softState ?? before;
+    this.#soft = soft;
+    const leads = soft.role === "leader";
+    const lost = this.#term !== 0 && (!leads || isOldTerm) ? this.#term : null;
+    if (lost !== null) this.#term = 0;
+    let won: LeadershipChange["won"] = null;
+    if (leads && this.#term === 0) {
+      const first = entries.find((entry) => entry.term === term);
+      invariant(first !== undefined, `leader of term ${term} without a first entry`);
+      this.#term = term;
+      won = { term, firstIndex: first.index };
+    }
+    return { lost, won, leader: soft.leader === before.leader ? null : soft.leader };
   }
 }

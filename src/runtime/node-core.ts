@@ -2,31 +2,29 @@
  * NodeCore puts the parts of one node together: Raft host, workflows, events. It takes its clock, dice and disk from
  * outside, so that tests and simulators run the very same node on virtual time over a disk in memory.
  */
-
-import type { ClusterAdmin, ClusterInfo } from "../api/cluster.ts";
+import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../api/cluster.ts";
 import type { RuntimeEvents } from "../api/events.ts";
-import { CommandHandlers } from "../builtin/command-handlers.ts";
-import { COMMAND_NAME, commandWorkflow } from "../builtin/command-run.ts";
-import { scheduleWorkflow } from "../builtin/schedule.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
-import { localCatalog, type RemoteDefinitions } from "../cluster/elsewhere.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
+import { localCatalog, type RemoteDefinitions } from "../cluster/remote-definitions.ts";
+import { CommandHandlers } from "../commands/command-handlers.ts";
+import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { RuntimeClosedError } from "../errors/index.ts";
 import type { HistoryLimits, Retention } from "../model/limits.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
+import { scheduleWorkflow } from "../schedules/schedule.ts";
 import type { IdSource } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import type { AskCalls } from "../workflow/calls/query-calls.ts";
+import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
 import type { RunGuard } from "../workflow/execution/run-guard.ts";
-import type { StepInterceptor } from "../workflow/execution/step-interceptor.ts";
 import { WorkflowGroup } from "../workflow/group.ts";
-import { clusterStats } from "./cluster-stats.ts";
-import { EventHub } from "./event-hub.ts";
 import type { NodeHost, NodeHostOptions } from "./host/node-host.ts";
 import type { OpenRaftHost, RaftHost } from "./host/raft-host.ts";
-import { EVENT_NAMES, nodeListener } from "./node-events.ts";
+import { EVENT_NAMES, EventHub, nodeListener } from "./node-events.ts";
 import { RunClient } from "./run-client.ts";
 
 /** How runs are executed; the options of a runtime, checked. */
@@ -91,7 +89,7 @@ export type WorkflowSideOptions = Omit<
 >;
 
 /** A guard that is told when the node ends in order. */
-export interface CloseableGuard extends RunGuard {
+interface CloseableGuard extends RunGuard {
   close(): Promise<void>;
 }
 
@@ -389,4 +387,32 @@ export class NodeCore {
     await this.#guard?.close();
     await host.end();
   }
+}
+
+// The cluster with what each member says of itself.
+
+/** Time that a member gets to answer, in ms. */
+const ANSWER_MS = 1000;
+
+/** Asks all members at the same time. */
+async function clusterStats(
+  info: ClusterInfo,
+  asks: Pick<AskCalls, "statsOf">,
+): Promise<ClusterStats> {
+  const told = await Promise.all(
+    info.members.map(async (member) => {
+      // Who is not connected would only take the time.
+      const stats = member.isConnected ? await asks.statsOf(member.nodeId, ANSWER_MS) : null;
+      return { member, stats };
+    }),
+  );
+  const newest = Math.max(...told.map(({ stats }) => stats?.appliedIndex ?? 0));
+  const members = told.map(({ member, stats }): MemberStats => {
+    const { version = null, appliedIndex = null, commitIndex = null } = stats ?? {};
+    const { diskBytes = null, memoryBytes = null, openedAt = null } = stats ?? {};
+    const behind = appliedIndex === null ? null : newest - appliedIndex;
+    const position = { appliedIndex, commitIndex, behind };
+    return { ...member, version, ...position, diskBytes, memoryBytes, openedAt };
+  });
+  return { ...info, members };
 }

@@ -1,11 +1,17 @@
 /** What a node tells its listeners of what was applied: each event after the change that it speaks of, on every node. */
-import type { RuntimeEvents } from "../api/events.ts";
+
+import { EventEmitter } from "eventemitter3";
+import type { EventSource, RuntimeEvents } from "../api/events.ts";
+import { describeValue, optionsObject } from "../api/options.ts";
+import { checkedSignal } from "../api/start-request.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
 import type { RunEndedEffect } from "../machine/effects.ts";
 import { errorOf } from "../model/failure.ts";
 import type { Members } from "../model/members.ts";
+import type { Logger } from "../util/logger.ts";
+import { catchRejection } from "../util/thenable.ts";
 import type { GroupListener } from "../workflow/group.ts";
-import type { EventHub } from "./event-hub.ts";
 import type { RaftHost } from "./host/raft-host.ts";
 
 /** The events of a node. */
@@ -38,7 +44,7 @@ const END_EVENTS = [
 ] as const;
 
 /** Whom to tell: the listeners, and the host for what it has to know first. */
-export interface NodeListenerOptions {
+interface NodeListenerOptions {
   readonly events: EventHub<RuntimeEvents>;
   readonly host: Pick<RaftHost, "membersChanged" | "leaderChanged">;
 }
@@ -134,4 +140,108 @@ function memberEvents(events: EventHub<RuntimeEvents>): (members: Members) => vo
       if (!known.has(nodeId)) events.emit("nodeLeft", { nodeId });
     }
   };
+}
+
+// EventHub is the EventSource of a runtime over eventemitter3, which stops at the first listener that throws: here
+// each listener runs in its own try/catch.
+
+/** Events that are held at most; with more of them, all go to whoever listens already. */
+const HELD_MAX = 10_000;
+
+/** Emits events and keeps listeners apart. */
+export class EventHub<E extends object> implements EventSource<E> {
+  readonly #emitter = new EventEmitter<string>();
+  readonly #names: ReadonlySet<string>;
+  readonly #logger: Logger;
+  /** Events that wait for those who will listen; null when none do. */
+  #held: (() => void)[] | null = null;
+
+  /** `names` are the events that there are; listening to another one is an error. */
+  constructor(names: readonly (keyof E & string)[], logger: Logger) {
+    this.#names = new Set(names);
+    this.#logger = logger;
+  }
+
+  on<K extends keyof E>(event: K, listener: (event: E[K]) => void): () => void {
+    const name = this.#name(event);
+    if (typeof listener !== "function") {
+      throw new InvalidArgumentError({
+        field: `the listener of ${name}`,
+        expected: "a function",
+        found: typeof listener,
+      });
+    }
+    const failed = (error: unknown): void => {
+      this.#logger.error({ event: name, err: error }, "an event listener threw");
+    };
+    const guarded = (payload: E[K]): void => {
+      try {
+        catchRejection(listener(payload), failed);
+      } catch (error) {
+        failed(error);
+      }
+    };
+    this.#emitter.on(name, guarded);
+    return () => {
+      this.#emitter.off(name, guarded);
+    };
+  }
+
+  once<K extends keyof E>(
+    event: K,
+    options?: { abortSignal?: AbortSignal | undefined },
+  ): Promise<E[K]> {
+    return new Promise<E[K]>((resolve, reject) => {
+      const given = optionsObject("events.once", options, { known: ["abortSignal"] });
+      const abortSignal = checkedSignal("events.once.abortSignal", given.abortSignal);
+      const aborted = (): void => {
+        remove();
+        reject(abortSignal?.reason as Error);
+      };
+      const remove = this.on(event, (payload) => {
+        remove();
+        abortSignal?.removeEventListener("abort", aborted);
+        resolve(payload);
+      });
+      if (abortSignal?.aborted === true) aborted();
+      else abortSignal?.addEventListener("abort", aborted);
+    });
+  }
+
+  /** True when somebody listens: an event that costs something to make need not be made otherwise. */
+  has(event: keyof E & string): boolean {
+    return this.#held !== null || this.#emitter.listenerCount(event) > 0;
+  }
+
+  /** Tells all listeners. */
+  emit<K extends keyof E & string>(event: K, payload: E[K]): void {
+    if (this.#held === null) {
+      this.#emitter.emit(event, payload);
+      return;
+    }
+    this.#held.push(() => this.#emitter.emit(event, payload));
+    if (this.#held.length >= HELD_MAX) this.release();
+  }
+
+  /** Tells nobody until {@link release}: those who care cannot listen yet. */
+  hold(): void {
+    this.#held ??= [];
+  }
+
+  /** Tells what was held, in order, and all that comes from now on. Idempotent. */
+  release(): void {
+    const held = this.#held ?? [];
+    this.#held = null;
+    for (const emit of held) emit();
+  }
+
+  #name(event: keyof E): string {
+    const name: unknown = event;
+    if (typeof name === "string" && this.#names.has(name)) return name;
+    throw new InvalidArgumentError({
+      field: "the event's name",
+      expected: `one of ${[...this.#names].join(", ")}`,
+      found: describeValue(name),
+    });
+  }
 }

@@ -2,13 +2,13 @@
 import type { Discoveries } from "../cluster/discovery/discoveries.ts";
 import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
-import { openRunQueue } from "../util/run-queue.ts";
+import { openRunQueue } from "../util/contention.ts";
 import { openDiscoveries } from "./host/open-discoveries.ts";
 import { openTransport } from "./host/open-transport.ts";
 import { NodeCore, type NodeCoreOptions, type WorkflowSideOptions } from "./node-core.ts";
 import type { CheckedOptions } from "./options.ts";
 import { ThreadHost } from "./thread/thread-host.ts";
-import { NodeGuard } from "./watch/node-guard.ts";
+import { NodeGuard } from "./watch/crash-loop-guard.ts";
 
 /** What a node needs beside its options. */
 export type OwnParts = CheckedOptions &

@@ -10,7 +10,7 @@ import { assertWellFormed } from "../model/names.ts";
 import { checkLimits, type ReplicaLimits } from "../replica/options.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import type { Logger } from "../util/logger.ts";
-import { checkLabels } from "../workflow/execution/run-on.ts";
+import { checkLabels } from "../workflow/execution/step-options.ts";
 import {
   type CheckedCluster,
   checkCluster,
@@ -18,8 +18,13 @@ import {
   type NodeListenOptions,
 } from "./host/cluster-options.ts";
 import { checkHostChoice, type HostChoice } from "./host/host-choice.ts";
-import { defaultLogger, guardedLogger, type LogFormat, type LogLevel } from "./host/logging.ts";
-import { isTerminal } from "./host/standard-error.ts";
+import {
+  defaultLogger,
+  guardedLogger,
+  isTerminal,
+  type LogFormat,
+  type LogLevel,
+} from "./host/logging.ts";
 import {
   choosePath,
   type Environment,

@@ -18,7 +18,8 @@ import {
   type UpdatesOf,
 } from "../api/definition.ts";
 import type { LookCounts, PageOptions, RunFilter, RunPage } from "../api/description.ts";
-import { listRequest, runConditions } from "../api/list-request.ts";
+import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
+import { type GivenSignal, signalRequest } from "../api/message-requests.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "../api/messages.ts";
 import type { CommandBroadcast, CommandOutcome } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -29,38 +30,49 @@ import type {
   SignalOfStart,
   StartArgs,
   StartOptions,
+  StartUpdateOptions,
   StartWithUpdate,
   WorkflowRun,
 } from "../api/run.ts";
-import { type HandleFrame, RunHandle } from "../api/run-handle.ts";
+import type { CountOptions, RunCounts } from "../api/run-filter.ts";
+import { type HandleFrame, RunHandle, type UpdateHandle } from "../api/run-handle.ts";
 import type { Schedule, ScheduleOf, ScheduleOptions, SchedulePage } from "../api/schedule.ts";
-import { countBy, shownCounts } from "../api/search.ts";
 import type { CallBounds, ListAnswer, SignalRequest, WorkflowService } from "../api/service.ts";
-import { type GivenSignal, signalRequest } from "../api/signal-request.ts";
+import { withValidated } from "../api/standard-schema.ts";
 import {
   callBounds,
   type GivenStart,
   type NewestWorkflow,
+  type StartableWorkflow,
   startChoices,
   startOptions,
   startRequest,
 } from "../api/start-request.ts";
-import type { CountOptions, RunCounts } from "../api/wanted.ts";
-import { COMMAND_WORKFLOW } from "../builtin/command-run.ts";
-import { listSchedules, makeSchedule, scheduleOf } from "../builtin/schedule-handle.ts";
-import type { RemoteDefinitions, WorkflowVersion } from "../cluster/elsewhere.ts";
-import { InvalidArgumentError } from "../errors/index.ts";
+import type { RemoteDefinitions, WorkflowVersion } from "../cluster/remote-definitions.ts";
+import {
+  type Broadcast,
+  COMMAND_NAME,
+  COMMAND_WORKFLOW,
+  type CommandReply,
+} from "../commands/command-run.ts";
+import {
+  InvalidArgumentError,
+  RunEndedError,
+  UpdateFailedError,
+  WaitTimeoutError,
+  WorkflowNotRegisteredError,
+} from "../errors/index.ts";
 import type { Outcome } from "../model/command.ts";
-import { failureOf } from "../model/failure.ts";
+import { errorOf, failureOf } from "../model/failure.ts";
 import { assertWellFormed } from "../model/names.ts";
-import { encodeChecked } from "../model/payload-codec.ts";
+import { decodePayload, encodeChecked, encodePayload } from "../model/payload-codec.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import { ALL_RUNS } from "../model/run-tally.ts";
+import { listSchedules, makeSchedule, scheduleOf } from "../schedules/schedule-handle.ts";
+import { parseDuration } from "../util/duration.ts";
 import type { IdSource } from "../util/ids.ts";
+import { reasonOf } from "../workflow/calls/bounded-call.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
-import { broadcast } from "./broadcast.ts";
-import { inputAgain, preparedElsewhere, startable } from "./startables.ts";
-import { updateStarted } from "./update-started.ts";
 
 /** What a client stands on. */
 export interface RunClientOptions {
@@ -338,4 +350,231 @@ export class RunClient implements WorkflowClient {
       again: (workflow, input, bounds) => inputAgain(workflow, { input, bounds }, this.#options),
     };
   }
+}
+
+// What runs are started of: definitions that are here, and versions of workflows that only other nodes have.
+
+/** Where workflows are looked for. */
+interface StartableSource {
+  readonly registry: Pick<Registry, "get" | "newest">;
+  readonly payloadBytesMax: number;
+  /** What other nodes have registered. @defaultValue null: there are none */
+  readonly elsewhere?: (() => RemoteDefinitions | null) | undefined;
+}
+
+/** What a run is started of. */
+type Startable =
+  | { readonly type: "here"; readonly workflow: StartableWorkflow }
+  | {
+      readonly type: "elsewhere";
+      readonly workflow: WorkflowVersion;
+      readonly at: RemoteDefinitions;
+    };
+
+/**
+ * Finds what a start names: by a name the highest version that any node has, if not another one is asked for.
+ *
+ * @throws {WorkflowNotRegisteredError} @throws {InvalidArgumentError}
+ */
+function startable(
+  workflow: AnyWorkflow | string,
+  version: number | undefined,
+  source: StartableSource,
+): Startable {
+  if (typeof workflow === "string") return named(workflow, version, source);
+  if (typeof workflow !== "object" || workflow === null) {
+    throw new InvalidArgumentError({
+      field: "startWorkflow: the workflow",
+      expected: "a definition or a name",
+      found: describeValue(workflow),
+    });
+  }
+  if (version !== undefined) {
+    throw new InvalidArgumentError({
+      field: "startWorkflow.version",
+      expected: "absent for a workflow that is given by its definition",
+      found: `${version}`,
+    });
+  }
+  const { name, version: defined } = workflow;
+  const registered = source.registry.get(name, defined);
+  if (registered !== undefined) return { type: "here", workflow: registered };
+  // Its schema is here, whoever is going to run it.
+  const details = definitionDetails(workflow);
+  const versions = source.elsewhere?.()?.versionsOf(name);
+  if (details !== undefined && versions?.includes(defined) === true) {
+    return { type: "here", workflow: { name, version: defined, ...details } };
+  }
+  throw new WorkflowNotRegisteredError({ name, version: defined });
+}
+
+/** The input as the schema has it that is registered elsewhere. */
+async function preparedElsewhere(
+  { workflow, at }: Startable & { type: "elsewhere" },
+  input: unknown,
+  { bounds, payloadBytesMax: limitBytes }: { bounds: CallBounds; payloadBytesMax: number },
+): Promise<{ workflow: StartableWorkflow; input: unknown; bounds: CallBounds }> {
+  const field = "input";
+  const encoded = encodePayload(input, { field, limitBytes });
+  const { abortSignal } = bounds;
+  const made = await at.prepare(workflow, encoded, bounds).catch((error: unknown) => {
+    throw abortSignal?.aborted === true ? reasonOf(abortSignal) : error;
+  });
+  const { runTimeoutMs, retentionMs, leftMs } = made;
+  const queue = made.queue === null ? null : { name: made.queue };
+  return {
+    workflow: { ...workflow, runTimeoutMs, retentionMs, queue, input: undefined },
+    input: decodePayload(made.input, field),
+    bounds: { ...bounds, timeoutMs: leftMs },
+  };
+}
+
+/**
+ * Encodes the input of a run that begins again, as its schema makes it; null for undefined.
+ *
+ * @throws {WorkflowNotRegisteredError} when no node has the workflow. @throws {ValidationError}
+ */
+async function inputAgain(
+  { name, version }: WorkflowVersion,
+  { input: given, bounds }: { readonly input: unknown; readonly bounds: CallBounds },
+  source: StartableSource,
+): Promise<Uint8Array | null> {
+  const found = named(name, version, source);
+  if (given === undefined) return null;
+  const { payloadBytesMax: limitBytes } = source;
+  const { workflow, input } =
+    found.type === "here"
+      ? { workflow: found.workflow, input: given }
+      : await preparedElsewhere(found, given, { bounds, payloadBytesMax: limitBytes });
+  const field = "fork.input";
+  return withValidated({ schema: workflow.input, field }, input, (value) => {
+    return encodeChecked(value, { field, limitBytes }).payload;
+  });
+}
+
+function named(
+  name: string,
+  version: number | undefined,
+  { registry, elsewhere }: StartableSource,
+): Startable {
+  const at = elsewhere?.() ?? null;
+  const others = at?.versionsOf(name) ?? [];
+  const newest = Math.max(registry.newest(name)?.version ?? 0, ...others);
+  const wanted = version ?? newest;
+  const registered = registry.get(name, wanted);
+  if (registered !== undefined) return { type: "here", workflow: registered };
+  if (at !== null && others.includes(wanted)) {
+    return { type: "elsewhere", at, workflow: { name, version: wanted } };
+  }
+  throw new WorkflowNotRegisteredError({ name, version: version ?? null });
+}
+
+// Sends an update to a run that is started for it if need be, and again when that run has ended in between.
+
+/** A workflow that ends before it takes the update does so every time. */
+const STARTS_MAX = 10;
+/** A run that takes nothing any more ends when its handlers have. */
+const ENDING_MS = 10_000;
+
+/** What is sent, and to whom. */
+interface UpdateOfStarted {
+  /** Gives the run that there is, or a new one. */
+  readonly start: () => Promise<RunHandle>;
+  readonly name: string;
+  readonly options: StartUpdateOptions;
+}
+
+/** Resolves when a run has taken the update. @throws {RunEndedError} when each of `STARTS_MAX` runs has ended before. */
+async function updateStarted(update: UpdateOfStarted): Promise<UpdateHandle> {
+  const { start, name, options } = update;
+  for (let left = STARTS_MAX - 1; ; left -= 1) {
+    const run = await start();
+    try {
+      return await run.startUpdate(name, options);
+    } catch (error) {
+      if (!(error instanceof RunEndedError) || left === 0) throw error;
+      await ended(run, options.abortSignal);
+    }
+  }
+}
+
+/** Resolves when the run has ended, however it has. */
+async function ended(run: RunHandle, abortSignal: AbortSignal | undefined): Promise<void> {
+  try {
+    await run.waitForCompletion({ timeout: ENDING_MS, abortSignal });
+  } catch (error) {
+    if (error instanceof WaitTimeoutError) throw error;
+    abortSignal?.throwIfAborted();
+  }
+}
+
+// Sends a command to all nodes: checks it, finds or starts the run that carries it, and gives what the nodes have answered.
+
+/** What a broadcast needs of the client. */
+interface BroadcastParts {
+  readonly callTimeoutMs: number;
+  /** Ids of the members, as of everything that was acknowledged here. */
+  readonly nodeIds: () => Promise<readonly string[]>;
+  /** Starts the run that carries commands, or finds the one there is. */
+  readonly start: (options: StartOptions & CallOptions) => Promise<RunHandle>;
+}
+
+const TIMEOUT_MAX_MS = 3_600_000;
+const KNOWN = ["command", "params", "timeout", "callTimeout", "abortSignal"];
+
+/** Resolves with one outcome for each node. */
+async function broadcast(
+  given: CommandBroadcast,
+  { callTimeoutMs, nodeIds, start }: BroadcastParts,
+): Promise<CommandOutcome[]> {
+  const field = "broadcastCommand";
+  const {
+    command,
+    params,
+    timeout = "10s",
+    ...call
+  } = optionsObject(field, given, { known: KNOWN });
+  assertWellFormed(command, `${field}.command`);
+  const timeoutMs = parseDuration(timeout, `${field}.timeout`);
+  if (timeoutMs > TIMEOUT_MAX_MS) {
+    const expected = "at most 1 h";
+    throw new InvalidArgumentError({
+      field: `${field}.timeout`,
+      expected,
+      found: `${timeoutMs} ms`,
+    });
+  }
+  const bounds = callBounds(field, call, callTimeoutMs);
+  const { abortSignal } = bounds;
+  const options = { callTimeout: bounds.timeoutMs, abortSignal };
+  const input = {
+    command,
+    params,
+    timeoutMs,
+    nodeIds: [] as readonly string[],
+  } satisfies Broadcast;
+  const taken = await updateStarted({
+    start: async () => {
+      const run = await start({ workflowId: COMMAND_NAME, ifClosed: "startNew", ...options });
+      // By then this node knows every member that was there when it was asked.
+      input.nodeIds = await nodeIds();
+      return run;
+    },
+    name: "broadcast",
+    options: { input, ...options },
+  });
+  try {
+    const timeLeft = timeoutMs + bounds.timeoutMs;
+    const replies = (await taken.result({ timeout: timeLeft, abortSignal })) as CommandReply[];
+    return replies.map(outcomeOf);
+  } catch (error) {
+    // The run that carries commands is none of the caller's.
+    throw error instanceof UpdateFailedError ? error.cause : error;
+  }
+}
+
+function outcomeOf(reply: CommandReply): CommandOutcome {
+  const { nodeId } = reply;
+  if ("failure" in reply) return { nodeId, error: errorOf(reply.failure) };
+  return { nodeId, result: reply.result };
 }

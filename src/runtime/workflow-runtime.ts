@@ -14,7 +14,7 @@ import type { None } from "../api/messages.ts";
 import type { CommandHandler } from "../api/node-commands.ts";
 import { optionsObject } from "../api/options.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
-import type { RemoteDefinitions } from "../cluster/elsewhere.ts";
+import type { RemoteDefinitions } from "../cluster/remote-definitions.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { GraphNodeRegistry } from "../graph/graph-registry.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";

@@ -10,10 +10,10 @@ import { parse as parseCookies } from "hono/utils/cookie";
 import type { RateLimiterMemory } from "rate-limiter-flexible";
 import type { Role } from "./answers.ts";
 import { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
-import { mayDo } from "./roles.ts";
 import type { Caller } from "./route.ts";
 import type { CheckedOptions } from "./serve-options.ts";
 import type { KnownToken, Tokens } from "./tokens.ts";
+import { mayDo } from "./tokens.ts";
 
 /** What is known of a request beside itself. */
 export interface RequestBindings {

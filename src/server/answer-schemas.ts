@@ -3,12 +3,15 @@ import * as v from "valibot";
 import type {
   AsOf,
   ChangesEvent,
+  ClusterAnswer,
+  FiguresAnswer,
   HistoryAnswer,
   HistoryEventAnswer,
   MeAnswer,
   MessageAnswer,
   PendingOperationAnswer,
   ProblemAnswer,
+  QueueAnswer,
   ResultAnswer,
   Role,
   RunAnswer,
@@ -16,13 +19,14 @@ import type {
   RunRow,
   RunStatusText,
   RunsAnswer,
+  ScheduleAnswer,
+  SchedulesAnswer,
   StartedAnswer,
+  StreamAnswer,
+  TriggeredAnswer,
   Value,
+  WorkflowsAnswer,
 } from "./answers.ts";
-import type { ClusterAnswer, FiguresAnswer, WorkflowsAnswer } from "./cluster-answers.ts";
-import type { QueueAnswer } from "./queue-answers.ts";
-import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "./schedule-answers.ts";
-import type { StreamAnswer } from "./stream-answers.ts";
 
 /** Any JSON. */
 export const value: v.GenericSchema<Value> = v.custom<Value>(() => true);

@@ -395,3 +395,282 @@ export interface ProblemAnswer {
   /** The role that the call needs; only with status 403. */
   readonly neededRole?: Role | undefined;
 }
+
+// What the API answers about queues of runs.
+
+/** Limits of a queue; what is absent is no limit. */
+export interface QueueLimitsAnswer {
+  readonly concurrency?: number | undefined;
+  /** `per` in ms, or a text such as "1m". */
+  readonly rate?: { readonly limit: number; readonly per: number | string } | undefined;
+  /** The same for the runs with one `queueKey`. */
+  readonly perKey?: Omit<QueueLimitsAnswer, "perKey"> | undefined;
+}
+
+/** `GET /queues/{name}`. */
+export interface QueueAnswer {
+  readonly name: string;
+  /** Nothing begins until it is resumed. */
+  readonly isPaused: boolean;
+  /** Runs that wait to begin. */
+  readonly waiting: number;
+  /** Runs that have begun and not ended. */
+  readonly running: number;
+  /** Null when the node that answers knows none. */
+  readonly limits: QueueLimitsAnswer | null;
+  /** True when they were set by hand, false when they are those of the code. */
+  readonly areLimitsSet: boolean;
+  /** Runs by key, null for those without one; all of it null when there are more than 100. */
+  readonly keys:
+    | readonly {
+        readonly key: string | null;
+        readonly waiting: number;
+        readonly running: number;
+      }[]
+    | null;
+}
+
+// What the API is given and answers about schedules.
+
+/** A schedule. Times are in ms since 1970, durations in ms. */
+export interface ScheduleAnswer {
+  readonly scheduleId: string;
+  readonly workflowName: string;
+  /** Cron expressions; empty for a schedule with an interval. */
+  readonly cron: readonly string[];
+  /** The interval; null for a schedule with expressions. */
+  readonly every: number | null;
+  readonly timeZone: string;
+  readonly startAt: number | null;
+  readonly endAt: number | null;
+  readonly jitter: number;
+  readonly catchUp: number;
+  readonly overlap:
+    | "skip"
+    | "bufferOne"
+    | "bufferAll"
+    | "cancelOther"
+    | "terminateOther"
+    | "allowAll";
+  /** Of the runs that it starts. Absent when there is none or values are hidden. */
+  readonly input?: Value | undefined;
+  readonly attributes: Readonly<Record<string, Value>>;
+  readonly memo: Readonly<Record<string, Value>>;
+  readonly runTimeout: number | null;
+  /** Time since which it is paused; null when it is not. */
+  readonly pausedAt: number | null;
+  /** Why, in the words of whoever paused it; null for nothing. */
+  readonly pauseReason: string | null;
+  /** At most 10, none while it is paused. */
+  readonly nextTimes: readonly number[];
+  /** At most 10, the newest first. */
+  readonly recentRuns: ReadonlyArray<{
+    readonly workflowId: string;
+    readonly runNumber: number;
+    readonly scheduledTime: number;
+    readonly startedAt: number;
+  }>;
+  /** Why the last start did not succeed, as name and message; null when it did. */
+  readonly lastError: string | null;
+  /** Times that have got no run because the run `workflowId` is still in progress; null if there are none. */
+  readonly skipped: {
+    readonly since: number;
+    readonly count: number;
+    readonly workflowId: string;
+  } | null;
+}
+
+/** `GET /schedules?limit=&cursor=`, the newest first. `GET /schedules/{schedule}` answers with one of them. */
+export interface SchedulesAnswer {
+  readonly asOf: AsOf;
+  readonly schedules: readonly ScheduleAnswer[];
+  /** Cursor of the next page; null when there are no more. */
+  readonly nextCursor: string | null;
+}
+
+/** `POST /schedules/{schedule}/trigger`: the run that was started. */
+export interface TriggeredAnswer {
+  readonly workflowId: string;
+}
+
+/** `POST /schedules/{schedule}/backfill`: times in ms since 1970 or as ISO texts, both included. It answers 204. */
+export interface BackfillBody {
+  readonly from: number | string;
+  readonly to: number | string;
+  /** Also starts the times that have had a run. @defaultValue false */
+  readonly rerun?: boolean | undefined;
+}
+
+// Answers about streams.
+
+/** One part of a stream. A `reset` says that the step is tried again: what it has written so far is void. */
+export interface StreamPartAnswer {
+  readonly type: "chunk" | "reset";
+  readonly offset: number;
+  /** Key of the step. */
+  readonly step: string;
+  /** Absent when there is none or values are hidden. */
+  readonly chunk?: Value | undefined;
+}
+
+/**
+ * `GET /runs/{id}/streams/{name}?run=&from=0&limit=500`. With `accept: application/x-ndjson` each
+ * line is one part, and `?follow=true` waits for further ones until the run has ended.
+ */
+export interface StreamAnswer {
+  readonly asOf: AsOf;
+  readonly workflowId: string;
+  readonly runNumber: number;
+  readonly parts: readonly StreamPartAnswer[];
+  /** `from` of the next page, which may have none yet; null when the run has ended and these are the last. */
+  readonly next: number | null;
+  readonly areValuesHidden: boolean;
+}
+
+// What the API is given and answers about the cluster: its members, the workflows that they have, and how both have fared.
+
+/** How runs have gone that ended since `since` of the answer. */
+export interface RunFigures {
+  readonly completed: number;
+  /** Failed, or ran out of time. */
+  readonly failed: number;
+  /** From start to end, in ms: half of the newest completed runs took no longer. Null when there are none. */
+  readonly medianMs: number | null;
+  /** The same for 95 of 100. */
+  readonly highMs: number | null;
+  /** Time of these runs in a start delay, a debounce or a queue. */
+  readonly waitMs: Percentiles;
+  /** Time from the end of that wait to the end of the run. */
+  readonly executionMs: Percentiles;
+}
+
+/** The median and the 95th percentile of a time; null when there are no runs. */
+export interface Percentiles {
+  readonly medianMs: number | null;
+  readonly highMs: number | null;
+}
+
+/** How attempts of a step have gone. */
+export interface StepFigures {
+  readonly name: string;
+  readonly attempts: number;
+  readonly failed: number;
+  /** Time that all attempts took together, in ms. */
+  readonly totalMs: number;
+}
+
+/** One version of a workflow. */
+export interface WorkflowVersionAnswer {
+  readonly version: number;
+  /** Nodes that have it, in order. */
+  readonly nodeIds: readonly string[];
+  readonly activeRuns: number;
+  readonly ended: RunFigures;
+  /** Messages that it declares; null when this node does not have it. */
+  readonly messages: {
+    readonly signals: readonly string[];
+    readonly queries: readonly string[];
+    readonly updates: readonly string[];
+  } | null;
+}
+
+/** One workflow with its versions, the newest first. */
+export interface WorkflowAnswer {
+  readonly name: string;
+  readonly activeRuns: number;
+  readonly versions: readonly WorkflowVersionAnswer[];
+  /** At most 30, those that took most time first. */
+  readonly steps: readonly StepFigures[];
+}
+
+/** `GET /workflows`, by name. */
+export interface WorkflowsAnswer {
+  readonly asOf: AsOf;
+  readonly workflows: readonly WorkflowAnswer[];
+  /** Time since which runs and steps that ended are in the figures: at most a day ago. */
+  readonly since: number;
+}
+
+/** One member of the cluster. What only the node itself can tell is null when it does not answer. */
+export interface MemberAnswer {
+  readonly nodeId: string;
+  readonly address: string;
+  readonly role: "voter" | "learner" | "joining";
+  readonly isLeader: boolean;
+  readonly isConnected: boolean;
+  /** Version of Raftwork. */
+  readonly version: string | null;
+  /** Log entries that another node has applied and this one has not. */
+  readonly behind: number | null;
+  readonly appliedIndex: number | null;
+  /** The last log entry that it knows to be committed. */
+  readonly commitIndex: number | null;
+  /** Bytes of its data directory. */
+  readonly diskBytes: number | null;
+  /** Memory of its process (resident set size). */
+  readonly memoryBytes: number | null;
+  /** When its process opened the node, by its own clock. */
+  readonly openedAt: number | null;
+}
+
+/** Two running nodes, by id: `from` cannot connect to `to`. */
+export interface BrokenLinkAnswer {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** `GET /cluster`. */
+export interface ClusterAnswer {
+  readonly asOf: AsOf;
+  readonly clusterId: string;
+  /** Null when this node knows of no leader. */
+  readonly leaderNodeId: string | null;
+  readonly term: number;
+  readonly members: readonly MemberAnswer[];
+  readonly brokenLinks: readonly BrokenLinkAnswer[];
+  /** "2 of 3 voters answer: the cluster works, and stops when one more is lost." */
+  readonly standing: string;
+}
+
+/** `POST /cluster/transfer`: leadership goes to `to`, or to the voter that is furthest. */
+export interface TransferBody {
+  readonly to?: string | undefined;
+  /** Time that steps of the leader get to end before, such as "10s". */
+  readonly drain?: string | number | undefined;
+}
+
+/** Its answer: who leads then. */
+export interface TransferredAnswer {
+  readonly leaderNodeId: string;
+}
+
+/** `POST /cluster/leave`: the node that is asked leaves. */
+export interface LeaveBody {
+  /** Time that its steps get to end before, such as "10s". */
+  readonly drain?: string | number | undefined;
+}
+
+/** Its answer: which node that was. */
+export interface LeftAnswer {
+  readonly nodeId: string;
+}
+
+/**
+ * `GET /cluster/figures`: how the cluster went in the last 15 minutes, as the node has seen it. Each
+ * list has one figure for each of `times`, the oldest first; null where it is not known.
+ */
+export interface FiguresAnswer {
+  readonly asOf: AsOf;
+  readonly times: readonly number[];
+  /** Events of runs that were committed, by second. */
+  readonly commits: readonly number[];
+  /** How long a commit took, in ms, while this node led: half of them took no longer. */
+  readonly commitMedianMs: readonly (number | null)[];
+  /** The same for 95 of 100. */
+  readonly commitHighMs: readonly (number | null)[];
+  /** Log entries that another node had applied and this one had not. */
+  readonly behind: readonly {
+    readonly nodeId: string;
+    readonly entries: readonly (number | null)[];
+  }[];
+}

@@ -3,7 +3,7 @@
  * node can set 80,000 checkpoints a second, so what happened is not told: readers ask again for
  * what they show.
  */
-import type { RunWatcher } from "../workflow/calls/run-watchers.ts";
+import type { RunWatcher } from "../workflow/calls/run-waits.ts";
 import type { ChangesEvent } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 import { HEARTBEAT_MS, STREAMING_HEADERS } from "./streaming.ts";

@@ -2,12 +2,12 @@
 
 /** What the API is given and answers. */
 export type * from "./answers.ts";
-export type * from "./cluster-answers.ts";
+export type * from "./answers.ts";
+export type * from "./answers.ts";
+export type * from "./answers.ts";
+export type * from "./answers.ts";
 /** Why a request was refused. */
 export { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
-export type * from "./queue-answers.ts";
-export type * from "./schedule-answers.ts";
 /** Opens the server of a node. */
 export { type RaftworkServer, serve } from "./serve.ts";
 export type { ServeOptions } from "./serve-options.ts";
-export type * from "./stream-answers.ts";

@@ -3,11 +3,18 @@
  * writes them, and adds those of the process.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { type AnsweredRequest, HttpTimes } from "./http-times.ts";
-import { type Metric, nodeMetrics, one } from "./node-metrics.ts";
-import { RunCounts } from "./run-counts.ts";
-import type { Sample } from "./samples.ts";
+import type { ActiveRun, RunEndedEffect } from "../machine/effects.ts";
+import type { RunEvent } from "../model/history-event.ts";
+import type { HostFigures } from "../replica/host-figures.ts";
+import type { NodeCore } from "../runtime/node-core.ts";
+import { Distribution, type Spread } from "../util/distribution.ts";
+import { ownVersion } from "../util/own-version.ts";
+import { diskSizes } from "../workflow/calls/node-stats.ts";
+import type { RunWatcher } from "../workflow/calls/run-waits.ts";
+import type { WorkflowGroup } from "../workflow/group.ts";
+import { bounded } from "./bounded-map.ts";
 import type { ServedNode } from "./served-node.ts";
+import { attemptOf } from "./step-attempts.ts";
 
 /** A registry of prom-client. */
 export interface MetricsRegistry {
@@ -173,4 +180,376 @@ function registered({ name, help, type, samples }: Metric): object {
     },
   };
   return metric;
+}
+
+// Metrics that a node has of itself, beside those of what happened to runs (run-counts.ts).
+//
+// Invariant: what is true of the whole cluster is told by the node that leads, and 0 elsewhere. So a sum over all nodes is right, and
+// each event is counted once.
+
+/** A metric as prom-client takes it. */
+interface Metric {
+  readonly name: string;
+  readonly help: string;
+  readonly type: "counter" | "gauge" | "histogram";
+  readonly samples: () => Sample[] | Promise<Sample[]>;
+}
+
+/** Metrics of one node that is open; of one that has closed there are no samples. */
+export function nodeMetrics(core: NodeCore): Metric[] {
+  const figures = sharedFigures(core);
+  const metrics = [
+    ...runMetrics(core),
+    ...timeMetrics(core, figures),
+    ...raftMetrics(core, figures),
+  ];
+  return metrics.map(({ name, samples, ...metric }) => ({
+    ...metric,
+    name: `raftwork_${name}`,
+    samples: async () => {
+      if (core.standing !== "open") return [];
+      try {
+        return await samples();
+      } catch (error) {
+        // One failure must not cost the other metrics. A node that has closed meanwhile is no failure.
+        if (core.standing === "open")
+          core.logger.warn({ err: error, metric: name }, "metric left out");
+        return [];
+      }
+    },
+  }));
+}
+
+type Figures = () => Promise<HostFigures>;
+
+function gauge(name: string, help: string, samples: Metric["samples"]): Metric {
+  return { name, help, type: "gauge", samples };
+}
+
+function histogram(name: string, help: string, spread: () => Spread | Promise<Spread>): Metric {
+  const samples = async (): Promise<Sample[]> =>
+    histogramOf(`raftwork_${name}`, await spread(), {});
+  return { name, help, type: "histogram", samples };
+}
+
+function runMetrics({ group }: NodeCore): Metric[] {
+  const ofLeader = (value: number): number => (group.leads ? value : 0);
+  return [
+    gauge("runs_active", "Runs that have not ended; 0 unless this node leads", () =>
+      one(ofLeader(group.activeRuns)),
+    ),
+    gauge("runs_resident", "Runs whose functions are in the memory of this node", () =>
+      one(group.residentRuns),
+    ),
+    gauge("runs_blocked", "Runs that are blocked, by workflow; 0 unless this node leads", () =>
+      group.reader.blockedByWorkflow().map(([workflow, value]) => ({
+        labels: { workflow },
+        value: ofLeader(value),
+      })),
+    ),
+    gauge(
+      "runs_needing_look",
+      "Runs that somebody should look at, by reason; 0 unless this node leads",
+      () => {
+        const { all: _all, ...reasons } = group.reader.countNeedsLook();
+        return Object.entries(reasons).map(([reason, value]) => ({
+          labels: { reason },
+          value: ofLeader(value),
+        }));
+      },
+    ),
+  ];
+}
+
+function timeMetrics({ group, dataDir }: NodeCore, figures: Figures): Metric[] {
+  const { times } = group;
+  return [
+    histogram(
+      "turn_duration_seconds",
+      "How long functions of runs kept the main thread at a time",
+      () => times.turns.spread(),
+    ),
+    histogram("timer_lateness_seconds", "How much later than due timers fired", () =>
+      times.lateness.spread(),
+    ),
+    histogram(
+      "commit_duration_seconds",
+      "From a command's proposal by the leader until it was applied, of one command at a time",
+      () => times.commits.spread(),
+    ),
+    histogram(
+      "journal_flush_seconds",
+      "How long the disk took for a write of the log",
+      async () => (await figures()).flushes,
+    ),
+    gauge("in_flight_bytes", "Bytes of commands on their way to the log", () =>
+      one(group.inFlightBytes),
+    ),
+    gauge("disk_bytes", "Size of the data directory by part", async () => {
+      if (dataDir === undefined) return [];
+      const sizes = await diskSizes(dataDir);
+      return Object.entries(sizes).flatMap(([part, value]) =>
+        value === null ? [] : [{ labels: { part }, value }],
+      );
+    }),
+  ];
+}
+
+function raftMetrics(core: NodeCore, figures: Figures): Metric[] {
+  const { group, nodeId } = core;
+  return [
+    gauge("raft_leader", "1 on the node that leads", () => one(group.leads)),
+    gauge("raft_term", "The term that this node knows", () => one(core.clusterAdmin.info().term)),
+    gauge(
+      "raft_commit_index",
+      "The last log entry that this node knows to be committed",
+      async () => one((await figures()).commitIndex),
+    ),
+    gauge("raft_applied_index", "The last log entry that this node has applied", () =>
+      one(group.appliedIndex),
+    ),
+    gauge("peer_connected", "1 for each other node that this one hears", () =>
+      core.clusterAdmin
+        .info()
+        .members.filter((member) => member.nodeId !== nodeId)
+        .map(({ nodeId: peer, isConnected }) => ({ labels: { peer }, value: Number(isConnected) })),
+    ),
+    gauge(
+      "peer_lag_entries",
+      "Log entries that a node has not confirmed to this leader",
+      async () =>
+        (await figures()).peers.map(({ replicaId, entries }) => ({
+          labels: { peer: core.nodeIdOf(replicaId) ?? `replica ${replicaId}` },
+          value: entries,
+        })),
+    ),
+    {
+      name: "snapshots_total",
+      help: "Copies of the state that this node has sent and received",
+      type: "counter",
+      samples: async () => {
+        const { sent, sendsFailed, received, receivesFailed } = (await figures()).snapshots;
+        return [
+          { labels: { direction: "out", outcome: "completed" }, value: sent },
+          { labels: { direction: "out", outcome: "failed" }, value: sendsFailed },
+          { labels: { direction: "in", outcome: "completed" }, value: received },
+          { labels: { direction: "in", outcome: "failed" }, value: receivesFailed },
+        ];
+      },
+    },
+    gauge("build_info", "Always 1; its labels say what runs", () => [
+      { labels: { version: ownVersion(), node: nodeId }, value: 1 },
+    ]),
+  ];
+}
+
+/** A sample without labels. */
+function one(value: number | boolean): Sample[] {
+  return [{ labels: {}, value: Number(value) }];
+}
+
+/** The Raft host is asked once for all metrics that are written together. */
+function sharedFigures(core: NodeCore): () => Promise<HostFigures> {
+  let asked: Promise<HostFigures> | null = null;
+  return () => {
+    asked ??= core.hostFigures().finally(() => {
+      asked = null;
+    });
+    return asked;
+  };
+}
+
+// RunCounts counts what happens to runs while its node leads, so that a sum over all nodes counts
+// each event once. It stands on the way of every step: an event costs a look into two maps, and all
+// else is done when somebody asks.
+//
+// Caveat: what is committed in the moment in which leadership moves may be counted by nobody.
+
+const STEP_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300];
+const RUN_SECONDS = [0.01, 0.05, 0.25, 1, 5, 30, 60, 600, 3600, 21_600, 86_400, 604_800];
+
+/** How an attempt of a step ended. */
+type StepOutcome = "completed" | "failed" | "timed_out" | "interrupted";
+
+const OUTCOMES: Readonly<Record<string, StepOutcome>> = {
+  StepTimeoutError: "timed_out",
+  HeartbeatTimeoutError: "timed_out",
+  StepInterruptedError: "interrupted",
+};
+
+interface StepCounts {
+  readonly attempts: Map<StepOutcome, number>;
+  readonly took: Distribution;
+}
+
+interface WorkflowCounts {
+  started: number;
+  readonly ended: Map<string, number>;
+  readonly took: Distribution;
+  readonly waited: Distribution;
+  readonly executed: Distribution;
+  readonly steps: Map<string, StepCounts>;
+  mismatches: number;
+}
+
+/** The counts of one node. */
+export class RunCounts implements RunWatcher {
+  readonly #group: Pick<WorkflowGroup, "leads" | "reader">;
+  readonly #workflows = new Map<string, WorkflowCounts>();
+
+  constructor(group: Pick<WorkflowGroup, "leads" | "reader">) {
+    this.#group = group;
+  }
+
+  runStarted({ workflowName }: ActiveRun): void {
+    if (this.#group.leads) this.#of(workflowName).started += 1;
+  }
+
+  eventAppended({ workflowName }: ActiveRun, event: RunEvent): void {
+    if (!this.#group.leads) return;
+    const attempt = attemptOf(event);
+    if (attempt === null) return;
+    const { failure, tookMs } = attempt;
+    const step = bounded(this.#of(workflowName).steps, attempt.step, () => ({
+      attempts: new Map(),
+      took: new Distribution(STEP_SECONDS),
+    }));
+    const outcome = failure === null ? "completed" : (OUTCOMES[failure.name] ?? "failed");
+    step.attempts.set(outcome, (step.attempts.get(outcome) ?? 0) + 1);
+    step.took.add(tookMs);
+  }
+
+  runEnded(effect: RunEndedEffect): void {
+    if (!this.#group.leads) return;
+    const { run, status, event } = effect;
+    const { ended, took, waited, executed } = this.#of(run.workflowName);
+    ended.set(status, (ended.get(status) ?? 0) + 1);
+    const durationMs = Math.max(0, event.machineTime - run.startedAt);
+    const waitMs = this.#group.reader.waitMsAtEnd(effect);
+    took.add(durationMs);
+    waited.add(waitMs);
+    executed.add(durationMs - waitMs);
+  }
+
+  /** Each node computes by itself, so each counts its own. */
+  determinismMismatch({ workflowName }: ActiveRun): void {
+    this.#of(workflowName).mismatches += 1;
+  }
+
+  /** Runs that have started. */
+  started(): Sample[] {
+    return this.#each(({ started }, workflow) => [{ labels: { workflow }, value: started }]);
+  }
+
+  /** Runs that have ended, by how. */
+  ended(): Sample[] {
+    return this.#each(({ ended }, workflow) =>
+      [...ended].map(([status, value]) => ({ labels: { workflow, status }, value })),
+    );
+  }
+
+  /** Times of ended runs, as a histogram with this name. */
+  runSeconds(name: string, time: "took" | "waited" | "executed"): Sample[] {
+    return this.#each((counts, workflow) => histogramOf(name, counts[time].spread(), { workflow }));
+  }
+
+  /** Attempts of steps, by how they ended. */
+  attempts(): Sample[] {
+    return this.#eachStep(({ attempts }, labels) =>
+      [...attempts].map(([outcome, value]) => ({ labels: { ...labels, outcome }, value })),
+    );
+  }
+
+  /** How long attempts took, as a histogram with this name. */
+  stepSeconds(name: string): Sample[] {
+    return this.#eachStep(({ took }, labels) => histogramOf(name, took.spread(), labels));
+  }
+
+  /** Values that were computed otherwise than before. */
+  mismatches(): Sample[] {
+    return this.#each(({ mismatches }, workflow) => [{ labels: { workflow }, value: mismatches }]);
+  }
+
+  #of(workflowName: string): WorkflowCounts {
+    return bounded(this.#workflows, workflowName, () => ({
+      started: 0,
+      ended: new Map(),
+      took: new Distribution(RUN_SECONDS),
+      waited: new Distribution(RUN_SECONDS),
+      executed: new Distribution(RUN_SECONDS),
+      steps: new Map(),
+      mismatches: 0,
+    }));
+  }
+
+  #each(samples: (counts: WorkflowCounts, workflow: string) => Sample[]): Sample[] {
+    return [...this.#workflows].flatMap(([workflow, counts]) => samples(counts, workflow));
+  }
+
+  #eachStep(samples: (counts: StepCounts, labels: Sample["labels"]) => Sample[]): Sample[] {
+    return this.#each(({ steps }, workflow) =>
+      [...steps].flatMap(([step, counts]) => samples(counts, { workflow, step })),
+    );
+  }
+}
+
+// HttpTimes counts how long requests took, by route and status.
+
+/** What a request is counted under. */
+interface AnsweredRequest {
+  /** Method and path of its route, without ids. */
+  readonly route: string;
+  /** Status of the answer. */
+  readonly code: number;
+}
+
+const SECONDS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60];
+
+/** The requests of one server. */
+class HttpTimes {
+  readonly #times = new Map<string, { readonly labels: Sample["labels"]; took: Distribution }>();
+
+  /** A request was answered, after so many ms. */
+  add({ route, code }: AnsweredRequest, tookMs: number): void {
+    const key = `${code} ${route}`;
+    const known = this.#times.get(key) ?? {
+      labels: { route, code },
+      took: new Distribution(SECONDS),
+    };
+    this.#times.set(key, known);
+    known.took.add(tookMs);
+  }
+
+  /** All of them, as a histogram with this name. */
+  samples(name: string): Sample[] {
+    return [...this.#times.values()].flatMap(({ labels, took }) =>
+      histogramOf(name, took.spread(), labels),
+    );
+  }
+}
+
+// Samples are the values of a metric, as prom-client takes them.
+
+/** One sample of a metric. */
+interface Sample {
+  readonly labels: Readonly<Record<string, string | number>>;
+  readonly value: number;
+  /** Where it is not the metric's own: `…_bucket`, `…_sum`, `…_count`. */
+  readonly metricName?: string;
+}
+
+/** The samples of a histogram with this name. */
+function histogramOf(name: string, spread: Spread, labels: Sample["labels"]): Sample[] {
+  const { bounds, counts, sum, count } = spread;
+  let below = 0;
+  const buckets = bounds.map((le, at): Sample => {
+    below += counts[at] ?? 0;
+    return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: below };
+  });
+  return [
+    ...buckets,
+    { metricName: `${name}_bucket`, labels: { ...labels, le: "+Inf" }, value: count },
+    { metricName: `${name}_sum`, labels, value: sum },
+    { metricName: `${name}_count`, labels, value: count },
+  ];
 }

@@ -3,7 +3,7 @@ import * as v from "valibot";
 import type { QueueLimitOptions } from "../api/queue.ts";
 import type { WorkflowQueue } from "../api/queue-handle.ts";
 import { queueAnswer } from "./answer-schemas.ts";
-import type { QueueLimitsAnswer } from "./queue-answers.ts";
+import type { QueueLimitsAnswer } from "./answers.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 
 const duration = v.union([v.number(), v.string()]);

@@ -1,8 +1,7 @@
 /** The table of all routes below `/api/v1`. */
 import * as v from "valibot";
 import { apiDocument } from "./api-document.ts";
-import { clusterCalls } from "./cluster-calls.ts";
-import { clusterReads } from "./cluster-reads.ts";
+import { clusterCalls, clusterReads } from "./cluster-routes.ts";
 import { queueCalls } from "./queue-calls.ts";
 import { type Route, route } from "./route.ts";
 import { runCalls } from "./run-calls.ts";

@@ -1,19 +1,19 @@
 /** Lists of runs, one page of rows, and counts. */
 import type { RunFilter } from "../api/description.ts";
-import { listRequest, runConditions } from "../api/list-request.ts";
-import { countBy, shownCounts } from "../api/search.ts";
+import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
+import type { WantedAttribute, WantedRange, WantedValue } from "../api/run-filter.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
 import { ALL_RUNS, type CountBy } from "../model/run-tally.ts";
+import { isRoundedInteger } from "../util/json-text.ts";
 import { standingOf } from "../view/standing.ts";
 import type { RunGlance } from "../workflow/calls/run-reader.ts";
 import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer } from "./answers.ts";
-import { attributesIn } from "./attribute-terms.ts";
 import type { RunShapes } from "./histories.ts";
 import type { ServedNode } from "./served-node.ts";
 
 /** Which runs are meant. */
-export interface Selection {
+interface Selection {
   readonly status?: readonly RunStatusText[] | undefined;
   readonly workflow?: string | undefined;
   readonly version?: number | undefined;
@@ -27,14 +27,14 @@ export interface Selection {
 }
 
 /** What a list is asked for. */
-export interface RowsRequest extends Selection {
+interface RowsRequest extends Selection {
   readonly limit: number;
   readonly cursor?: string | undefined;
   readonly shape: boolean;
 }
 
 /** What a count is asked for. */
-export interface CountsRequest extends Selection {
+interface CountsRequest extends Selection {
   /** `status`, `workflow`, or `attribute:` and its name. */
   readonly by?: string | undefined;
 }
@@ -121,4 +121,117 @@ export function runRow(node: ServedNode, glance: RunGlance, now: number): RunRow
     standing: standingOf(glance, now).text,
     pendingOperations: worstFirst.slice(0, PENDING_MAX),
   };
+}
+
+// Lists of runs as CSV, for spreadsheets. What users called their runs must not become a formula there.
+
+const COLUMNS: Readonly<Record<string, (row: RunRow) => string>> = {
+  workflowId: ({ workflowId }) => workflowId,
+  runNumber: ({ runNumber }) => `${runNumber}`,
+  workflow: ({ workflowName }) => workflowName,
+  version: ({ workflowVersion }) => `${workflowVersion}`,
+  status: ({ status }) => status,
+  startedAt: ({ startedAt }) => new Date(startedAt).toISOString(),
+  closedAt: ({ closedAt }) => (closedAt === null ? "" : new Date(closedAt).toISOString()),
+  standing: ({ standing }) => standing,
+  rootCause: ({ rootCause }) => rootCause ?? "",
+};
+
+/** The rows as a file to save. The header `x-next-cursor` has the cursor of the next page, if there is one. */
+export function csvResponse({ runs, nextCursor }: RunsAnswer): Response {
+  const lines = runs.map((row) => Object.values(COLUMNS).map((column) => cellOf(column(row))));
+  const text = [Object.keys(COLUMNS), ...lines].map((cells) => `${cells.join(",")}\r\n`).join("");
+  // Without the mark Excel takes the file for one in the encoding of its country, and "Müller" for "MÃ¼ller".
+  const marked = `\ufeff${text}`;
+  const headers = new Headers({
+    "content-type": "text/csv; charset=utf-8",
+    "content-disposition": "attachment; filename*=UTF-8''runs.csv",
+  });
+  if (nextCursor !== null) headers.set("x-next-cursor", encodeURIComponent(nextCursor));
+  return new Response(marked, { headers });
+}
+
+/** One cell. Spreadsheets take some beginnings for a formula, unless an apostrophe stands before it. */
+function cellOf(text: string): string {
+  const safe = /^[=+\-@＝＋－＠\t\r\n]/.test(text) ? `'${text}` : text;
+  return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
+}
+
+// Attributes as they stand in an address or on a command line: `customer=c-7`, `city^=Ber`, `total>=100`, `total<200`, `!hold`. A text
+// does not say of what kind it is, so `total=12` finds the number and the string.
+
+const TERM = /^(.+?)(\^=|>=|<|=)(.*)$/su;
+const TIME = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/u;
+const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/iu;
+
+/** What terms ask of attributes. Of several with one name and `=`, one has to fit. @throws {InvalidArgumentError} for one that is none. */
+export function attributesIn(terms: readonly string[]): RunFilter["attributes"] {
+  const wanted = new Map<string, WantedAttribute>();
+  for (const term of terms) {
+    const [name, asked] = partsOf(term);
+    const before = wanted.get(name);
+    const both = before === undefined ? asked : together(before, asked);
+    if (both === null && before !== undefined) {
+      const expected = `one that fits to the others of ${JSON.stringify(name)}`;
+      throw new InvalidArgumentError({ field: "attribute", expected, found: shown(term) });
+    }
+    wanted.set(name, both);
+  }
+  return Object.fromEntries(wanted);
+}
+
+function partsOf(term: string): readonly [name: string, wanted: WantedAttribute] {
+  const [, name = "", operator, text = ""] = TERM.exec(term) ?? [];
+  // `total<=5`, `stage!=done` and `!hold=true` would look for odd names and values, and find nothing.
+  const isOther = (operator === "<" && text.startsWith("=")) || /^!|!$/.test(name);
+  switch (isOther ? null : operator) {
+    case "=":
+      return [name, valuesOf(text)];
+    case "^=":
+      return [name, { prefix: text }];
+    case ">=":
+      return [name, { from: boundOf(text) } as WantedAttribute];
+    case "<":
+      return [name, { below: boundOf(text) } as WantedAttribute];
+    default:
+      if (operator === undefined && /^!./su.test(term)) return [term.slice(1), null];
+      throw new InvalidArgumentError({
+        field: "attribute",
+        expected: "name=value, name^=beginning, name>=least, name<end or !name",
+        found: shown(term),
+      });
+  }
+}
+
+/** Two terms of one name; null when they do not go together. */
+function together(one: WantedAttribute, other: WantedAttribute): WantedAttribute {
+  if (Array.isArray(one) && Array.isArray(other)) return [...one, ...other] as WantedValue[];
+  if (!isRange(one) || !isRange(other)) return null;
+  const isTwice = ("from" in one && "from" in other) || ("below" in one && "below" in other);
+  return isTwice ? null : ({ ...one, ...other } as WantedAttribute);
+}
+
+type AnyRange = WantedRange<string> | WantedRange<number> | WantedRange<Date>;
+
+function isRange(wanted: WantedAttribute): wanted is AnyRange {
+  return typeof wanted === "object" && wanted !== null && ("from" in wanted || "below" in wanted);
+}
+
+function valuesOf(text: string): readonly WantedValue[] {
+  const values: WantedValue[] = [text];
+  const bound = boundOf(text);
+  // The rounded number would be the id of something else.
+  if (typeof bound !== "string" && !isRoundedInteger(text)) values.push(bound);
+  if (text === "true" || text === "false") values.push(text === "true");
+  return values;
+}
+
+function boundOf(text: string): string | number | Date {
+  if (NUMBER.test(text) && Number.isFinite(Number(text))) return Number(text);
+  const time = TIME.test(text) ? new Date(text) : null;
+  return time === null || Number.isNaN(time.getTime()) ? text : time;
+}
+
+function shown(term: string): string {
+  return JSON.stringify(term.slice(0, 100));
 }

@@ -14,12 +14,11 @@ import {
   runsAnswer,
 } from "./answer-schemas.ts";
 import type { FailureAnswer, ResultAnswer, RunAnswer } from "./answers.ts";
-import { csvResponse } from "./csv.ts";
 import { RequestRefusedError } from "./errors.ts";
 import { eventLines, historyPage } from "./histories.ts";
 import { flag, statuses, text, texts, time, whole } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
-import { countRows, listRows, runRow } from "./run-lists.ts";
+import { countRows, csvResponse, listRows, runRow } from "./run-lists.ts";
 import type { ServedNode } from "./served-node.ts";
 import { acceptsLines } from "./streaming.ts";
 import { shownPayload, shownPayloads, shownValues, type ValueView } from "./values.ts";

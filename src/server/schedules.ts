@@ -4,10 +4,9 @@ import type { Schedule, ScheduleDescription } from "../api/schedule.ts";
 import { LIST_RUNS_MAX } from "../model/limits.ts";
 import { parseTime } from "../util/time-text.ts";
 import { scheduleAnswer, schedulesAnswer, triggeredAnswer } from "./answer-schemas.ts";
-import type { ReasonBody } from "./answers.ts";
+import type { BackfillBody, ReasonBody, ScheduleAnswer } from "./answers.ts";
 import { text, whole } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
-import type { BackfillBody, ScheduleAnswer } from "./schedule-answers.ts";
 import { shownValue, shownValues, type ValueView } from "./values.ts";
 
 const reasonBody: v.GenericSchema<unknown, ReasonBody> = v.strictObject({

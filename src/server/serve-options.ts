@@ -5,7 +5,7 @@ import { describeValue, oneOf, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { Role } from "./answers.ts";
 import type { MetricsRegistry } from "./metrics.ts";
-import { ROLES } from "./roles.ts";
+import { ROLES } from "./tokens.ts";
 
 /** Somebody who calls, as a function of the user's own has found. */
 export interface KnownCaller {

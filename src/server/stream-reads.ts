@@ -2,10 +2,10 @@
 import type { StreamPart } from "../api/streams.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { streamAnswer } from "./answer-schemas.ts";
+import type { StreamPartAnswer } from "./answers.ts";
 import { flag, whole } from "./query-schemas.ts";
 import { type Route, route } from "./route.ts";
 import { targetOf } from "./run-reads.ts";
-import type { StreamPartAnswer } from "./stream-answers.ts";
 import { acceptsLines, jsonLinesResponse } from "./streaming.ts";
 import { shownValue, type ValueView } from "./values.ts";
 

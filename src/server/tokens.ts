@@ -5,6 +5,7 @@
  * A browser trades its token for a cookie, whose signature has the token's hash as key. So every
  * node with the same file knows it, nobody stores it, and it ends with its token.
  */
+
 import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
 import * as v from "valibot";
@@ -205,4 +206,14 @@ function hashOf(token: string): string {
 
 function signatureOf(text: string, { sha256 }: KnownToken): string {
   return createHmac("sha256", Buffer.from(sha256, "hex")).update(text).digest("base64url");
+}
+
+// Roles: each may do all that those before it may.
+
+/** All of them, the lowest first. */
+export const ROLES: readonly [Role, ...Role[]] = ["metrics", "read", "operate", "admin"];
+
+/** Whether a role may do what `needed` may. */
+export function mayDo(role: Role, needed: Role): boolean {
+  return ROLES.indexOf(role) >= ROLES.indexOf(needed);
 }

@@ -5,8 +5,8 @@
  * They are kept in two halves of 12 hours: the older one goes as a whole.
  */
 
+import type { Percentiles, RunFigures, StepFigures } from "./answers.ts";
 import { bounded } from "./bounded-map.ts";
-import type { Percentiles, RunFigures, StepFigures } from "./cluster-answers.ts";
 import type { StepAttempt } from "./step-attempts.ts";
 
 const HALF_MS = 12 * 60 * 60_000;

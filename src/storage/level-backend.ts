@@ -18,10 +18,15 @@ import { bytesOf } from "./base/durable-files.ts";
 import { type JournalDiskOptions, JournalOnDisk } from "./journal/disk.ts";
 import type { HintFile, KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
 import { checkLevelDirectory, type LevelState } from "./table/level-check.ts";
-import { causeOf, expectUnlocked, isLocked } from "./table/level-lock.ts";
 import { LevelDamage } from "./table/level-log.ts";
-import { LevelStore, type LevelStoreOptions } from "./table/level-store.ts";
-import { WitnessOnDisk } from "./witness-on-disk.ts";
+import {
+  causeOf,
+  expectUnlocked,
+  isLocked,
+  LevelStore,
+  type LevelStoreOptions,
+} from "./table/level-store.ts";
+import { WitnessOnDisk } from "./watermark-file.ts";
 
 /** Options for opening a data directory. */
 export interface LevelBackendOptions

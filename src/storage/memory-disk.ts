@@ -7,11 +7,11 @@
  * nothing more of its writes: their promises stay open for ever.
  */
 import { DataDirLockedError, RuntimeClosedError, StorageFailedError } from "../errors/index.ts";
-import type { KeyRange, ScanOptions, StateRow } from "../model/state-reader.ts";
+import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../model/state-reader.ts";
 import { invariant } from "../util/assert.ts";
 import { type Random, SeededRandom } from "../util/random.ts";
 import { type Scheduler, systemScheduler } from "../util/scheduler.ts";
-import { type DiskChange, MemoryJournal, MemoryJournalFiles } from "./journal/memory-journal.ts";
+import { compareUtf8 } from "../util/utf8-order.ts";
 import type {
   HintFile,
   JournalFiles,
@@ -21,7 +21,6 @@ import type {
   WitnessFile,
   WriteBatch,
 } from "./table/key-value-store.ts";
-import { MemoryTable } from "./table/memory-table.ts";
 
 /**
  * Faults of the disk, decided by the dice. A ratio is the probability for one write, from 0 to 1.
@@ -46,7 +45,7 @@ export interface DiskFaults {
 }
 
 /** Options for making a disk. */
-export interface MemoryDiskOptions {
+interface MemoryDiskOptions {
   /** Name for messages. @defaultValue "memory" */
   readonly name?: string | undefined;
   /** Seed of the dice. @defaultValue 1 */
@@ -66,13 +65,13 @@ export interface MemoryDiskOptions {
 export const CRASH_POINTS = ["before", "inFlightLost", "inFlightKept", "durable"] as const;
 
 /** One of {@link CRASH_POINTS}. */
-export type CrashPoint = (typeof CRASH_POINTS)[number];
+type CrashPoint = (typeof CRASH_POINTS)[number];
 
 /** Part of the disk to which a write goes. */
 type Target = "database" | "witness" | "journal";
 
 /** A crash point that was passed, such as `database:durable`. */
-export type PassedPoint = `${Target}:${CrashPoint}`;
+type PassedPoint = `${Target}:${CrashPoint}`;
 
 const NO_FAULTS: DiskFaults = {
   writeDelayMs: 0,
@@ -408,4 +407,287 @@ function allOrNothing(apply: () => void): DiskChange {
 /** Returns a promise that stays open, for a dead process. */
 function forever(): Promise<never> {
   return new Promise(() => {});
+}
+
+// MemoryTable is an ordered map of keys to bytes. It has a Map, and beside it a list of keys that
+// is sorted when somebody scans.
+//
+// Invariant: values are private copies and never change. A scan shows the moment at which it was
+// asked for.
+
+/** Rows in one page of a scan. */
+const PAGE_ROWS = 1000;
+
+/** Keys in the order of their UTF-8 bytes, with their values. */
+export class MemoryTable {
+  readonly #values: Map<string, Uint8Array>;
+  /** All keys of the last sorting. Some may have been removed since. */
+  #ordered: string[] = [];
+  /** Keys that were added since. Some may be in #ordered, too. */
+  #fresh: Set<string> = new Set();
+
+  constructor(values: ReadonlyMap<string, Uint8Array> = new Map()) {
+    this.#values = new Map(values);
+    for (const key of this.#values.keys()) this.#fresh.add(key);
+  }
+
+  /** Number of keys. */
+  get size(): number {
+    return this.#values.size;
+  }
+
+  get(key: string): Uint8Array | undefined {
+    return this.#values.get(key);
+  }
+
+  /** Applies a whole batch. Values are copied. */
+  apply({ keys, values }: StateChanges): void {
+    for (let row = 0; row < keys.length; row += 1) {
+      const key = keys[row] ?? "";
+      const value = values[row] ?? null;
+      if (value === null) {
+        this.#values.delete(key);
+      } else {
+        if (!this.#values.has(key)) this.#fresh.add(key);
+        this.#values.set(key, new Uint8Array(value));
+      }
+    }
+  }
+
+  /** Returns a separate table with the same rows. */
+  copy(): MemoryTable {
+    return new MemoryTable(this.#values);
+  }
+
+  /** Returns the rows of a range as they are now, in pages. */
+  scan(range: KeyRange, options: ScanOptions = {}): AsyncIterable<readonly StateRow[]> {
+    return pagesOf(this.rows(range, options));
+  }
+
+  /** Returns the rows of a range as they are now. */
+  rows({ gte, lt }: KeyRange, options: ScanOptions = {}): StateRow[] {
+    const keys = this.#keysInOrder();
+    const limit = options.limit ?? Number.POSITIVE_INFINITY;
+    let low = lowerBound(keys, gte);
+    let high = lowerBound(keys, lt) - 1;
+    const rows: StateRow[] = [];
+    while (low <= high && rows.length < limit) {
+      const key = (options.reverse === true ? keys[high--] : keys[low++]) ?? "";
+      const value = this.#values.get(key);
+      if (value !== undefined) rows.push({ key, value });
+    }
+    return rows;
+  }
+
+  #keysInOrder(): readonly string[] {
+    const isWasteful = this.#ordered.length > 2 * this.#values.size + PAGE_ROWS;
+    if (this.#fresh.size === 0 && !isWasteful) return this.#ordered;
+    const fresh = [...this.#fresh].filter((key) => this.#values.has(key)).sort(compareUtf8);
+    const merged: string[] = [];
+    let at = 0;
+    for (const key of this.#ordered) {
+      if (!this.#values.has(key)) continue;
+      while (at < fresh.length && compareUtf8(fresh[at] ?? "", key) < 0) {
+        merged.push(fresh[at] ?? "");
+        at += 1;
+      }
+      if (fresh[at] === key) at += 1;
+      merged.push(key);
+    }
+    for (; at < fresh.length; at += 1) merged.push(fresh[at] ?? "");
+    this.#ordered = merged;
+    this.#fresh = new Set();
+    return merged;
+  }
+}
+
+/** Returns the position of the first key that is not before `bound`. */
+function lowerBound(keys: readonly string[], bound: string): number {
+  let low = 0;
+  let high = keys.length;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    if (compareUtf8(keys[middle] ?? "", bound) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+async function* pagesOf(rows: readonly StateRow[]): AsyncGenerator<readonly StateRow[]> {
+  for (let at = 0; at < rows.length; at += PAGE_ROWS) yield rows.slice(at, at + PAGE_ROWS);
+}
+
+// MemoryJournal is the journal of a MemoryDisk: files that outlive the processes, and the calls of
+// one process on them.
+//
+// Invariants: of a write that is cut off, the first bytes are there and the rest is not. A new file
+// holds zeros or the contents of a removed file, as the dice decide.
+
+/** Effect of a write on the disk. */
+interface DiskChange {
+  /** Does all of it. */
+  apply(): void;
+  /** Does what a cut-off write does: nothing, or a part. */
+  tear(): void;
+}
+
+/** Files of the journal by number. */
+class MemoryJournalFiles {
+  /** Bytes of each file. Changes to them are changes to the disk. */
+  readonly files: Map<number, Uint8Array> = new Map();
+  readonly #random: Random;
+  /** Contents of the file that was removed last. */
+  #stale: Uint8Array | null = null;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  /** Returns a write into an existing file. Its bytes are read when it lands. */
+  writing(file: number, at: number, bytes: Uint8Array): DiskChange {
+    return {
+      apply: () => this.#put(file, at, bytes),
+      tear: () => this.#put(file, at, bytes.subarray(0, this.#tornLength(bytes.length))),
+    };
+  }
+
+  /** Returns the making of a file. */
+  making(file: number, bytes: number): DiskChange {
+    const stale = this.#stale;
+    const isRecycled = stale !== null && stale.length >= bytes && this.#random.below(2) === 1;
+    const content = isRecycled ? new Uint8Array(stale) : new Uint8Array(bytes);
+    return {
+      apply: () => {
+        this.files.set(file, content);
+      },
+      tear: () => {},
+    };
+  }
+
+  /** Removes a file. Its contents may come back in a new one. */
+  remove(file: number): void {
+    this.#stale = this.files.get(file) ?? null;
+    this.files.delete(file);
+  }
+
+  /**
+   * Chooses how many bytes of a cut-off write are there: none in one case of three. A long write
+   * would hardly ever lose everything otherwise.
+   */
+  #tornLength(length: number): number {
+    return length === 0 || this.#random.below(3) === 0 ? 0 : this.#random.below(length);
+  }
+
+  #put(file: number, at: number, bytes: Uint8Array): void {
+    const before = this.files.get(file);
+    invariant(before !== undefined, () => `file ${file} is gone while it is written`);
+    if (bytes.length === 0) return;
+    let content = before;
+    if (at + bytes.length > before.length) {
+      content = new Uint8Array(at + bytes.length);
+      content.set(before);
+      this.files.set(file, content);
+    }
+    content.set(bytes, at);
+  }
+}
+
+/** What a journal needs of its disk. */
+interface JournalDisk {
+  readonly files: MemoryJournalFiles;
+  /** Throws when the process is dead or has closed the disk. */
+  expectLiving(): void;
+  /** Does a write, with its faults and crash points. */
+  write(change: DiskChange): Promise<void>;
+  /** Makes a file, if the process lives long enough. */
+  make(change: DiskChange): Promise<void>;
+}
+
+/** The journal as one process sees it. */
+class MemoryJournal implements JournalFiles {
+  readonly #disk: JournalDisk;
+  #writing: { readonly file: number; readonly landed: Promise<void> } | null = null;
+  #making: Promise<void> | null = null;
+  #failure: StorageFailedError | null = null;
+
+  constructor(disk: JournalDisk) {
+    this.#disk = disk;
+  }
+
+  async list(): Promise<readonly number[]> {
+    return [...this.#files().keys()].sort((one, other) => one - other);
+  }
+
+  async create(file: number, bytes: number): Promise<void> {
+    const files = this.#files();
+    invariant(
+      this.#making === null,
+      "a second file of the journal is made before the first is there",
+    );
+    invariant(Number.isSafeInteger(bytes) && bytes >= 0, () => `a file of ${bytes} bytes`);
+    invariant(!files.has(file), () => `the journal has a file ${file} already`);
+    const making = this.#disk.make(this.#disk.files.making(file, bytes));
+    this.#making = making;
+    await making;
+    this.#making = null;
+  }
+
+  async size(file: number): Promise<number> {
+    return this.#bytesOf(file, "reading the size of a journal file").length;
+  }
+
+  read(file: number, { at, length }: { readonly at: number; readonly length: number }): Uint8Array {
+    // The bytes are copied by Uint8Array: `slice()` of a Buffer, which a test may have put here, is
+    // no copy.
+    return new Uint8Array(this.#bytesOf(file, "reading the journal").subarray(at, at + length));
+  }
+
+  async write(file: number, at: number, bytes: Uint8Array): Promise<void> {
+    const files = this.#files();
+    if (this.#failure !== null) throw this.#failure;
+    invariant(this.#writing === null, "a second write began before the first was durable");
+    invariant(Number.isSafeInteger(at) && at >= 0, () => `a write at ${at}`);
+    if (!files.has(file)) throw this.#fail(missing(file));
+    const landed = this.#disk.write(this.#disk.files.writing(file, at, bytes));
+    this.#writing = { file, landed };
+    try {
+      await landed;
+    } catch (cause) {
+      throw this.#fail(cause);
+    } finally {
+      this.#writing = null;
+    }
+  }
+
+  async remove(file: number): Promise<void> {
+    this.#bytesOf(file, "removing a file of the journal");
+    invariant(this.#writing?.file !== file, () => `file ${file} is removed while it is written`);
+    this.#disk.files.remove(file);
+  }
+
+  /** Resolves when no call is in progress. */
+  async idle(): Promise<void> {
+    await this.#writing?.landed.catch(() => {});
+    await this.#making;
+  }
+
+  #fail(cause: unknown): StorageFailedError {
+    this.#failure = new StorageFailedError({ operation: "writing the journal", cause });
+    return this.#failure;
+  }
+
+  #bytesOf(file: number, operation: string): Uint8Array {
+    const bytes = this.#files().get(file);
+    if (bytes === undefined) throw new StorageFailedError({ operation, cause: missing(file) });
+    return bytes;
+  }
+
+  #files(): ReadonlyMap<number, Uint8Array> {
+    this.#disk.expectLiving();
+    return this.#disk.files.files;
+  }
+}
+
+function missing(file: number): Error {
+  return new Error(`there is no file ${file}`);
 }

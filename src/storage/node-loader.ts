@@ -18,7 +18,7 @@ import {
   type WitnessRecord,
 } from "./journal/records.ts";
 import type { KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
-import { readWitness } from "./witness-keeper.ts";
+import { readWitness } from "./watermark-file.ts";
 
 /** Number of save records that are kept. A missing one shows that LevelDB has lost a batch. */
 export const SAVE_RECORDS_KEPT = 1024;

@@ -11,13 +11,31 @@
  * durable before it, and the other way round. The first save is `initialise`. It makes the journal,
  * and writes the WITNESS before anything else can begin.
  */
-import { DataDirMismatchError, type StorageFailedError } from "../errors/index.ts";
+import {
+  DataDirMismatchError,
+  InvalidArgumentError,
+  RuntimeClosedError,
+  StorageFailedError,
+} from "../errors/index.ts";
 import { type ConfState, EMPTY_CONF_STATE } from "../raft/types.ts";
-import { invariant } from "../util/assert.ts";
-import { groupMetaKey, NODE_KEY } from "./base/keys.ts";
-import type { BatchRows, GroupFlush, GroupSave } from "./group/flush.ts";
+import { InvariantError, invariant } from "../util/assert.ts";
+import { type Scheduler, systemScheduler } from "../util/scheduler.ts";
+import { groupMetaKey, NODE_KEY, saveKey } from "./base/keys.ts";
+import type {
+  BatchNumbers,
+  BatchRows,
+  GroupFlush,
+  GroupSave,
+  TrailingLimits,
+} from "./group/flush.ts";
 import { emptyLog, loadGroup } from "./group/loader.ts";
 import { GroupStore } from "./group/store.ts";
+import {
+  JOURNAL_FILE_BYTES,
+  Journal,
+  type JournalFlush,
+  type JournalOptions,
+} from "./journal/journal.ts";
 import type { EntryPlace, GroupStanding, JournalPart } from "./journal/journal-record.ts";
 import type { LoadedJournal } from "./journal/loader.ts";
 import {
@@ -27,13 +45,10 @@ import {
   type NodeIdentity,
   STORAGE_FORMAT_VERSION,
 } from "./journal/records.ts";
-import { type FoundNode, readNode } from "./node-loader.ts";
-import { type NodeStoreOptions, type StorageSettings, settingsOf } from "./node-options.ts";
-import { NodeWrites } from "./node-writes.ts";
+import { type FoundNode, readNode, SAVE_RECORDS_KEPT } from "./node-loader.ts";
 import { CheckedStore } from "./table/checked-store.ts";
 import type { HintFile, KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
-
-export type { NodeStoreOptions };
+import { WitnessKeeper } from "./watermark-file.ts";
 
 /** Entry behind which every log starts: index and term of an entry that was never written. */
 const LOG_ORIGIN = { index: 1, term: 1 } as const;
@@ -339,4 +354,257 @@ function standingsIn({ groups }: LoadedJournal): GroupStanding[] {
     const { lastIndex, lastTerm } = index;
     return { group, hardState, toldIndex, last: { index: lastIndex, term: lastTerm } };
   });
+}
+
+// NodeWrites does all writing of a node's storage: flushes to the journal, batches to the database,
+// and the file WITNESS beside them.
+//
+// Invariants: at most one flush and one batch are in progress. Each has the next number of its
+// kind. A batch leaves a record under its number; the newest `SAVE_RECORDS_KEPT` of these are kept.
+// After the first failure nothing is written any more.
+
+const NO_VALUE: Uint8Array = new Uint8Array(0);
+
+/** Kinds of writes. */
+type Kind = "flush" | "save";
+
+/** The writes of one node. */
+class NodeWrites {
+  readonly #backend: StorageBackend;
+  readonly #store: KeyValueStore;
+  readonly #settings: StorageSettings;
+  readonly #running: Record<Kind, Promise<void> | null> = { flush: null, save: null };
+  #journal: Journal | null = null;
+  #saveNumber = 0;
+  #keeper: WitnessKeeper | null = null;
+  #failure: StorageFailedError | null = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(backend: StorageBackend, store: KeyValueStore, settings: StorageSettings) {
+    this.#backend = backend;
+    this.#store = store;
+    this.#settings = settings;
+  }
+
+  /** Number of the newest durable flush; 0 before there is a journal. */
+  get flushNumber(): number {
+    return this.#journal?.number ?? 0;
+  }
+
+  /** Number of the newest durable batch. */
+  get saveNumber(): number {
+    return this.#saveNumber;
+  }
+
+  /** The failure that ended all writing; null while there is none. */
+  get failure(): StorageFailedError | null {
+    return this.#failure;
+  }
+
+  /** Numbers that the next batch stores. */
+  get numbers(): BatchNumbers {
+    return { saveNumber: this.#saveNumber + 1, flushNumber: this.flushNumber };
+  }
+
+  /** Makes the journal beside the first batch, and the WITNESS. */
+  async begin(identity: NodeIdentity, saveNumber: number): Promise<void> {
+    this.#saveNumber = saveNumber;
+    this.#journal = await this.#guarded("a flush", () =>
+      Journal.create(this.#journalOptions(), identity),
+    );
+    await this.witnessed(identity, 0);
+  }
+
+  /** Goes on behind a journal that was loaded. Call {@link witnessed} when all of it was read. */
+  async resume(journal: LoadedJournal, saveNumber: number): Promise<void> {
+    this.#saveNumber = saveNumber;
+    this.#journal = await this.#guarded("a flush", () =>
+      Journal.resume(this.#journalOptions(), journal),
+    );
+  }
+
+  /**
+   * Brings the WITNESS, which names flush `witnessNumber`, up to the newest one, and keeps it up to
+   * date.
+   */
+  async witnessed(identity: NodeIdentity, witnessNumber: number): Promise<void> {
+    const keeper = new WitnessKeeper({
+      file: this.#backend.witness,
+      identity,
+      flushNumber: witnessNumber,
+      intervalMs: this.#settings.witnessIntervalMs,
+      scheduler: this.#settings.scheduler,
+      onFailure: (cause) => this.#fail("writing the file WITNESS", cause),
+    });
+    keeper.flushed(this.flushNumber);
+    await this.#guarded("writing the file WITNESS", () => keeper.checkpoint());
+    this.#keeper = keeper;
+  }
+
+  /** Appends a flush. Must run inside of {@link exclusively}. */
+  async append(flush: Omit<JournalFlush, "saved">): Promise<readonly (readonly EntryPlace[])[]> {
+    const journal = this.#journal;
+    invariant(journal !== null, "a flush needs a node store with an identity");
+    const places = await this.#guarded("a flush", () =>
+      journal.append({ ...flush, saved: this.#saveNumber }),
+    );
+    this.#keeper?.flushed(journal.number);
+    return places;
+  }
+
+  /** Removes files of the journal that no group needs any more. */
+  release(trimmedIndexOf: (group: number) => number): void {
+    this.#journal?.release(trimmedIndexOf);
+  }
+
+  /** Reads the data of an entry without checking them. */
+  readEntry(place: EntryPlace): Uint8Array {
+    invariant(this.#journal !== null, "entries are read from a journal");
+    return this.#journal.read(place);
+  }
+
+  /**
+   * Writes a batch, and adds the rows that every batch has. Must run inside of {@link exclusively}.
+   */
+  async writeBatch(rows: BatchRows): Promise<void> {
+    const number = this.#saveNumber + 1;
+    rows.keys.push(saveKey(number));
+    rows.values.push(NO_VALUE);
+    if (number > SAVE_RECORDS_KEPT) {
+      rows.keys.push(saveKey(number - SAVE_RECORDS_KEPT));
+      rows.values.push(null);
+    }
+    await this.#guarded("a save", () => this.#store.write(rows));
+    this.#saveNumber = number;
+  }
+
+  /** Runs one flush, or one save, at a time. */
+  async exclusively<T>(kind: Kind, run: () => Promise<T>): Promise<T> {
+    if (this.#failure !== null) throw this.#failure;
+    invariant(
+      this.#running[kind] === null,
+      () => `a second ${kind} began before the first was durable`,
+    );
+    const running = run();
+    this.#running[kind] = running.then(
+      () => {},
+      () => {},
+    );
+    try {
+      return await running;
+    } finally {
+      this.#running[kind] = null;
+    }
+  }
+
+  /** Brings the file WITNESS up to the newest flush at once. */
+  async checkpointWitness(): Promise<void> {
+    if (this.#failure !== null) throw this.#failure;
+    await this.#guarded("writing the file WITNESS", async () => this.#keeper?.checkpoint());
+  }
+
+  /** @throws {RuntimeClosedError} when the storage is closed or closing. */
+  expectOpen(): void {
+    if (this.#closing !== null) throw new RuntimeClosedError();
+  }
+
+  /** Waits for writes in progress, writes the WITNESS and closes the backend. Idempotent. */
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  async #close(): Promise<void> {
+    await Promise.all([this.#running.flush, this.#running.save]);
+    try {
+      // Without this nobody would notice when a closed journal loses its newest flushes.
+      if (this.#failure === null) await this.checkpointWitness();
+    } finally {
+      await this.#keeper?.stop();
+      try {
+        await this.#journal?.close();
+      } finally {
+        await this.#backend.close();
+      }
+    }
+  }
+
+  /** Runs a write. After one that failed there are no others. */
+  async #guarded<T>(operation: string, write: () => Promise<T>): Promise<T> {
+    try {
+      return await write();
+    } catch (cause) {
+      // An InvariantError is a mistake of the caller: nothing was written.
+      throw cause instanceof InvariantError ? cause : this.#fail(operation, cause);
+    }
+  }
+
+  #fail(operation: string, cause: unknown): StorageFailedError {
+    this.#failure ??=
+      cause instanceof StorageFailedError ? cause : new StorageFailedError({ operation, cause });
+    return this.#failure;
+  }
+
+  #journalOptions(): JournalOptions {
+    return { files: this.#backend.journal, fileBytes: this.#settings.journalFileBytes };
+  }
+}
+
+// Options of a node's storage, and their default values.
+
+/** Options of a node's storage. */
+export interface NodeStoreOptions {
+  /** Entries kept behind the applied index for followers that are behind. @defaultValue 10,000 */
+  readonly trailingEntries?: number | undefined;
+  /** Most bytes of such entries in each group. @defaultValue 64 MiB */
+  readonly trailingBytes?: number | undefined;
+  /** Most bytes of log kept in each group while another node catches up. @defaultValue 256 MiB */
+  readonly catchUpBytes?: number | undefined;
+  /** Bytes of the newest entries kept in memory, for all groups together. @defaultValue 16 MiB */
+  readonly entryCacheBytes?: number | undefined;
+  /** Largest size of a file of the journal, in bytes. @defaultValue 16 MiB */
+  readonly journalFileBytes?: number | undefined;
+  /** Shortest time between two writes of the file WITNESS, in ms. @defaultValue 100 */
+  readonly witnessIntervalMs?: number | undefined;
+  /** Clock and timers. @defaultValue those of the system */
+  readonly scheduler?: Scheduler | undefined;
+}
+
+/** All options, with default values filled in. */
+interface StorageSettings extends TrailingLimits {
+  readonly entryCacheBytes: number;
+  readonly journalFileBytes: number;
+  readonly witnessIntervalMs: number;
+  readonly scheduler: Scheduler;
+}
+
+/** Fills in default values. @throws {InvalidArgumentError} when an option makes no sense. */
+function settingsOf(options: NodeStoreOptions): StorageSettings {
+  const settings: StorageSettings = {
+    trailingEntries: options.trailingEntries ?? 10_000,
+    trailingBytes: options.trailingBytes ?? 64 * 1024 * 1024,
+    catchUpBytes: options.catchUpBytes ?? 256 * 1024 * 1024,
+    entryCacheBytes: options.entryCacheBytes ?? 16 * 1024 * 1024,
+    journalFileBytes: options.journalFileBytes ?? JOURNAL_FILE_BYTES,
+    witnessIntervalMs: options.witnessIntervalMs ?? 100,
+    scheduler: options.scheduler ?? systemScheduler,
+  };
+  for (const field of [
+    "trailingEntries",
+    "trailingBytes",
+    "catchUpBytes",
+    "entryCacheBytes",
+    "journalFileBytes",
+    "witnessIntervalMs",
+  ] as const) {
+    const value = settings[field];
+    if (!Number.isSafeInteger(value) || value < 0) {
+      throw new InvalidArgumentError({
+        field,
+        expected: "a whole number of 0 or more",
+        found: `${value}`,
+      });
+    }
+  }
+  return settings;
 }

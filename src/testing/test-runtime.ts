@@ -12,14 +12,13 @@ import type { EventSource, RuntimeEvents } from "../api/events.ts";
 import type { GraphRegistry } from "../api/graph.ts";
 import type { CommandHandler } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
-import { CommandHandlers } from "../builtin/command-handlers.ts";
+import { CommandHandlers } from "../commands/command-handlers.ts";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { GraphNodeRegistry } from "../graph/graph-registry.ts";
 import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/limits.ts";
 import { assertWellFormed } from "../model/names.ts";
-import { EventHub } from "../runtime/event-hub.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
-import { EVENT_NAMES } from "../runtime/node-events.ts";
+import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
 import { checkExecution, type RuntimeOptions } from "../runtime/options.ts";
 import { RunClient } from "../runtime/run-client.ts";
 import { MemoryDisk } from "../storage/memory-disk.ts";
@@ -29,9 +28,8 @@ import { type Logger, silentLogger } from "../util/logger.ts";
 import { SeededRandom } from "../util/random.ts";
 import { Registry } from "../workflow/execution/registry.ts";
 import type { WaitingRun } from "../workflow/group.ts";
-import { pumpedEvents, pumpedService } from "./pumped.ts";
 import { TestClock } from "./test-clock.ts";
-import { TestPump } from "./test-pump.ts";
+import { pumpedEvents, pumpedService, TestPump } from "./test-pump.ts";
 import { TestSteps } from "./test-steps.ts";
 
 /** Options of a test runtime. Those with the name of a runtime's option mean the same. */

@@ -10,7 +10,7 @@
  * answered.
  */
 import type { TimerHandle } from "../util/scheduler.ts";
-import type { CallServer } from "./call-server.ts";
+import type { CallServer } from "./calls.ts";
 import { A_PEER, type TransportCommon } from "./common.ts";
 import { type NameDifference, nameDifference } from "./identity.ts";
 import {

@@ -1,14 +1,45 @@
 /** The transport between real nodes: gRPC, with or without TLS. */
+
+import {
+  Client,
+  type ClientDuplexStream,
+  connectivityState,
+  type MethodDefinition,
+  Server,
+  type ServerDuplexStream,
+  status as Status,
+} from "@grpc/grpc-js";
+import { ListenFailedError } from "../errors/index.ts";
 import { type Logger, silentLogger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
-import { type Scheduler, systemScheduler } from "../util/scheduler.ts";
-import { GrpcWire } from "./grpc-wire.ts";
-import { checkSettings, type TransportLimits, type TransportTiming } from "./options.ts";
+import { type Scheduler, systemScheduler, type TimerHandle } from "../util/scheduler.ts";
+import { formatAddress } from "./address.ts";
+import { GrpcCredentials, MortalCredentials } from "./grpc-credentials.ts";
+import { targetOf } from "./grpc-resolver.ts";
+import {
+  checkSettings,
+  LONE_FRAME_BYTES_MAX,
+  type TransportLimits,
+  type TransportSettings,
+  type TransportTiming,
+} from "./options.ts";
+import { OPENING_OVERHEAD_BYTES } from "./records.ts";
 import type { TlsOptions } from "./tls.ts";
 import type { Transport } from "./transport.ts";
+import {
+  NeverConnectedError,
+  WIRE_METHODS,
+  type Wire,
+  type WireAcceptor,
+  type WireConnection,
+  type WireHandler,
+  type WireListenOptions,
+  type WireMethod,
+  type WireStream,
+} from "./wire.ts";
 
 /** Options of a transport over gRPC. */
-export interface GrpcTransportOptions {
+interface GrpcTransportOptions {
   readonly nodeId: string;
   /** TLS options. @defaultValue plain text: only for loopback and networks that nobody else uses */
   readonly tls?: TlsOptions | undefined;
@@ -34,6 +65,347 @@ export async function openGrpcTransport(options: GrpcTransportOptions): Promise<
   const settings = checkSettings(options.settings);
   const wire = await GrpcWire.open({ settings, scheduler, logger, tls: tls ?? null });
   // A file of its own in the bundle: a network of the user's own needs it without gRPC.
-  const { openWireTransport } = await import("./wire-transport.ts");
+  const { openWireTransport } = await import("./node-transport.ts");
   return openWireTransport({ ...options, wire });
+}
+
+// GrpcWire is the wire over @grpc/grpc-js. It only uses streams of bytes: no generated stubs, no
+// retries, no name service, no proxy. Each purpose has a connection of its own, so that a snapshot
+// holds up no heartbeat.
+//
+// Caveats of the library, and what this file does about them: its servers ignore the flow-control
+// window, so the side that receives much dials. Clients to one address share a connection, unless
+// told not to. Its own back-off would delay redials, so a failed connection is thrown away. It
+// reads proxies from the environment and service settings from DNS, unless told not to. A status
+// may come before the last messages are read.
+
+/** Options of a wire over gRPC. */
+interface GrpcWireOptions {
+  readonly settings: TransportSettings;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  /** TLS options; null for plain text. */
+  readonly tls: TlsOptions | null;
+}
+
+const SERVICE = "raftwork.Transport";
+/** Receive window of the side that dials, in bytes: enough for a link of 100 ms and 40 MB/s. */
+const WINDOW_BYTES = 4 * 1024 * 1024;
+
+const METHODS: Readonly<Record<WireMethod, MethodDefinition<Buffer, Buffer>>> = Object.freeze({
+  Frames: methodOf("Frames"),
+  Call: methodOf("Call"),
+  Snapshot: methodOf("Snapshot"),
+});
+
+/** One process's access to the network, over gRPC. */
+export class GrpcWire implements Wire {
+  readonly #options: GrpcWireOptions;
+  readonly #credentials: GrpcCredentials;
+  readonly #connections = new Set<GrpcConnection>();
+  /** Streams that others opened. */
+  readonly #served = new Set<WireStream>();
+  #server: Server | null = null;
+  #isClosed = false;
+
+  private constructor(options: GrpcWireOptions, credentials: GrpcCredentials) {
+    this.#options = options;
+    this.#credentials = credentials;
+  }
+
+  /** @throws {InvalidArgumentError} when TLS is asked for and not possible. */
+  static async open(options: GrpcWireOptions): Promise<GrpcWire> {
+    const { tls, scheduler, logger } = options;
+    return new GrpcWire(options, await GrpcCredentials.open({ tls, scheduler, logger }));
+  }
+
+  async listen({ host, port }: WireListenOptions, accept: WireAcceptor): Promise<string> {
+    const { settings } = this.#options;
+    const server = new Server({
+      ...this.#commonOptions(),
+      "grpc.max_concurrent_streams": settings.callsMax + 1024,
+    });
+    const handlers: Record<string, (call: ServerDuplexStream<Buffer, Buffer>) => void> = {};
+    for (const method of WIRE_METHODS) {
+      handlers[method] = (call) => {
+        serve(call, (stream) => {
+          this.#served.add(stream);
+          call.once("close", () => this.#served.delete(stream));
+          return accept(method, stream);
+        });
+      };
+    }
+    server.addService(METHODS, handlers);
+    const address = formatAddress({ host, port });
+    const bound = await new Promise<number>((resolve, reject) => {
+      server.bindAsync(address, this.#credentials.server(), (error, boundPort) => {
+        if (error === null) resolve(boundPort);
+        else reject(new ListenFailedError({ address, reason: error.message }, { cause: error }));
+      });
+    });
+    if (this.#isClosed) server.forceShutdown();
+    this.#server = server;
+    return formatAddress({ host, port: bound });
+  }
+
+  connect(address: string): WireConnection {
+    const { scheduler, settings } = this.#options;
+    const { credentials, options } = this.#credentials.channel(address);
+    const client = new Client(targetOf(address), new MortalCredentials(credentials), {
+      ...this.#commonOptions(),
+      ...options,
+      "grpc.use_local_subchannel_pool": 1,
+      "grpc-node.flow_control_window": WINDOW_BYTES,
+      "grpc.enable_retries": 0,
+      "grpc.enable_http_proxy": 0,
+      "grpc.service_config_disable_resolution": 1,
+      "grpc.initial_reconnect_backoff_ms": settings.redialMinMs,
+      "grpc.max_reconnect_backoff_ms": settings.redialMaxMs,
+    });
+    const connection = new GrpcConnection({
+      client,
+      scheduler,
+      dialTimeoutMs: settings.dialTimeoutMs,
+      onClose: () => this.#connections.delete(connection),
+    });
+    this.#connections.add(connection);
+    return connection;
+  }
+
+  reload(): Promise<void> {
+    return this.#credentials.reload();
+  }
+
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#credentials.close();
+    for (const connection of this.#connections) connection.close();
+    // The library leaves connections half open when it shuts down, and who opened a stream on one hears nothing: each stream has to be broken.
+    for (const stream of this.#served) stream.cancel();
+    await new Promise<void>((resolve) => {
+      setImmediate(resolve);
+    });
+    this.#server?.forceShutdown();
+    // Sockets close one turn later.
+    await new Promise<void>((resolve) => {
+      setImmediate(resolve);
+    });
+  }
+
+  #commonOptions(): Record<string, number> {
+    const { frameBytesMax, keepaliveMs } = this.#options.settings;
+    return {
+      // This limit is on what is received. It does not follow `frameBytesMax`, because the other
+      // side may have larger limits.
+      "grpc.max_receive_message_length":
+        Math.max(frameBytesMax, LONE_FRAME_BYTES_MAX) + OPENING_OVERHEAD_BYTES,
+      "grpc.max_send_message_length": -1,
+      "grpc.keepalive_time_ms": keepaliveMs,
+      "grpc.keepalive_timeout_ms": Math.ceil(keepaliveMs / 2),
+      "grpc.enable_channelz": 0,
+    };
+  }
+}
+
+interface ConnectionParts {
+  readonly client: Client;
+  readonly scheduler: Scheduler;
+  readonly dialTimeoutMs: number;
+  readonly onClose: () => void;
+}
+
+/** A connection with a channel of its own. */
+class GrpcConnection implements WireConnection {
+  readonly #parts: ConnectionParts;
+  readonly #streams = new Set<ClientStream>();
+
+  constructor(parts: ConnectionParts) {
+    this.#parts = parts;
+  }
+
+  open(method: WireMethod, handler: WireHandler): WireStream {
+    const { client, scheduler, dialTimeoutMs } = this.#parts;
+    const { path, requestSerialize, responseDeserialize } = METHODS[method];
+    const call = client.makeBidiStreamRequest(path, requestSerialize, responseDeserialize);
+    const stream = new ClientStream(call, handler, () => {
+      scheduler.clearTimeout(timer);
+      this.#streams.delete(stream);
+    });
+    // A stream may be silent for long, a connection may not. So only connections are timed.
+    const timer: TimerHandle = scheduler.setTimeout(() => {
+      const state = client.getChannel().getConnectivityState(false);
+      if (state === connectivityState.READY) return;
+      const reason = `no connection within ${dialTimeoutMs} ms`;
+      const isNever = !stream.wasConnected;
+      stream.fail(isNever ? new NeverConnectedError(reason) : new Error("the connection was lost"));
+    }, dialTimeoutMs);
+    this.#streams.add(stream);
+    this.#watch(stream);
+    return stream;
+  }
+
+  /**
+   * Notes that the stream has a connection. A server that closes in good order takes no new
+   * streams, but answers those it has.
+   */
+  #watch(stream: ClientStream): void {
+    const channel = this.#parts.client.getChannel();
+    const state = channel.getConnectivityState(false);
+    if (state === connectivityState.READY) stream.wasConnected = true;
+    if (stream.wasConnected || state === connectivityState.SHUTDOWN) return;
+    channel.watchConnectivityState(state, Infinity, () => {
+      if (this.#streams.has(stream)) this.#watch(stream);
+    });
+  }
+
+  close(): void {
+    for (const stream of this.#streams) stream.fail(new Error("the connection was closed"));
+    this.#parts.client.close();
+    this.#parts.onClose();
+  }
+}
+
+/** The side of a stream that dialled. */
+class ClientStream implements WireStream {
+  readonly #call: ClientDuplexStream<Buffer, Buffer>;
+  readonly #handler: WireHandler;
+  readonly #onOver: () => void;
+  /** True once the stream had a connection. From then on its messages may have arrived. */
+  wasConnected = false;
+  #isOver = false;
+
+  constructor(call: ClientDuplexStream<Buffer, Buffer>, handler: WireHandler, onOver: () => void) {
+    this.#call = call;
+    this.#handler = handler;
+    this.#onOver = onOver;
+    call.on("data", (message: Buffer) => {
+      if (!this.#isOver) handler.onMessage(message);
+    });
+    call.on("error", () => {});
+    // Messages that came before the status are read in the same turn.
+    call.on("status", ({ code, details }) => {
+      setImmediate(() => this.#close(code === Status.OK ? null : errorOf(details)));
+    });
+  }
+
+  write(message: Uint8Array, sent?: () => void): void {
+    if (this.#isOver) return;
+    this.#call.write(bufferOf(message), (error?: Error | null) => {
+      if (!this.#isOver && (error === undefined || error === null)) sent?.();
+    });
+  }
+
+  end(): void {
+    if (!this.#isOver) this.#call.end();
+  }
+
+  cancel(): void {
+    if (this.#isOver) return;
+    this.#over();
+    this.#call.cancel();
+  }
+
+  /** Breaks the stream. The handler is told one turn later. */
+  fail(error: Error): void {
+    if (this.#isOver) return;
+    this.#call.cancel();
+    setImmediate(() => this.#close(error));
+  }
+
+  #close(error: Error | null): void {
+    if (this.#isOver) return;
+    this.#over();
+    this.#handler.onClose(error);
+  }
+
+  #over(): void {
+    this.#isOver = true;
+    this.#onOver();
+  }
+}
+
+/** Serves the accepting side of a stream. */
+function serve(
+  call: ServerDuplexStream<Buffer, Buffer>,
+  accept: (stream: WireStream) => WireHandler,
+): void {
+  let isOver = false;
+  /** It hears nothing more: it has cancelled the stream, or was told its end. */
+  let isDeaf = false;
+  const stream: WireStream = {
+    write: (message, sent) => {
+      if (isOver) return;
+      call.write(bufferOf(message), (error?: Error | null) => {
+        if (!isOver && (error === undefined || error === null)) sent?.();
+      });
+    },
+    end: () => {
+      if (isOver) return;
+      isOver = true;
+      call.end();
+    },
+    cancel: () => {
+      if (isOver) return;
+      isOver = true;
+      isDeaf = true;
+      call.emit("error", Object.assign(new Error("cancelled"), { code: Status.ABORTED }));
+    },
+  };
+  const handler = accept(stream);
+  const close = (error: Error): void => {
+    if (isDeaf) return;
+    isOver = true;
+    isDeaf = true;
+    handler.onClose(error);
+  };
+  call.on("data", (message: Buffer) => {
+    if (!isOver) handler.onMessage(message);
+  });
+  call.on("end", () => {
+    if (!isOver) handler.onEnd?.();
+  });
+  call.on("error", (error) => {
+    if (!isOver) close(error);
+  });
+  // This comes also after this side has ended the stream: a handler may still have to hear that its
+  // caller is gone.
+  call.on("cancelled", () => close(new Error("the stream broke")));
+}
+
+function methodOf(method: WireMethod): MethodDefinition<Buffer, Buffer> {
+  const same = (message: Buffer): Buffer => message;
+  return {
+    path: `/${SERVICE}/${method}`,
+    requestStream: true,
+    responseStream: true,
+    requestSerialize: same,
+    requestDeserialize: same,
+    responseSerialize: same,
+    responseDeserialize: same,
+  };
+}
+
+/**
+ * Returns the error for a broken stream. The library says only in words that there never was a
+ * connection. If the words change, callers are told that the call may have arrived, which is the
+ * safe side.
+ */
+function errorOf(details: string): Error {
+  const isNever = /^(No connection established|Name resolution failed)/.test(details);
+  return isNever ? new NeverConnectedError(reasonOf(details)) : new Error(details);
+}
+
+/** What the library has heard last, without what it says around it. */
+function reasonOf(details: string): string {
+  const [, last = details] =
+    /Last error: (?:Error: )?(.*?)\s*(?:\([-\d:.TZ]+\))?\. Resolution note:/s.exec(details) ?? [];
+  return last === "Failed to connect"
+    ? "it closes the connection: only one side has TLS, or it does not accept the certificate from here"
+    : last;
+}
+
+function bufferOf(message: Uint8Array): Buffer {
+  if (Buffer.isBuffer(message)) return message;
+  return Buffer.from(message.buffer, message.byteOffset, message.byteLength);
 }

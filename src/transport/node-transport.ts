@@ -8,17 +8,16 @@
 import { InvalidArgumentError, PeerUnreachableError, RuntimeClosedError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { invariant } from "../util/assert.ts";
-import { SeededIds } from "../util/ids.ts";
+import { SeededIds, secureIds } from "../util/ids.ts";
 import { type Logger, silentLogger } from "../util/logger.ts";
-import type { Random } from "../util/random.ts";
-import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
+import { type Random, SeededRandom } from "../util/random.ts";
+import { type Scheduler, systemScheduler, type TimerHandle } from "../util/scheduler.ts";
 import { Acceptor, type Opener } from "./acceptor.ts";
 import { parseAddress } from "./address.ts";
-import { CallClient, type CallDestination } from "./call-client.ts";
-import { CallServer } from "./call-server.ts";
+import { lifeOf } from "./boot-id.ts";
+import { CallClient, type CallDestination, CallServer } from "./calls.ts";
 import { TransportCommon } from "./common.ts";
 import { CallerMismatchError, LocalIdentity } from "./identity.ts";
-import { lifeOf } from "./life.ts";
 import { checkSettings, type TransportLimits, type TransportTiming } from "./options.ts";
 import { PeerReceiver } from "./peer-receiver.ts";
 import { PeerSender } from "./peer-sender.ts";
@@ -339,4 +338,38 @@ function checkPeers(peers: readonly Peer[], ownId: string): Map<string, Peer> {
     named.set(peer.nodeId, peer);
   }
   return named;
+}
+
+// openWireTransport() makes the transport of a node over any wire: gRPC, or a network of the user's own.
+
+/** What a transport over a wire is made of. */
+interface WireTransportOptions {
+  readonly nodeId: string;
+  readonly wire: Wire;
+  readonly settings?: (TransportLimits & TransportTiming) | undefined;
+  readonly logger?: Logger | undefined;
+  /** @defaultValue the clocks of this process */
+  readonly scheduler?: Scheduler | undefined;
+  /** Dice for the jitter of redials. @defaultValue seeded by the clock */
+  readonly random?: Random | undefined;
+}
+
+/** Makes a transport. It listens only after `listen`. @throws {InvalidArgumentError} when a setting is out of range. */
+export function openWireTransport(options: WireTransportOptions): Transport {
+  const { nodeId, wire, logger = silentLogger, scheduler = systemScheduler } = options;
+  const settings = checkSettings(options.settings);
+  const random = options.random ?? new SeededRandom(seedOf(nodeId, scheduler));
+  const life = secureIds.id16();
+  return new NodeTransport({ nodeId, wire, scheduler, random, life, logger, settings });
+}
+
+/**
+ * Returns a seed that differs between nodes and between their lives, so that nodes do not redial in
+ * step.
+ */
+function seedOf(nodeId: string, scheduler: Scheduler): number {
+  let seed = Math.floor(scheduler.wallMs() + scheduler.now() * 1000) >>> 0;
+  for (const character of nodeId)
+    seed = (Math.imul(seed, 31) + (character.codePointAt(0) ?? 0)) >>> 0;
+  return seed;
 }

@@ -8,10 +8,10 @@
 import { malformed } from "../model/wire.ts";
 import { invariant } from "../util/assert.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
+import { isOtherLife, UNKNOWN_LIFE } from "./boot-id.ts";
 import type { TransportCommon } from "./common.ts";
 import { decodeFrame, decodeRoute, encodeRoute, hasRoute } from "./frame-codec.ts";
 import { answererDifference, nameDifference } from "./identity.ts";
-import { isOtherLife, UNKNOWN_LIFE } from "./life.ts";
 import { decodeAnswer, encodeOpening, NO_NAME } from "./records.ts";
 import type { GroupMessage, NodeName, Peer } from "./transport.ts";
 import type { WireConnection } from "./wire.ts";

@@ -8,7 +8,7 @@
 import { raftwork } from "../gen/raftwork.js";
 import { nameProblem } from "../model/names.ts";
 import { bytes, decodeWith, malformed, text, uint32, uint64 } from "../model/wire.ts";
-import { lifeFromWire, lifeToWire, UNKNOWN_LIFE } from "./life.ts";
+import { lifeFromWire, lifeToWire, UNKNOWN_LIFE } from "./boot-id.ts";
 import type { NodeName } from "./transport.ts";
 
 /** First word of an Answer. The position in {@link ANSWER_STATUSES} is its number on the wire. */

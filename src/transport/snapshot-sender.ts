@@ -11,8 +11,8 @@ import { FrameTooLargeError, RuntimeClosedError, SnapshotTransferError } from ".
 import { SeededIds } from "../util/ids.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
 import type { Opener } from "./acceptor.ts";
+import { isOtherLife, UNKNOWN_LIFE } from "./boot-id.ts";
 import type { TransportCommon } from "./common.ts";
-import { isOtherLife, UNKNOWN_LIFE } from "./life.ts";
 import {
   decodeProgress,
   encodeAnswer,

@@ -16,8 +16,7 @@
  * {@link POLL_MS_MAX}, and then for `lingerMs`.
  */
 import { availableParallelism } from "node:os";
-import { Contention } from "./contention.ts";
-import { openRunQueue, type RunQueue } from "./run-queue.ts";
+import { Contention, openRunQueue, type RunQueue } from "./contention.ts";
 import { type Scheduler, systemScheduler } from "./scheduler.ts";
 
 /**

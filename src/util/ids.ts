@@ -3,8 +3,8 @@
  * ids again.
  */
 
+import { randomFillSync } from "node:crypto";
 import type { Random } from "./random.ts";
-import { randomId } from "./random-ids.ts";
 import { systemScheduler } from "./scheduler.ts";
 
 /** A source of ids. */
@@ -97,4 +97,27 @@ function uuidOf(bytes: Uint8Array, version: number): string {
   const hex = Buffer.from(bytes.buffer, bytes.byteOffset, 16).toString("hex");
   const part = (from: number, to: number): string => hex.slice(from, to);
   return `${part(0, 8)}-${part(8, 12)}-${part(12, 16)}-${part(16, 20)}-${part(20, 32)}`;
+}
+
+// Random ids from the system's generator. Bytes are drawn many at a time, because a call to the
+// generator costs more than the bytes.
+
+const POOL_BYTES = 4096;
+const pool: Buffer = Buffer.allocUnsafe(POOL_BYTES);
+let used: number = POOL_BYTES;
+
+/**
+ * Returns `count` random bytes in an array of their own, 4,096 at most. They are fit for ids that
+ * nobody may guess.
+ */
+export function randomId(count: number): Uint8Array {
+  if (used + count > POOL_BYTES) {
+    randomFillSync(pool);
+    used = 0;
+  }
+  const id = new Uint8Array(pool.subarray(used, used + count));
+  // The pool forgets the bytes that it gave out.
+  pool.fill(0, used, used + count);
+  used += count;
+  return id;
 }

@@ -11,6 +11,16 @@ import type { RunName } from "../model/state-keys.ts";
 import type { StepReports } from "../model/step-messages.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
+import { AppliedEffects } from "./cache/applied-effects.ts";
+import { ResidentRuns, RunSlots } from "./cache/cached-runs.ts";
+import type { EngineListener, EngineOptions, EngineSettings } from "./cache/engine-options.ts";
+import { isParked } from "./cache/eviction.ts";
+import { type Asked, askRun, RunInsight } from "./cache/run-status.ts";
+import { Driver } from "./dispatch/dispatcher.ts";
+import type { RunSlot } from "./dispatch/run-slot.ts";
+import type { StepSurroundings } from "./dispatch/step-link.ts";
+import { StepTurn } from "./dispatch/step-turn.ts";
+import type { PlaceSettings } from "./dispatch/workers.ts";
 import {
   type ExecutorHost,
   RunExecutor,
@@ -21,25 +31,13 @@ import { watchRejections } from "./execution/rejection-watch.ts";
 import type { RunGuard } from "./execution/run-guard.ts";
 import { TurnQueue } from "./execution/turn-queue.ts";
 import type { DeterminismMismatch } from "./execution/verification.ts";
-import { Driver } from "./leading/driver.ts";
-import type { RunSlot } from "./leading/run-slot.ts";
-import type { StepSurroundings } from "./leading/step-link.ts";
-import type { PlaceSettings } from "./leading/step-places.ts";
-import { StepTurn } from "./leading/step-turn.ts";
-import { AppliedEffects } from "./residence/applied-effects.ts";
-import { type Asked, askRun } from "./residence/asked-run.ts";
-import type { EngineListener, EngineOptions, EngineSettings } from "./residence/engine-options.ts";
-import { isParked } from "./residence/residency.ts";
-import { ResidentRuns } from "./residence/resident-runs.ts";
-import { RunInsight } from "./residence/run-insight.ts";
-import { RunSlots } from "./residence/run-slots.ts";
-import { AssignedSteps } from "./steps/assigned-steps.ts";
+import { AssignedSteps } from "./worker/assigned-steps.ts";
 
 export type {
   EngineListener,
   EngineOptions,
   EngineSettings,
-} from "./residence/engine-options.ts";
+} from "./cache/engine-options.ts";
 
 /** The runs of one group on this node. */
 export class WorkflowEngine implements ExecutorHost {

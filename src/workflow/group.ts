@@ -2,18 +2,18 @@
  * WorkflowGroup puts together what runs the workflows of one group on one node: state machine, overlay, engine and
  * calls, on the group's log.
  */
-
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { RunSummary } from "../api/description.ts";
 import type { InnerClient } from "../api/start-request.ts";
+import { RuntimeClosedError } from "../errors/index.ts";
 import type { WorkflowInUse } from "../machine/active-runs.ts";
 import type { MemberResult, RunEndedEffect } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
 import { encodeCommand, type MemberChange } from "../model/command.ts";
 import type { CommandLevels } from "../model/command-levels.ts";
 import type { Retention } from "../model/limits.ts";
-import type { Members } from "../model/members.ts";
-import type { Published } from "../model/published.ts";
+import { levelOfAll, type Members } from "../model/members.ts";
+import { isPublished, type Published } from "../model/published.ts";
 import type { ReplicatedLog } from "../model/replicated-log.ts";
 import { decodeStepReports } from "../model/step-messages.ts";
 import { Overlay } from "../storage/group/overlay.ts";
@@ -22,29 +22,26 @@ import type { IdSource } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
+import type { EngineListener } from "./cache/engine-options.ts";
+import { loadState, StateHost, type StateListener } from "./cache/state-host.ts";
 import { GroupCalls } from "./calls/calls.ts";
 import type { Forwarded, LeaderLink } from "./calls/leader-link.ts";
 import { MissedEnds } from "./calls/missed-ends.ts";
 import { RunReader } from "./calls/run-reader.ts";
-import { RunWatchers } from "./calls/run-watchers.ts";
-import { type EngineListener, type EngineSettings, WorkflowEngine } from "./engine.ts";
+import { RunWatchers } from "./calls/run-waits.ts";
+import { Chores } from "./dispatch/background-jobs.ts";
+import type { ActiveRunSource } from "./dispatch/dispatcher.ts";
+import { type ProposalOwner, Proposals } from "./dispatch/proposals.ts";
+import {
+  linkWithItself,
+  type StepDoor,
+  type StepLink,
+  type StepSurroundings,
+} from "./dispatch/step-link.ts";
+import { type EngineSettings, WorkflowEngine } from "./engine.ts";
 import { GroupTimes } from "./execution/group-times.ts";
 import type { Registry } from "./execution/registry.ts";
 import { noGuard, type RunGuard } from "./execution/run-guard.ts";
-import {
-  activeRunsOf,
-  type HeardInside,
-  heardInside,
-  isRegistered,
-  makeProposals,
-  noClient,
-  stepSurroundings,
-} from "./group-parts.ts";
-import { Chores } from "./leading/chores.ts";
-import type { ProposalOwner, Proposals } from "./leading/proposals.ts";
-import type { StepDoor, StepLink } from "./leading/step-link.ts";
-import { StateHost, type StateListener } from "./residence/state-host.ts";
-import { loadState } from "./residence/state-loader.ts";
 
 /** What a group tells of. Called after the state is true; must not throw. */
 export interface GroupListener
@@ -61,7 +58,7 @@ export interface GroupListener
 }
 
 /** What a group stands on. */
-export interface WorkflowGroupOptions {
+interface WorkflowGroupOptions {
   readonly log: ReplicatedLog;
   /** What is registered before `open` is called runs from the first entry on. */
   readonly registry: Registry;
@@ -425,6 +422,84 @@ function stateListener(
         calls.waits.forgotten(run);
       });
       calls.stateLoaded();
+    },
+  };
+}
+
+// Parts of a group that are made of its options.
+
+/** Whether this node or another member has this version of a workflow. */
+function isRegistered(
+  { registry }: WorkflowGroupOptions,
+  machine: Machine,
+  [name, version]: readonly [name: string, version: number],
+): boolean {
+  if (registry.get(name, version) !== undefined) return true;
+  return machine.members().members.some(({ nodeId }) => {
+    return isPublished(machine.published(nodeId)?.workflows ?? [], { name, version });
+  });
+}
+
+/** The active runs of the state as it is now, whatever machine has it. */
+function activeRunsOf(host: () => StateHost): ActiveRunSource {
+  return {
+    activeRun: (workflowId) => host().machine.activeRun(workflowId),
+    activeRuns: () => host().machine.activeRuns(),
+  };
+}
+
+/** What steps on other nodes need; undefined when there are none. */
+function stepSurroundings(
+  { stepLink, ids }: WorkflowGroupOptions,
+  { host, door }: { readonly host: () => StateHost; readonly door: () => StepDoor },
+): StepSurroundings | undefined {
+  if (stepLink === null || stepLink === undefined) return undefined;
+  const isItself = (replicaId: number): boolean =>
+    host().term !== null && host().leaderReplicaId === replicaId;
+  return {
+    link: linkWithItself(stepLink, isItself, door),
+    life: ids.id16(),
+    members: () => host().machine.members(),
+    replicaId: () => host().leaderReplicaId,
+    appliedIndex: () => host().appliedIndex,
+    appliedThrough: (index) => host().appliedThrough(index),
+  };
+}
+
+/** The proposals of a group, at the level that its members have. */
+function makeProposals(
+  options: WorkflowGroupOptions,
+  { machine, times }: { readonly machine: Machine; readonly times: GroupTimes },
+): Proposals {
+  const { log, scheduler, commandLevels: levels, link = null } = options;
+  const proposals = new Proposals({ log, scheduler, levels, times });
+  const { members } = machine.members();
+  // Until somebody says more. A node that is alone has nobody to ask.
+  if (link !== null && members.length > 0) proposals.knownToAll(levelOfAll(members));
+  return proposals;
+}
+
+/** Of a group that nobody has given a client for its steps. */
+function noClient(): never {
+  throw new RuntimeClosedError();
+}
+
+/** What nobody outside of the group cares for. */
+type HeardInside = Pick<EngineListener, "outboxGrew" | "queueChanged" | "streamsGrew">;
+
+/** Tells the parts of a group that do. */
+function heardInside(
+  parts: () => { readonly chores: Chores; readonly calls: Pick<GroupCalls, "streams"> },
+): HeardInside {
+  return {
+    outboxGrew: () => {
+      parts().chores.lookAtOutbox();
+    },
+    queueChanged: (name) => {
+      parts().chores.starts.queueChanged(name);
+    },
+    streamsGrew: (run, names) => {
+      parts().calls.streams.grew(run, names);
     },
   };
 }

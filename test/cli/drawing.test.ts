@@ -1,6 +1,6 @@
 // Goal: a run's timeline is readable in a terminal of any width. Method: a history with times of its own, drawn as the command does.
 import { expect, test } from "vitest";
-import { timelineLines } from "../../src/cli/drawing.ts";
+import { timelineLines } from "../../src/cli/describe.ts";
 import { Screen } from "../../src/cli/screen.ts";
 import type { ShownEvent } from "../../src/view/shown-event.ts";
 import { timelineOf } from "../../src/view/timeline.ts";

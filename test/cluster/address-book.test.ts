@@ -1,6 +1,6 @@
 /** Goal: what is believed of where a node is. Method: the book by itself. */
 import { expect, test } from "vitest";
-import { AddressBook } from "../../src/cluster/address-book.ts";
+import { AddressBook } from "../../src/cluster/gossip.ts";
 
 test("nobody is believed to be at all interfaces, whoever says it: everybody would find himself there", () => {
   const book = new AddressBook(() => 1000);

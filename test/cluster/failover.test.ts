@@ -3,7 +3,7 @@
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { Failover } from "../../src/cluster/failover.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { TestCluster } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
 

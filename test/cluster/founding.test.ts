@@ -1,10 +1,10 @@
 // Goal: nodes that find each other while they start found one cluster, whatever each of them sees first. Method: whole nodes on
 // virtual time; each hears of the others one after the other, in an order and at moments that the seed says.
 import { afterEach, expect, test } from "vitest";
+import { WORD_MS, Word } from "../../src/cluster/bootstrap.ts";
 import { KnownCandidates } from "../../src/cluster/discovery/discoveries.ts";
-import { WORD_MS, Word } from "../../src/cluster/word.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { TestCluster } from "../support/cluster.ts";
 import { slowTest, some } from "../support/suite.ts";
 

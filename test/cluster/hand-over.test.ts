@@ -1,6 +1,6 @@
 // Goal: who may lead in a leader's place. Method: what a leader knows, wrong in one way each.
 import { describe, expect, test } from "vitest";
-import { canLead, successorOf } from "../../src/cluster/hand-over.ts";
+import { canLead, successorOf } from "../../src/cluster/transfer.ts";
 import type { ProgressStatus, Status } from "../../src/raft/status.ts";
 import { EMPTY_CONF_STATE } from "../../src/raft/types.ts";
 import { leaderStatus, progressOf } from "./leader-status.ts";

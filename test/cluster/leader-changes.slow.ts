@@ -3,14 +3,14 @@
 import { queryObjects } from "node:v8";
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { MemoryEnd } from "../../src/transport/memory-wire.ts";
+import { MemoryEnd } from "../../src/testing/memory-network.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { ProposedCall } from "../../src/workflow/calls/proposed-call.ts";
+import { RunSlot } from "../../src/workflow/dispatch/run-slot.ts";
+import { StepRun } from "../../src/workflow/dispatch/step-run.ts";
+import { StepDrive } from "../../src/workflow/dispatch/step-task.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
-import { RunSlot } from "../../src/workflow/leading/run-slot.ts";
-import { StepDrive } from "../../src/workflow/leading/step-drive.ts";
-import { StepRun } from "../../src/workflow/leading/step-run.ts";
 import { TestCluster } from "../support/cluster.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
 

@@ -1,10 +1,9 @@
 // Goal: a second living node does not take the place of the one that has its id, and a node that lost its disk does take that of its former
 // life. Method: what a leader answers, with a clock and connections of the test's own.
 import { beforeEach, expect, test } from "vitest";
-import { takeJoin } from "../../src/cluster/joining.ts";
 import type { MemberGroup } from "../../src/cluster/membership.ts";
 import type { JoinAnswer } from "../../src/cluster/messages.ts";
-import { Namesakes } from "../../src/cluster/namesakes.ts";
+import { Namesakes, takeJoin } from "../../src/cluster/request-handlers.ts";
 import type { Member } from "../../src/model/members.ts";
 
 const CEDAR: Member = {

@@ -6,7 +6,7 @@ import {
   SAID_AHEAD_MAX_MS,
   SAID_AT_MAX,
   STRANGERS_MAX,
-} from "../../src/cluster/address-book.ts";
+} from "../../src/cluster/gossip.ts";
 import {
   decodeHelloAnswer,
   encodeHello,

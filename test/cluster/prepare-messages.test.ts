@@ -1,6 +1,6 @@
 // What a schema says of an input comes back from the node that has it, whatever the words.
 import { expect, test } from "vitest";
-import { decodePrepareAnswer, encodePrepareAnswer } from "../../src/cluster/prepare-messages.ts";
+import { decodePrepareAnswer, encodePrepareAnswer } from "../../src/cluster/remote-definitions.ts";
 
 test("issues with half a character in key or words are still issues", () => {
   const issues = [{ message: "got \ud83d", path: "a.\udc00" }];

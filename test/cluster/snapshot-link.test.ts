@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { receiveSnapshot, sendSnapshotTo } from "../../src/cluster/snapshot-link.ts";
 import { type Message, makeMessage } from "../../src/raft/types.ts";
-import type { ChunkSource } from "../../src/replica/snapshot-receiver.ts";
+import type { ChunkSource } from "../../src/replica/snapshots.ts";
 import type { OutgoingSnapshot as Carried } from "../../src/transport/transport.ts";
 
 const CHUNKS = [1, 63, 64, 200, 65].map((length, at) => new Uint8Array(length).fill(at + 1));

@@ -4,7 +4,7 @@
  */
 import { afterEach, expect, test, vi } from "vitest";
 import { decodeStepAssignments } from "../../src/model/step-messages.ts";
-import { AssignedSteps } from "../../src/workflow/steps/assigned-steps.ts";
+import { AssignedSteps } from "../../src/workflow/worker/assigned-steps.ts";
 import { StepsWorld } from "./steps-world.ts";
 
 /** For so long a node may count on a leader that it does not hear. */

@@ -20,7 +20,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   TlsOptions: "src/transport/tls.ts",
   RetryPolicy: "src/model/retry-policy.ts",
   RetentionOptions: "src/runtime/options.ts",
-  DebounceOptions: "src/api/start-place.ts",
+  DebounceOptions: "src/api/start-request.ts",
 };
 
 /** Types that say little to a reader. */

@@ -8,7 +8,7 @@ import {
   StorageCorruptedError,
   UnknownCommandError,
 } from "../../src/errors/index.ts";
-import { encodeHistoryRecord } from "../../src/model/history-record.ts";
+import { encodeHistoryRecord } from "../../src/model/run-record.ts";
 import { CheckedStore } from "../../src/storage/table/checked-store.ts";
 import { TestCluster } from "../support/cluster.ts";
 

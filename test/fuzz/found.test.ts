@@ -9,11 +9,11 @@ import {
 import { defineGraph } from "../../src/graph/define-graph.ts";
 import { RETENTION } from "../../src/model/limits.ts";
 import { decodePayload } from "../../src/model/payload-codec.ts";
-import { openRuntime } from "../../src/runtime/hand-made.ts";
 import { checkExecution, checkOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { CheckedStore } from "../../src/storage/table/checked-store.ts";
+import { openRuntime } from "../../src/testing/custom-runtime.ts";
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
 import { secureIds } from "../../src/util/ids.ts";
 import { silentLogger } from "../../src/util/logger.ts";

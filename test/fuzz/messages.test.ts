@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { encodeGroupCall, encodePublish, METHODS } from "../../src/cluster/messages.ts";
-import { encodePrepare } from "../../src/cluster/prepare-messages.ts";
+import { encodePrepare } from "../../src/cluster/remote-definitions.ts";
 import { MalformedBytesError, RaftworkError } from "../../src/errors/index.ts";
 import { type Command, encodeCommand } from "../../src/model/command.ts";
 import { encodePayload } from "../../src/model/payload-codec.ts";

@@ -2,7 +2,7 @@
 import { crc32 } from "node:zlib";
 import * as fc from "fast-check";
 import * as messages from "../../src/cluster/messages.ts";
-import * as prepare from "../../src/cluster/prepare-messages.ts";
+import * as prepare from "../../src/cluster/remote-definitions.ts";
 import { MalformedBytesError } from "../../src/errors/index.ts";
 import { batchMachineTime, decodeBatch, encodeBatch } from "../../src/model/batch.ts";
 import { decodeCommand, encodeCommand } from "../../src/model/command.ts";
@@ -18,7 +18,7 @@ import {
   decodeSnapshotHeader,
   encodeChunk,
   encodeSnapshotHeader,
-} from "../../src/storage/group/snapshot-chunk.ts";
+} from "../../src/storage/group/snapshot.ts";
 import {
   type FoundAppend,
   hasLaterFrame,

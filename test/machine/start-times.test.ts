@@ -1,7 +1,7 @@
 /** Goal: a rate is kept to the millisecond. Method: a list of all starts is the oracle. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { StartTimes } from "../../src/machine/start-times.ts";
+import { StartTimes } from "../../src/machine/queues.ts";
 
 test("says how many may begin, and when the next one may, as a list of all starts does (SEED=91)", () => {
   const steps = fc.array(fc.record({ after: fc.nat({ max: 9 }), count: fc.nat({ max: 3 }) }), {

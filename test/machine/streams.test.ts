@@ -3,8 +3,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StreamWrite } from "../../src/model/command.ts";
-import { decodeStream, decodeStreamRow } from "../../src/model/stream-codec.ts";
-import { streamKey, streamRowKey } from "../../src/model/stream-keys.ts";
+import {
+  decodeStream,
+  decodeStreamRow,
+  streamKey,
+  streamRowKey,
+} from "../../src/model/stream-commands.ts";
 import { cases } from "../support/suite.ts";
 import {
   attemptFailed,

@@ -8,16 +8,14 @@ import {
   attributeProblem,
   decodeAttributes,
   encodeAttributes,
-  searchableOf,
-} from "../../src/model/attribute.ts";
-import {
   keysOfAttribute,
   parseAttributeKey,
   runsBetween,
   runsWithAttribute,
   runsWithValue,
   type SingleValue,
-} from "../../src/model/attribute-keys.ts";
+  searchableOf,
+} from "../../src/model/attribute.ts";
 import type { KeyRange } from "../../src/model/state-reader.ts";
 import { cases } from "../support/suite.ts";
 import { attribute } from "./support/commands.ts";

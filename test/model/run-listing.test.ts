@@ -3,12 +3,17 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { InvalidArgumentError } from "../../src/errors/index.ts";
 import type { Attribute } from "../../src/model/attribute.ts";
-import { keysOfAttribute } from "../../src/model/attribute-keys.ts";
+import { keysOfAttribute } from "../../src/model/attribute.ts";
 import type { RunStatusWord } from "../../src/model/history-event.ts";
 import { orderedNumber } from "../../src/model/key-parts.ts";
 import { LIST_EXAMINED_MAX } from "../../src/model/limits.ts";
-import { decodeCursor, encodeCursor } from "../../src/model/run-cursor.ts";
-import { listRuns, type RunQuery, searchRuns } from "../../src/model/run-listing.ts";
+import {
+  decodeCursor,
+  encodeCursor,
+  listRuns,
+  type RunQuery,
+  searchRuns,
+} from "../../src/model/run-listing.ts";
 import type { AttributeCondition, ListedRun } from "../../src/model/run-query.ts";
 import { encodeRunRecord } from "../../src/model/run-record.ts";
 import { type RunName, runKey, statusKey } from "../../src/model/state-keys.ts";

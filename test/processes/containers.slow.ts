@@ -11,7 +11,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { checkCluster } from "../../src/runtime/host/cluster-options.ts";
-import { HostLookups } from "../../src/transport/host-lookups.ts";
+import { HostLookups } from "../../src/transport/grpc-resolver.ts";
 import { openNetwork } from "../support/namespaces.ts";
 
 let directory = "";

@@ -47,7 +47,7 @@ async function openAsUsersDo(options) {
 
 /** Reaches inside. @param {import("../../dist/index.js").RuntimeOptions} options @param {number} trailingEntries */
 async function openTrimmed(options, trailingEntries) {
-  const { openNode } = await import("../../dist/runtime/hand-made.js");
+  const { openNode } = await import("../../dist/testing/custom-runtime.js");
   const { openNodeParts } = await import("../../dist/runtime/node-parts.js");
   const { checkOptions } = await import("../../dist/runtime/options.js");
   const { secureIds } = await import("../../dist/util/ids.js");

@@ -5,8 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { encodeConfChange } from "../../src/raft/conf-change.ts";
 import type { Peer } from "../../src/raft/peer.ts";
-import { RawNode } from "../../src/raft/raw-node.ts";
-import { startPeer } from "../../src/raft/start-peer.ts";
+import { RawNode, startPeer } from "../../src/raft/raw-node.ts";
 import {
   ENTRY_CONF_CHANGE,
   ENTRY_TYPES,

@@ -11,7 +11,7 @@ import {
   majorityOf,
   voteOutcome,
 } from "../../src/raft/quorum.ts";
-import { ReadQueue } from "../../src/raft/read-queue.ts";
+import { ReadQueue } from "../../src/raft/reads.ts";
 import { makeMessage } from "../../src/raft/types.ts";
 import { naiveCommittedIndex } from "./transcript/quorum.ts";
 

@@ -3,8 +3,8 @@
 // kept, durable but nobody told; the same for the witness), and then once for each of them, dying there.
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
 import { some } from "../support/suite.ts";
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { type Message, type MessageInit, makeMessage } from "../../src/raft/types.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
 import { PausableScheduler } from "../support/pausable-scheduler.ts";
 

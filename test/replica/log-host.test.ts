@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { BATCH_OVERHEAD_BYTES } from "../../src/model/batch.ts";
 import { type DiskFaults, MemoryDisk } from "../../src/storage/memory-disk.ts";
 import type { StorageBackend, WriteBatch } from "../../src/storage/table/key-value-store.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import {
   finish,
   GROUP,

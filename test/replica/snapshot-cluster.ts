@@ -1,8 +1,8 @@
 // Log hosts on disks in memory with a network that carries snapshots, for the tests of those.
 import { expect } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { LogNetwork } from "../support/log-network.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
 

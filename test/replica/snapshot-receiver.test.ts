@@ -1,8 +1,8 @@
 // The receiver of snapshots alone: whatever comes between two of its turns.
 import { expect, test } from "vitest";
 import type { Message } from "../../src/raft/types.ts";
-import { SnapshotReceiver } from "../../src/replica/snapshot-receiver.ts";
-import { encodeChunk, encodeSnapshotHeader } from "../../src/storage/group/snapshot-chunk.ts";
+import { SnapshotReceiver } from "../../src/replica/snapshots.ts";
+import { encodeChunk, encodeSnapshotHeader } from "../../src/storage/group/snapshot.ts";
 import { StateRanges } from "../../src/storage/group/state-ranges.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
 import type { KeyValueStore } from "../../src/storage/table/key-value-store.ts";

@@ -3,10 +3,10 @@
 import { describe, expect, test } from "vitest";
 import { encodeConfChange } from "../../src/raft/conf-change.ts";
 import { type Entry, type Message, makeMessage } from "../../src/raft/types.ts";
-import type { ChunkSource } from "../../src/replica/snapshot-receiver.ts";
-import { encodeChunk, encodeSnapshotHeader } from "../../src/storage/group/snapshot-chunk.ts";
+import type { ChunkSource } from "../../src/replica/snapshots.ts";
+import { encodeChunk, encodeSnapshotHeader } from "../../src/storage/group/snapshot.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
 
 const CONF = {

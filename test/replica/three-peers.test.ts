@@ -3,8 +3,8 @@
 import { describe, expect, test } from "vitest";
 import type { Message } from "../../src/raft/types.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
 
 class Cluster {

@@ -1,7 +1,7 @@
 // EventHub: what is held reaches those who come to listen in the meantime.
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
-import { EventHub } from "../../src/runtime/event-hub.ts";
+import { EventHub } from "../../src/runtime/node-events.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 
 interface Events {

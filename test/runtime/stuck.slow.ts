@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "../../src/index.ts";
-import { LifeBook } from "../../src/runtime/watch/life-book.ts";
+import { LifeBook } from "../../src/runtime/watch/crash-loop-guard.ts";
 import { TurnWatch } from "../../src/runtime/watch/turn-watch.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";

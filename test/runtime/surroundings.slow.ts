@@ -13,8 +13,8 @@ import type { Readable } from "node:stream";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { PatientLines } from "../../src/runtime/host/standard-error.ts";
-import { threadEnvironment } from "../../src/runtime/thread/environment.ts";
+import { PatientLines } from "../../src/runtime/host/logging.ts";
+import { threadEnvironment } from "../../src/runtime/thread/host-thread.ts";
 import { asFirstProcess } from "../support/namespaces.ts";
 
 const CHILD = fileURLToPath(new URL("./surroundings-child.mjs", import.meta.url));

@@ -11,8 +11,8 @@ import type { AppliedPosition, LogEvent, Proposal } from "../../src/model/replic
 import { checkLimits } from "../../src/replica/options.ts";
 import { NodeHost } from "../../src/runtime/host/node-host.ts";
 import { ThreadCells } from "../../src/runtime/thread/cells.ts";
+import { ThreadLine } from "../../src/runtime/thread/channel.ts";
 import { ThreadGroup } from "../../src/runtime/thread/group.ts";
-import { ThreadLine } from "../../src/runtime/thread/line.ts";
 import { ThreadLog } from "../../src/runtime/thread/log.ts";
 import { ThreadLogger, writeLine } from "../../src/runtime/thread/logger.ts";
 import {
@@ -26,7 +26,7 @@ import {
 } from "../../src/runtime/thread/records.ts";
 import { ThreadServer } from "../../src/runtime/thread/server.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { MemoryNetwork } from "../../src/transport/memory-network.ts";
+import { MemoryNetwork } from "../../src/testing/memory-network.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { LoopScheduler } from "../support/loop-scheduler.ts";

@@ -3,14 +3,14 @@
 import { type AnyWorkflow } from "../../src/api/definition.ts";
 import { RETENTION, type Retention } from "../../src/model/limits.ts";
 import type { ReplicaLimits } from "../../src/replica/options.ts";
-import { openRuntime } from "../../src/runtime/hand-made.ts";
 import { checkExecution, type RuntimeOptions } from "../../src/runtime/options.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
+import { openRuntime } from "../../src/testing/custom-runtime.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type IdSource, SeededIds } from "../../src/util/ids.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 
 export interface World {
   readonly scheduler: VirtualScheduler;

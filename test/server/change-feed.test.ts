@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ChangeFeed } from "../../src/server/changes.ts";
 import type { ServedNode } from "../../src/server/served-node.ts";
-import type { RunWatcher } from "../../src/workflow/calls/run-watchers.ts";
+import type { RunWatcher } from "../../src/workflow/calls/run-waits.ts";
 
 beforeEach(() => {
   vi.useFakeTimers({ toFake: ["Date", "setInterval", "clearInterval"] });

@@ -6,8 +6,7 @@ import { defineWorkflow } from "raftwork";
 import { serve } from "raftwork/server";
 import { expect, test, vi } from "vitest";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
-import { nodeMetrics } from "../../src/server/node-metrics.ts";
-import { RunCounts } from "../../src/server/run-counts.ts";
+import { nodeMetrics, RunCounts } from "../../src/server/metrics.ts";
 import { TestCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
 

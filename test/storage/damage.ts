@@ -6,7 +6,7 @@ import type { Entry } from "../../src/raft/types.ts";
 import { decodeWitness } from "../../src/storage/journal/records.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
-import { newestContent } from "../../src/storage/witness-on-disk.ts";
+import { newestContent } from "../../src/storage/watermark-file.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { ALONE, bytesOf, IDENTITY, makeDirectory, part, textOf } from "./support.ts";
 

@@ -4,12 +4,19 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Level } from "level";
 import { describe, expect, test } from "vitest";
-import { crc32c, maskCrc } from "../../src/storage/base/crc32c.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
-import { checkLevelDirectory } from "../../src/storage/table/level-check.ts";
-import { LevelDamage, type LogScan, scanLevelLog } from "../../src/storage/table/level-log.ts";
-import { readLevelManifest } from "../../src/storage/table/level-manifest.ts";
-import { checkLevelTable } from "../../src/storage/table/level-table.ts";
+import {
+  checkLevelDirectory,
+  checkLevelTable,
+  readLevelManifest,
+} from "../../src/storage/table/level-check.ts";
+import {
+  crc32c,
+  LevelDamage,
+  type LogScan,
+  maskCrc,
+  scanLevelLog,
+} from "../../src/storage/table/level-log.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { IS_SLOW } from "../support/suite.ts";
 import { readFiles, writeFiles } from "./damage.ts";

@@ -1,7 +1,7 @@
 // A second process for lock.test.ts: does what it is told on stdin, one line each, and says how it went.
 import { createInterface } from "node:readline";
 import { Level } from "level";
-import { ProcessLock } from "../../src/storage/base/process-lock.ts";
+import { ProcessLock } from "../../src/storage/base/data-dir.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { HANG_MS } from "../support/waiting.ts";
 

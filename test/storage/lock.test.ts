@@ -9,7 +9,7 @@ import { fileURLToPath } from "node:url";
 import { Worker } from "node:worker_threads";
 import { Level } from "level";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { lockAddress, ProcessLock } from "../../src/storage/base/process-lock.ts";
+import { lockAddress, ProcessLock } from "../../src/storage/base/data-dir.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { slowTest } from "../support/suite.ts";

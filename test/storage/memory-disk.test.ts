@@ -1,7 +1,6 @@
 // MemoryDisk as a disk that crashes and fails; what it stores is in conformance.test.ts, its journal in journal-files.test.ts.
 import { describe, expect, test } from "vitest";
-import { CRASH_POINTS, MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { MemoryTable } from "../../src/storage/table/memory-table.ts";
+import { CRASH_POINTS, MemoryDisk, MemoryTable } from "../../src/storage/memory-disk.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { compareUtf8 } from "../../src/util/utf8-order.ts";
 import { bytesOf, outcomeOf, rowsOf, seeds, textOf } from "./support.ts";

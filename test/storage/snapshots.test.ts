@@ -7,7 +7,7 @@ import {
   decodeSnapshotHeader,
   encodeChunk,
   encodeSnapshotHeader,
-} from "../../src/storage/group/snapshot-chunk.ts";
+} from "../../src/storage/group/snapshot.ts";
 import { LevelBackend, openShared } from "../../src/storage/level-backend.ts";
 import { CRASH_POINTS, MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";

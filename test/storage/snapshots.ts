@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import type { ConfState, Entry } from "../../src/raft/types.ts";
 import type { GroupSnapshot } from "../../src/storage/group/snapshot.ts";
-import { decodeChunk } from "../../src/storage/group/snapshot-chunk.ts";
+import { decodeChunk } from "../../src/storage/group/snapshot.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
 import type { Place } from "./conformance.ts";

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { DataPaths } from "../../src/storage/base/data-dir.ts";
-import { newestContent, WitnessOnDisk } from "../../src/storage/witness-on-disk.ts";
+import { newestContent, WitnessOnDisk } from "../../src/storage/watermark-file.ts";
 import { bytesOf, temporaryDirectory, textOf } from "./support.ts";
 
 const SLOT_BYTES = 4096;

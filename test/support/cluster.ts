@@ -9,19 +9,18 @@ import type { CandidateSource } from "../../src/cluster/discovery/discoveries.ts
 import type { CommandLevels } from "../../src/model/command-levels.ts";
 import { HISTORY_LIMITS, RETENTION, type Retention } from "../../src/model/limits.ts";
 import { checkLimits, type ReplicaLimits, type TimingOptions } from "../../src/replica/options.ts";
-import { EventHub } from "../../src/runtime/event-hub.ts";
-import { openNode } from "../../src/runtime/hand-made.ts";
 import type { ExecutionOptions, NodeCore } from "../../src/runtime/node-core.ts";
-import { EVENT_NAMES } from "../../src/runtime/node-events.ts";
+import { EVENT_NAMES, EventHub } from "../../src/runtime/node-events.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { MemoryNetwork } from "../../src/transport/memory-network.ts";
+import { openNode } from "../../src/testing/custom-runtime.ts";
+import { MemoryNetwork } from "../../src/testing/memory-network.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededIds } from "../../src/util/ids.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import type { Scheduler } from "../../src/util/scheduler.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
-import type { StepInterceptor } from "../../src/workflow/execution/step-interceptor.ts";
+import type { StepInterceptor } from "../../src/workflow/execution/executor-host.ts";
 import { PausableScheduler } from "./pausable-scheduler.ts";
 import { type LogLine, recordingLogger } from "./recording-logger.ts";
 

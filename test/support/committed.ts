@@ -5,7 +5,6 @@
  * Of a group with one voter every entry that is on the disk is committed, whatever commit index stands beside it.
  */
 import { Machine } from "../../src/machine/machine.ts";
-import { StateDigest } from "../../src/machine/state-digest.ts";
 import type { Command } from "../../src/model/command.ts";
 import { decodePayload } from "../../src/model/payload-codec.ts";
 import type { KeyRange } from "../../src/model/state-reader.ts";
@@ -13,8 +12,9 @@ import type { Entry } from "../../src/raft/types.ts";
 import { Overlay } from "../../src/storage/group/overlay.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
 import type { StorageBackend } from "../../src/storage/table/key-value-store.ts";
-import { idempotencyKeyOf } from "../../src/workflow/leading/step-run.ts";
-import { loadState } from "../../src/workflow/residence/state-loader.ts";
+import { StateDigest } from "../../src/testing/state-digest.ts";
+import { loadState } from "../../src/workflow/cache/state-host.ts";
+import { idempotencyKeyOf } from "../../src/workflow/dispatch/step-run.ts";
 import { MemoryState } from "./memory-state.ts";
 
 const GROUP = 1;

@@ -4,12 +4,12 @@
  */
 import { TestClock } from "../../src/testing/test-clock.ts";
 import { type StepsUnderWay, TestPump } from "../../src/testing/test-pump.ts";
-import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 import {
   type RunEnd,
   type RunOptions,
   VirtualScheduler,
-} from "../../src/util/virtual-scheduler.ts";
+} from "../../src/testing/virtual-scheduler.ts";
+import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 
 /** What it stands on. */
 export interface TestTimeOptions {

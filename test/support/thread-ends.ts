@@ -3,7 +3,7 @@
  * arrives when the test says so. Ends that only note what arrives stand in for the side that is not tested.
  */
 import type { TransferListItem } from "node:worker_threads";
-import { type LinePort, ThreadLine } from "../../src/runtime/thread/line.ts";
+import { type LinePort, ThreadLine } from "../../src/runtime/thread/channel.ts";
 import type { ToHost, ToMain } from "../../src/runtime/thread/records.ts";
 
 /** One end of {@link PumpedPorts}. */

@@ -4,7 +4,6 @@
  */
 import type { AnyWorkflow, OutputOf } from "../../src/api/definition.ts";
 import type { RunEnding } from "../../src/api/service.ts";
-import { StateDigest } from "../../src/machine/state-digest.ts";
 import { HISTORY_LIMITS, RETENTION } from "../../src/model/limits.ts";
 import { decodePayload, encodePayload } from "../../src/model/payload-codec.ts";
 import type { StateReader } from "../../src/model/state-reader.ts";
@@ -12,10 +11,11 @@ import { LogHost } from "../../src/replica/log-host.ts";
 import { STORAGE_FORMAT_VERSION } from "../../src/storage/journal/records.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
+import { StateDigest } from "../../src/testing/state-digest.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededIds } from "../../src/util/ids.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { Registry } from "../../src/workflow/execution/registry.ts";
 import { WorkflowGroup } from "../../src/workflow/group.ts";
 import { LogNetwork } from "./log-network.ts";

@@ -1,7 +1,7 @@
 // Goal: a node that closes keeps no timer for those who still come. Method: streams of the test's own.
 import { expect, test } from "vitest";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { Acceptor, type AcceptorParts } from "../../src/transport/acceptor.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 
 test("a stream that comes after the close is broken at once, and not waited for", async () => {
   const scheduler = new VirtualScheduler();

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { isLocalType } from "../../src/raft/message-check.ts";
 import { MESSAGE_TYPES } from "../../src/raft/types.ts";
 import { LONE_FRAME_BYTES_MAX } from "../../src/transport/options.ts";
-import { isUrgent } from "../../src/transport/peer-queue.ts";
+import { isUrgent } from "../../src/transport/peer-sender.ts";
 import { appendOf, CLUSTER, introduce, messageOf, NETS, type Net, type TestNode } from "./nets.ts";
 
 async function pair(net: Net): Promise<[TestNode, TestNode]> {

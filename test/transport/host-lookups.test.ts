@@ -1,6 +1,6 @@
 /** Goal: names are found without taking the system's lookups from others. Method: a system that answers when the test says so. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { HostLookups } from "../../src/transport/host-lookups.ts";
+import { HostLookups } from "../../src/transport/grpc-resolver.ts";
 
 interface Question {
   readonly host: string;

@@ -7,8 +7,7 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { afterEach, describe, expect, test, vi } from "vitest";
 import { encodeFrame, encodeRoute } from "../../src/transport/frame-codec.ts";
-import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
-import { GrpcWire } from "../../src/transport/grpc-wire.ts";
+import { GrpcWire, openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import { checkSettings, type TransportTiming } from "../../src/transport/options.ts";
 import {
   encodeAnswer,

@@ -1,7 +1,7 @@
 // What can go wrong on the network in memory, and that it goes wrong the same way for the same seed.
 import { describe, expect, test } from "vitest";
-import { MemoryNetwork, type MemoryNetworkFaults } from "../../src/transport/memory-network.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { MemoryNetwork, type MemoryNetworkFaults } from "../../src/testing/memory-network.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { CLUSTER, introduce, messageOf, Recorder, type TestNode } from "./nets.ts";
 
 class World {

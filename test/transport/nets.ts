@@ -2,9 +2,9 @@
 // time. Nothing here sleeps: conditions are looked at when a listener was called.
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { type Message, type MessageInit, makeMessage } from "../../src/raft/types.ts";
-import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
-import { GrpcWire } from "../../src/transport/grpc-wire.ts";
-import { MemoryNetwork } from "../../src/transport/memory-network.ts";
+import { MemoryNetwork } from "../../src/testing/memory-network.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { GrpcWire, openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import {
   checkSettings,
   type TransportLimits,
@@ -20,7 +20,6 @@ import type {
 import type { Wire } from "../../src/transport/wire.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { HoldableTimers } from "../support/pausable-scheduler.ts";
 import { LONG_TIMEOUTS } from "../support/waiting.ts";
 

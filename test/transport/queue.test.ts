@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { messageBytesMax } from "../../src/transport/frame-codec.ts";
-import { isUrgent, PeerQueue } from "../../src/transport/peer-queue.ts";
+import { isUrgent, PeerQueue } from "../../src/transport/peer-sender.ts";
 import type { GroupMessage } from "../../src/transport/transport.ts";
 import { appendOf, messageOf } from "./nets.ts";
 

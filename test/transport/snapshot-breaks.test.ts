@@ -1,7 +1,8 @@
 // Snapshots whose streams break while nothing of them is taken, whose offer is not answered, and whose parts come malformed: nothing
 // waits for ever, nothing is tried for ever, and a sender that is in order is never taken for one that is not.
 import { describe, expect, test } from "vitest";
-import { MemoryNetwork } from "../../src/transport/memory-network.ts";
+import { MemoryNetwork } from "../../src/testing/memory-network.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { NodeTransport } from "../../src/transport/node-transport.ts";
 import {
   encodeAnswer,
@@ -13,7 +14,6 @@ import { SNAPSHOT_METHOD } from "../../src/transport/snapshot-sender.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import type { Wire } from "../../src/transport/wire.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
 import { CLUSTER, introduce, NETS, type Net, Recorder, type TestNode } from "./nets.ts";
 
 const HEADER = new Uint8Array([1, 2, 3]);

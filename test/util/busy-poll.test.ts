@@ -5,7 +5,7 @@ import { existsSync } from "node:fs";
 import { promisify } from "node:util";
 import { describe, expect, test } from "vitest";
 import { BusyPoll } from "../../src/util/busy-poll.ts";
-import { openRunQueue } from "../../src/util/run-queue.ts";
+import { openRunQueue } from "../../src/util/contention.ts";
 
 const TURN_MS = 0.01;
 
@@ -246,7 +246,7 @@ test("a worker's look at the queue is the mean of what it and the main thread ha
   const program = `
     import { readFileSync } from "node:fs";
     import { isMainThread, parentPort, Worker } from "node:worker_threads";
-    import { openRunQueue } from ${JSON.stringify(new URL("../../dist/util/run-queue.js", import.meta.url).href)};
+    import { openRunQueue } from ${JSON.stringify(new URL("../../dist/util/contention.js", import.meta.url).href)};
     const waited = (path) => Number(readFileSync(path, "utf8").split(" ")[1]) / 1e6;
     if (isMainThread) {
       const url = new URL("data:text/javascript," + encodeURIComponent(process.env.PROGRAM));

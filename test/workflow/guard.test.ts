@@ -5,7 +5,7 @@
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RunName } from "../../src/model/state-keys.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import type { RunGuard, WatchedTurns } from "../../src/workflow/execution/run-guard.ts";
 import { Harness } from "./harness.ts";
 

@@ -7,7 +7,7 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import { encodeCommand } from "../../src/model/command.ts";
 import { DEDUPE_WINDOW_MS, HISTORY_LIMITS, ID_BYTES } from "../../src/model/limits.ts";
 import { encodePayload } from "../../src/model/payload-codec.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { Harness } from "./harness.ts";
 
 const listen = defineWorkflow({ name: "listen", version: 1 }, async (ctx) => {

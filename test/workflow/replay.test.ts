@@ -200,7 +200,9 @@ describe("a dropped executor", () => {
       return own;
     });
     const settings = { idleEvictionMs: 1000 };
-    const scheduler = new (await import("../../src/util/virtual-scheduler.ts")).VirtualScheduler();
+    const scheduler = new (
+      await import("../../src/testing/virtual-scheduler.ts")
+    ).VirtualScheduler();
     const node = await Harness.open({
       workflows: [workflow],
       settings,
@@ -245,7 +247,7 @@ describe("a dropped executor", () => {
     ],
   ])("a run that waits for %s leaves memory: %s", async (_what, wait, leaves) => {
     const workflow = workflowOf(wait);
-    const { VirtualScheduler } = await import("../../src/util/virtual-scheduler.ts");
+    const { VirtualScheduler } = await import("../../src/testing/virtual-scheduler.ts");
     const scheduler = new VirtualScheduler();
     const node = await Harness.open({
       workflows: [workflow],

@@ -7,7 +7,7 @@
  */
 import { expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type CalmLog, makeCalmLog } from "../machine/support/calm-log.ts";
 import { allRows, shownRuns } from "../machine/support/shown.ts";
 import { type Dice, diceFor } from "../simulation/core/dice.ts";

@@ -7,8 +7,8 @@ import type { StepContext, StepOptions } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { InvalidArgumentError } from "../../src/errors/index.ts";
 import { matchesError } from "../../src/model/failure.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
-import { MAXIMUM_INTERRUPTIONS } from "../../src/workflow/leading/next-attempt.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { MAXIMUM_INTERRUPTIONS } from "../../src/workflow/dispatch/step-retries.ts";
 import {
   commandsOf,
   Harness,

@@ -13,10 +13,9 @@ import { Overlay } from "../../src/storage/group/overlay.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
 import type { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
-import type { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
-import { Proposals } from "../../src/workflow/leading/proposals.ts";
-import { StateHost, type StateListener } from "../../src/workflow/residence/state-host.ts";
-import { loadState } from "../../src/workflow/residence/state-loader.ts";
+import type { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
+import { loadState, StateHost, type StateListener } from "../../src/workflow/cache/state-host.ts";
+import { Proposals } from "../../src/workflow/dispatch/proposals.ts";
 import { install, sweep } from "../storage/snapshots.ts";
 import { ALONE, IDENTITY, part } from "../storage/values.ts";
 

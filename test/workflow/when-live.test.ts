@@ -1,7 +1,7 @@
 // Goal: what a function has done "when live" happens once, however often it is replayed.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { VirtualScheduler } from "../../src/util/virtual-scheduler.ts";
+import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { Harness, type LogLine, recordingLogger } from "./harness.ts";
 

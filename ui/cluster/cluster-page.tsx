@@ -1,10 +1,6 @@
 /** The members of the cluster and how they stand. */
 
-import type {
-  BrokenLinkAnswer,
-  ClusterAnswer,
-  MemberAnswer,
-} from "../../src/server/cluster-answers.ts";
+import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/server/answers.ts";
 import { byteText } from "../../src/util/byte-text.ts";
 import { hasBrokenLink } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/words.ts";

@@ -1,6 +1,6 @@
 /** The cluster as its node tells of it: asked for once a second while somebody looks at it, else when it changes. */
 import { effect, signal } from "@preact/signals";
-import type { ClusterAnswer } from "../../src/server/cluster-answers.ts";
+import type { ClusterAnswer } from "../../src/server/answers.ts";
 import { address } from "../app/address.ts";
 import { read } from "../app/api.ts";
 import { onChanges } from "../app/live.ts";

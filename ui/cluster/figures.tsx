@@ -1,7 +1,7 @@
 /** How the cluster went in the last 15 minutes: commits, how long they took, and who was behind. */
 import { type Signal, signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
-import type { FiguresAnswer } from "../../src/server/cluster-answers.ts";
+import type { FiguresAnswer } from "../../src/server/answers.ts";
 import { read } from "../app/api.ts";
 import { clockText } from "../parts/clock-text.ts";
 import type { Chart, ChartLine, ChartOptions } from "./charts.ts";

@@ -1,7 +1,7 @@
 /** What an administrator can do with a member: have it lead, or remove it for ever. */
 
 import { useSignal } from "@preact/signals";
-import type { MemberAnswer } from "../../src/server/cluster-answers.ts";
+import type { MemberAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";

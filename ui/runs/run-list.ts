@@ -1,7 +1,6 @@
 /** The list of runs for what the address asks: those that need a look first, then all others. */
 import { computed, effect, type ReadonlySignal, signal } from "@preact/signals";
-import type { RunRow } from "../../src/server/answers.ts";
-import type { WorkflowsAnswer } from "../../src/server/cluster-answers.ts";
+import type { RunRow, WorkflowsAnswer } from "../../src/server/answers.ts";
 import { address, type Show } from "../app/address.ts";
 import {
   errorText,

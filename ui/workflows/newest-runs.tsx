@@ -1,8 +1,7 @@
 /** The newest runs of a workflow, each with its strip: one sees whether it is well. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { RunRow, RunsAnswer } from "../../src/server/answers.ts";
-import type { WorkflowAnswer } from "../../src/server/cluster-answers.ts";
+import type { RunRow, RunsAnswer, WorkflowAnswer } from "../../src/server/answers.ts";
 import { read } from "../app/api.ts";
 import { rowKey } from "../runs/feed.ts";
 import { RunLink } from "../runs/run-link.tsx";

@@ -2,7 +2,7 @@
 
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { ScheduleAnswer, SchedulesAnswer } from "../../src/server/schedule-answers.ts";
+import type { ScheduleAnswer, SchedulesAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { lengthText, timesText } from "../../src/view/words.ts";
 import { follow, linkTo } from "../app/address.ts";

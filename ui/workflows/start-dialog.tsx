@@ -1,8 +1,12 @@
 /** Asks for what a new run is started with. */
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
-import type { HistoryAnswer, RunsAnswer, StartedAnswer } from "../../src/server/answers.ts";
-import type { WorkflowAnswer } from "../../src/server/cluster-answers.ts";
+import type {
+  HistoryAnswer,
+  RunsAnswer,
+  StartedAnswer,
+  WorkflowAnswer,
+} from "../../src/server/answers.ts";
 import { go } from "../app/address.ts";
 import { errorText, read, runPath, send } from "../app/api.ts";
 import { me } from "../app/live.ts";

@@ -1,6 +1,6 @@
 /** One workflow: how its runs go, where their time goes, and which nodes have it. */
 import { useSignal } from "@preact/signals";
-import type { Percentiles, StepFigures, WorkflowAnswer } from "../../src/server/cluster-answers.ts";
+import type { Percentiles, StepFigures, WorkflowAnswer } from "../../src/server/answers.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { follow, linkTo } from "../app/address.ts";
 import { now } from "../app/clock.ts";

@@ -1,7 +1,7 @@
 /** The workflows that the cluster knows, and beside them the one that is open. */
 import { computed } from "@preact/signals";
 import { useEffect } from "preact/hooks";
-import type { WorkflowAnswer } from "../../src/server/cluster-answers.ts";
+import type { WorkflowAnswer } from "../../src/server/answers.ts";
 import { address, follow, linkTo } from "../app/address.ts";
 import { Loading } from "../parts/marks.tsx";
 import { refreshWorkflows, workflows } from "../runs/run-list.ts";

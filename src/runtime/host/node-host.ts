@@ -4,8 +4,8 @@ import { aloneAdmin } from "../../cluster/alone.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import { ClusterNode, type ClusterOptions } from "../../cluster/cluster-node.ts";
 import type { CandidateSource } from "../../cluster/discovery/discoveries.ts";
-import type { RemoteDefinitions } from "../../cluster/elsewhere.ts";
 import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "../../cluster/form.ts";
+import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import { type CommandLevels, OWN_COMMAND_LEVELS } from "../../model/command-levels.ts";
 import type { Members } from "../../model/members.ts";
@@ -27,7 +27,7 @@ import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
-import type { StepLink } from "../../workflow/leading/step-link.ts";
+import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 import type { HostSurroundings, LeaderTold, RaftHost } from "./raft-host.ts";
 
 /** What a Raft host is made of. */

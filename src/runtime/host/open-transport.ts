@@ -24,7 +24,7 @@ export async function openTransport({
   const { frameBytesMax } = checkLimits(limits);
   const { tls, openWire } = cluster;
   if (openWire !== undefined) {
-    const { openWireTransport } = await import("../../transport/wire-transport.ts");
+    const { openWireTransport } = await import("../../transport/node-transport.ts");
     const wire = await openWire({ nodeId });
     const transport = openWireTransport({ nodeId, wire, logger, settings: { frameBytesMax } });
     return { transport, options: cluster.options };

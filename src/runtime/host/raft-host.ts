@@ -4,13 +4,13 @@
  */
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { Catalog, ClusterGroup } from "../../cluster/cluster-group.ts";
-import type { RemoteDefinitions } from "../../cluster/elsewhere.ts";
+import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
 import type { Members } from "../../model/members.ts";
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
-import type { StepLink } from "../../workflow/leading/step-link.ts";
+import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 
 /** What a Raft host is told by the node that it is opened for. */
 export interface HostSurroundings {

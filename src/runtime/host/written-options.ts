@@ -10,8 +10,7 @@ import { join, resolve } from "node:path";
 import { describeValue } from "../../api/options.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { DataPaths } from "../../storage/base/data-dir.ts";
-import { witnessOf } from "../../storage/witness-keeper.ts";
-import { newestContent } from "../../storage/witness-on-disk.ts";
+import { newestContent, witnessOf } from "../../storage/watermark-file.ts";
 import { REPLACEMENT } from "../../util/file-text.ts";
 
 /** Environment variables. */

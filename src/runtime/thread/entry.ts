@@ -11,14 +11,12 @@ import { NodeHost } from "../host/node-host.ts";
 import { openTransport } from "../host/open-transport.ts";
 import { TurnLook } from "../watch/turn-watch-worker.mjs";
 import { processClock, ThreadCells } from "./cells.ts";
+import { ThreadLine } from "./channel.ts";
 import { ThreadGroup } from "./group.ts";
 import type { ThreadData } from "./host-thread.ts";
-import { ThreadLine } from "./line.ts";
 import { ThreadLogger } from "./logger.ts";
 import type { OpenedHost, ToHost, ToMain } from "./records.ts";
-import { ThreadRing } from "./ring.ts";
-import { decodeToHost, encodeToMain } from "./ring-forms.ts";
-import { RingPort } from "./ring-port.ts";
+import { decodeToHost, encodeToMain, RingPort, ThreadRing } from "./ring.ts";
 import { ThreadServer } from "./server.ts";
 
 /** The main thread usually has its next proposals by then: it has to run the functions that go on, on a processor that may be slow for minutes. */

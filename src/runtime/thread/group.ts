@@ -10,8 +10,8 @@ import { type Members, NO_MEMBERS } from "../../model/members.ts";
 import type { Published } from "../../model/published.ts";
 import type { LogEvent } from "../../model/replicated-log.ts";
 import type { Forwarded } from "../../workflow/calls/leader-link.ts";
-import type { StepDoor } from "../../workflow/leading/step-link.ts";
-import type { ThreadLine } from "./line.ts";
+import type { StepDoor } from "../../workflow/dispatch/step-link.ts";
+import type { ThreadLine } from "./channel.ts";
 import type { GroupView, ToHost, ToMain } from "./records.ts";
 
 const NOTHING: GroupView = {

@@ -1,7 +1,7 @@
 /** HostThread is the thread itself: how it is started and ended, and who takes what it says. */
 import { existsSync } from "node:fs";
 import { Worker } from "node:worker_threads";
-import type { ClusterGroup } from "../../cluster/cluster-group.ts";
+import type { Catalog, ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { Discoveries } from "../../cluster/discovery/discoveries.ts";
 import { ReplicaMap } from "../../cluster/replica-map.ts";
 import { PackageIncompleteError, RuntimeClosedError } from "../../errors/index.ts";
@@ -14,16 +14,12 @@ import type { CheckedCluster } from "../host/cluster-options.ts";
 import type { HostSurroundings } from "../host/raft-host.ts";
 import type { TurnWatchData } from "../watch/turn-watch.ts";
 import { processClock, ThreadCells } from "./cells.ts";
+import { type CallHandlers, type PostHandlers, ThreadLine } from "./channel.ts";
 import type { ThreadCluster } from "./cluster.ts";
-import { threadEnvironment } from "./environment.ts";
-import type { GroupShow } from "./group-show.ts";
-import { type CallHandlers, type PostHandlers, ThreadLine } from "./line.ts";
 import type { ThreadLog } from "./log.ts";
 import { writeLine } from "./logger.ts";
-import type { ToHost, ToMain } from "./records.ts";
-import { ThreadRing } from "./ring.ts";
-import { decodeToMain, encodeToHost } from "./ring-forms.ts";
-import { RingPort } from "./ring-port.ts";
+import type { GroupView, ToHost, ToMain } from "./records.ts";
+import { decodeToMain, encodeToHost, RingPort, ThreadRing } from "./ring.ts";
 
 /** What the thread is given when it begins. */
 export interface ThreadData {
@@ -48,7 +44,7 @@ export interface ThreadData {
 }
 
 /** What a thread is started with. */
-export interface HostThreadOptions
+interface HostThreadOptions
   extends HostSurroundings,
     Omit<ThreadData, "cells" | "rings" | "dataDir"> {
   readonly directory: { readonly path: string };
@@ -226,4 +222,82 @@ export class HostThread {
 
 function missing(cause: unknown): PackageIncompleteError {
   return new PackageIncompleteError({ missing: "thread", cause });
+}
+
+// The environment of the Raft host's thread: that of the process without what NODE_OPTIONS has loaded before a program, which Node loads in
+// each thread anew. Agents for tracing are made for the thread of the program: in ours they cost memory and time, and watch what nobody asked for.
+
+/** Flags that load a file first; their value follows behind "=" or a blank. */
+const PRELOADS = /(?:^|\s)(?:-r|--require|--import|--(?:experimental-)?loader)[\s=]+("[^"]*"|\S+)/g;
+/** Yarn finds packages by a file that is loaded first: without it the thread would find none. */
+const FINDS_PACKAGES = /\.pnp\.[\w.]+"?$/;
+
+/** The environment without NODE_OPTIONS, but for what finds packages. */
+export function threadEnvironment(
+  environment: Readonly<Record<string, string | undefined>>,
+): Record<string, string | undefined> {
+  const { NODE_OPTIONS: options = "", ...others } = environment;
+  const kept = Array.from(options.matchAll(PRELOADS))
+    .filter(([, file = ""]) => FINDS_PACKAGES.test(file))
+    .map(([flag]) => flag.trim());
+  return kept.length === 0 ? others : { ...others, NODE_OPTIONS: kept.join(" ") };
+}
+
+// GroupShow keeps the thread of the Raft host informed of what the main thread's state says, as far as the cluster's work needs it.
+
+/** What it shows, and to whom. */
+interface GroupShowOptions {
+  readonly group: ClusterGroup;
+  readonly catalog: Catalog;
+  readonly line: ThreadLine<ToHost, ToMain>;
+}
+
+/** What changes without a word is looked at this often, in ms. */
+const LOOK_MS = 50;
+
+/** Shows one group. */
+export class GroupShow {
+  readonly #options: GroupShowOptions;
+  #timer: NodeJS.Timeout | null = null;
+  #shown = "";
+
+  constructor(options: GroupShowOptions) {
+    this.#options = options;
+  }
+
+  /** What there is to be seen now. */
+  view(): GroupView {
+    const { group, catalog } = this.#options;
+    const members = group.members();
+    const published = members.members.flatMap(({ nodeId }) => {
+      const one = group.published(nodeId);
+      return one === undefined ? [] : [[nodeId, one] as const];
+    });
+    // A state that others must not change is shown as it is: what goes over is a copy.
+    const workflowsInUse = [...group.workflowsInUse()];
+    return { members, published, workflowsInUse, workflows: catalog.published() };
+  }
+
+  /** Shows what is new from time to time. */
+  start(): void {
+    this.#timer = setInterval(() => {
+      this.now();
+    }, LOOK_MS);
+    this.#timer.unref();
+  }
+
+  /** Shows what is new at once. */
+  now(): void {
+    const view = this.view();
+    const text = JSON.stringify(view);
+    if (text === this.#shown) return;
+    this.#shown = text;
+    this.#options.line.post("view", view);
+  }
+
+  /** Idempotent. */
+  stop(): void {
+    if (this.#timer !== null) clearInterval(this.#timer);
+    this.#timer = null;
+  }
 }

@@ -17,7 +17,7 @@ import type {
   ReplicatedLog,
 } from "../../model/replicated-log.ts";
 import type { StateReader } from "../../model/state-reader.ts";
-import { EARLY_COMMANDS_MIN, earlyCommands } from "../../replica/crowds.ts";
+import { EARLY_COMMANDS_MIN, earlyCommands } from "../../replica/flush-batches.ts";
 import { OUTSIDE_SHARE } from "../../replica/options.ts";
 import { statePrefix } from "../../storage/base/keys.ts";
 import { CheckedStore } from "../../storage/table/checked-store.ts";
@@ -27,7 +27,7 @@ import type { BusyPoll } from "../../util/busy-poll.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { ThreadCells } from "./cells.ts";
-import type { ThreadLine } from "./line.ts";
+import type { ThreadLine } from "./channel.ts";
 import {
   type OpenedHost,
   type PackedEvents,
@@ -70,7 +70,7 @@ export class ThreadLog implements ReplicatedLog {
   #saves: Save[] = [];
   #dropped: LogEvent[] = [];
   #isAsked = false;
-  /** So many proposals go over before the event loop's turn is over; see replica/crowds.ts. */
+  /** So many proposals go over before the event loop's turn is over; see replica/flush-batches.ts. */
   #crowd = EARLY_COMMANDS_MIN;
   /** Bytes of what is under way, by ticket. */
   readonly #inFlight = new ChurnMap<number, number>();

@@ -12,7 +12,7 @@ import type {
 import type { CallOptions } from "../../api/run.ts";
 import type { CallBounds } from "../../api/service.ts";
 import type { DiscoveringNode } from "../../cluster/discovery/source.ts";
-import type { PreparedStart, WorkflowVersion } from "../../cluster/elsewhere.ts";
+import type { PreparedStart, WorkflowVersion } from "../../cluster/remote-definitions.ts";
 import type { WorkflowInUse } from "../../machine/active-runs.ts";
 import type { MemberResult } from "../../machine/effects.ts";
 import type { Failure, MemberChange } from "../../model/command.ts";
@@ -28,7 +28,7 @@ import type { StateChanges } from "../../model/state-reader.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
 import type { Forwarded } from "../../workflow/calls/leader-link.ts";
-import type { StepLinkAnswer, StepMethod } from "../../workflow/leading/step-link.ts";
+import type { StepLinkAnswer, StepMethod } from "../../workflow/dispatch/step-link.ts";
 
 /** What the cluster's work looks at, as the main thread's state has it. */
 export interface GroupView {

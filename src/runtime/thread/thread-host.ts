@@ -8,9 +8,9 @@
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { Discoveries } from "../../cluster/discovery/discoveries.ts";
-import { type RemoteDefinitions, versionsElsewhere } from "../../cluster/elsewhere.ts";
 import { ONLY_GROUP } from "../../cluster/form.ts";
 import { leaveBounds, removalTimeout, transferBounds } from "../../cluster/member-admin.ts";
+import { type RemoteDefinitions, versionsElsewhere } from "../../cluster/remote-definitions.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { Members } from "../../model/members.ts";
@@ -23,12 +23,11 @@ import { BusyPoll } from "../../util/busy-poll.ts";
 import type { Logger } from "../../util/logger.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
-import type { StepLink } from "../../workflow/leading/step-link.ts";
+import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 import type { HostSurroundings, LeaderTold, RaftHost } from "../host/raft-host.ts";
+import type { ThreadLine } from "./channel.ts";
 import { ThreadCluster } from "./cluster.ts";
-import { GroupShow } from "./group-show.ts";
-import { HostThread, type ThreadData } from "./host-thread.ts";
-import type { ThreadLine } from "./line.ts";
+import { GroupShow, HostThread, type ThreadData } from "./host-thread.ts";
 import { ThreadLog } from "./log.ts";
 import type { OpenedHost, ToHost, ToMain } from "./records.ts";
 

@@ -9,7 +9,7 @@ import { Worker } from "node:worker_threads";
 import { NAME_BYTES_MAX } from "../../model/limits.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { WatchedTurns } from "../../workflow/execution/run-guard.ts";
-import { standardError } from "../host/standard-error.ts";
+import { standardError } from "../host/logging.ts";
 
 /** What it is made of. */
 export interface TurnWatchOptions {

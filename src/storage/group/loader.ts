@@ -5,9 +5,8 @@
  */
 import { MalformedBytesError, StorageCorruptedError } from "../../errors/index.ts";
 import { groupMetaKey } from "../base/keys.ts";
-import { EntryPlaces } from "../journal/entry-places.ts";
 import type { LoadedLog } from "../journal/loader.ts";
-import { LogIndex } from "../journal/log-index.ts";
+import { EntryPlaces, LogIndex } from "../journal/log-index.ts";
 import { decodeGroupRecord, type GroupRecord } from "../journal/records.ts";
 import { staleGenerations } from "./state-ranges.ts";
 import { GroupStore, type GroupStoreParts } from "./store.ts";

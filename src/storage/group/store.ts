@@ -12,7 +12,7 @@
  */
 import { StorageCorruptedError } from "../../errors/index.ts";
 import type { StateReader } from "../../model/state-reader.ts";
-import { entryBytes } from "../../raft/entry-size.ts";
+import { ENTRY_OVERHEAD_BYTES, entryBytes } from "../../raft/entry-size.ts";
 import type {
   Compacted,
   EntryRange,
@@ -25,12 +25,11 @@ import {
   type Entry,
   type HardState,
   NO_BYTES,
+  NO_PEER,
   type Snapshot,
 } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
 import { groupMetaKey, statePrefix } from "../base/keys.ts";
-import { EntryCache } from "../journal/entry-cache.ts";
-import { EntryPlaces } from "../journal/entry-places.ts";
 import {
   type EntryPlace,
   type GroupStanding,
@@ -38,7 +37,7 @@ import {
   type JournalPart,
 } from "../journal/journal-record.ts";
 import type { LoadedLog } from "../journal/loader.ts";
-import { LogIndex } from "../journal/log-index.ts";
+import { EntryCache, EntryPlaces, LogIndex } from "../journal/log-index.ts";
 import { encodeGroupRecord, type GroupRecord } from "../journal/records.ts";
 import type { KeyValueStore } from "../table/key-value-store.ts";
 import { PrefixReader } from "../table/prefix-reader.ts";
@@ -50,10 +49,8 @@ import type {
   SnapshotSwitch,
   TrailingLimits,
 } from "./flush.ts";
-import { checkFlush, checkSave, checkSwitch } from "./flush-check.ts";
 import { GroupSnapshot } from "./snapshot.ts";
 import { StateRanges } from "./state-ranges.ts";
-import { trimmedThrough } from "./trailing.ts";
 
 /** What GroupStore needs; see loader.ts. */
 export interface GroupStoreParts {
@@ -386,4 +383,187 @@ export class GroupStore implements LogStorage {
       found: `entry ${index} of group ${group} cannot be read: its checksum in file ${place.file} of the journal does not match`,
     });
   }
+}
+
+// How much of a group's log stays behind its state on disk, for nodes that are behind.
+
+/**
+ * Most entries for which trimming waits. It waits for a quarter of `trailingEntries` or a sixteenth
+ * of the bytes, if that is less.
+ */
+const TRIM_ENTRIES = 256;
+/**
+ * Entries that a group with one member keeps behind its state; the next constant limits their
+ * bytes.
+ */
+const LONE_ENTRIES = 1000;
+const LONE_BYTES = 1024 * 1024;
+
+/** What says how much stays. */
+interface Trailing {
+  readonly record: Pick<GroupRecord, "appliedIndex" | "confState">;
+  readonly limits: TrailingLimits;
+  /** Entries after it are kept, up to `catchUpBytes`; null for none. */
+  readonly heldIndex: number | null;
+}
+
+/** Index through which entries may go; the one through which they have gone while it is too early for more. */
+function trimmedThrough(
+  index: Pick<LogIndex, "trimmedIndex" | "bytesBetween">,
+  { record: { appliedIndex: applied, confState }, limits, heldIndex }: Trailing,
+): number {
+  const { trailingEntries, trailingBytes } = trailingOf(confState, limits);
+  let trimmed = index.trimmedIndex;
+  const excess = applied - trimmed - trailingEntries;
+  let bytes = index.bytesBetween({ after: trimmed, through: applied });
+  const chunkEntries = Math.max(1, Math.min(TRIM_ENTRIES, Math.floor(trailingEntries / 4)));
+  const chunkBytes = Math.max(ENTRY_OVERHEAD_BYTES, trailingBytes / 16);
+  if (excess < chunkEntries && bytes - trailingBytes < chunkBytes) return trimmed;
+  const held = bytes > limits.catchUpBytes ? null : heldIndex;
+  const stop = Math.min(applied, held ?? applied);
+  while (trimmed < stop && (applied - trimmed > trailingEntries || bytes > trailingBytes)) {
+    trimmed += 1;
+    bytes -= index.bytesBetween({ after: trimmed - 1, through: trimmed });
+  }
+  return trimmed;
+}
+
+/**
+ * How much is kept for other nodes: hardly anything when there are none. A node that joins begins
+ * with a snapshot.
+ */
+function trailingOf(
+  { voters, votersOutgoing, learners, learnersNext }: ConfState,
+  limits: TrailingLimits,
+): Pick<TrailingLimits, "trailingEntries" | "trailingBytes"> {
+  const peers = voters.length + votersOutgoing.length + learners.length + learnersNext.length;
+  if (peers > 1) return limits;
+  return {
+    trailingEntries: Math.min(limits.trailingEntries, LONE_ENTRIES),
+    trailingBytes: Math.min(limits.trailingBytes, LONE_BYTES),
+  };
+}
+
+// Checks what callers of the storage must never do, before anything of a flush or a save is
+// written.
+
+/** The state of a group's log before a flush. */
+interface FlushBase {
+  readonly standing: GroupStanding;
+  /** The hard state after the flush. */
+  readonly hardState: HardState;
+  readonly index: LogIndex;
+}
+
+/** The state of a group's rows before a save. */
+interface SaveBase {
+  readonly record: GroupRecord;
+  readonly index: LogIndex;
+  readonly ranges: StateRanges;
+}
+
+/**
+ * Checks the part of one group in a flush. @throws {InvariantError} when it contradicts what is
+ * stored.
+ */
+function checkFlush(part: GroupFlush, base: FlushBase): void {
+  const { standing, hardState } = base;
+  const { installed, entries } = part;
+  checkEntries(part, base);
+  checkHardState(standing.hardState, hardState);
+  const { commit, term } = hardState;
+  const lastIndex = entries.at(-1)?.index ?? installed?.index ?? standing.last.index;
+  invariant(commit <= lastIndex, () => `commit ${commit} beyond last ${lastIndex}`);
+  if (installed === undefined) return;
+  const known = standing.hardState.commit;
+  invariant(
+    installed.index > known,
+    () => `a snapshot at ${installed.index} over what is committed through ${known}`,
+  );
+  invariant(installed.term <= term, () => `a snapshot of term ${installed.term} in term ${term}`);
+}
+
+/**
+ * Checks the switch to a snapshot. @throws {InvariantError} when its range is not the one that was
+ * filled.
+ */
+function checkSwitch(generation: number, ranges: StateRanges): void {
+  invariant(
+    generation === ranges.staged,
+    () => `switch to generation ${generation}, ${ranges.staged} was being filled`,
+  );
+}
+
+/**
+ * Checks the part of one group in a save. @throws {InvariantError} when it contradicts what is
+ * stored.
+ */
+function checkSave({ state, staged }: GroupSave, base: SaveBase): void {
+  const { record, index, ranges } = base;
+  if (staged !== undefined) {
+    invariant(
+      staged.generation === ranges.staged,
+      () => `rows for generation ${staged.generation}, ${ranges.staged} is being filled`,
+    );
+    invariant(staged.keys.length === staged.values.length, "rows have as many values as keys");
+  }
+  if (state === null) return;
+  const { appliedIndex, generation, changes } = state;
+  invariant(
+    appliedIndex >= record.appliedIndex,
+    () => `applied ran backwards from ${record.appliedIndex} to ${appliedIndex}`,
+  );
+  invariant(
+    appliedIndex <= index.lastIndex,
+    () => `applied ${appliedIndex} beyond the last durable entry ${index.lastIndex}`,
+  );
+  invariant(
+    generation === record.generation,
+    () => `changes of generation ${generation}, the state is of ${record.generation}`,
+  );
+  invariant(
+    changes.keys.length === changes.values.length,
+    "state changes have as many values as keys",
+  );
+}
+
+function checkEntries(
+  { entries, installed }: GroupFlush,
+  { standing, hardState, index }: FlushBase,
+): void {
+  const first = entries[0];
+  if (first === undefined) return;
+  const lastIndex = installed?.index ?? index.lastIndex;
+  const committed = installed?.index ?? standing.hardState.commit;
+  invariant(
+    first.index <= lastIndex + 1,
+    () => `entry ${first.index} leaves a gap behind ${lastIndex}`,
+  );
+  invariant(
+    first.index > committed,
+    () => `entry ${first.index} replaces what is committed through ${committed}`,
+  );
+  let previous = {
+    index: first.index - 1,
+    term: installed?.term ?? index.term(first.index - 1),
+  };
+  for (const entry of entries) {
+    const { index: at, term } = previous;
+    invariant(entry.index === at + 1, () => `entry ${entry.index} follows ${at}`);
+    invariant(entry.term >= term, () => `term ${entry.term} follows ${term} at ${entry.index}`);
+    previous = entry;
+  }
+  invariant(
+    previous.term <= hardState.term,
+    () => `an entry of term ${previous.term} in term ${hardState.term}`,
+  );
+}
+
+function checkHardState(old: HardState, { term, vote, commit }: HardState): void {
+  invariant(term >= old.term, () => `term ran backwards from ${old.term} to ${term}`);
+  invariant(
+    term > old.term || vote === old.vote || old.vote === NO_PEER,
+    () => `the vote of term ${term} changed from ${old.vote} to ${vote}`,
+  );
+  invariant(commit >= old.commit, () => `commit ran backwards from ${old.commit} to ${commit}`);
 }

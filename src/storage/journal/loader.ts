@@ -10,7 +10,7 @@
 import { entryBytes } from "../../raft/entry-size.ts";
 import { type HardState, NO_BYTES } from "../../raft/types.ts";
 import type { JournalFiles } from "../table/key-value-store.ts";
-import { EntryPlaces } from "./entry-places.ts";
+import { JournalPins } from "./journal.ts";
 import {
   type FoundAppend,
   type FoundEntry,
@@ -21,8 +21,7 @@ import {
   type LogPlace,
   readFrame,
 } from "./journal-record.ts";
-import { LogIndex } from "./log-index.ts";
-import { JournalPins } from "./pins.ts";
+import { EntryPlaces, LogIndex } from "./log-index.ts";
 import type { NodeIdentity } from "./records.ts";
 
 /** Log of a group as it was read from the journal. */

@@ -6,7 +6,11 @@
  * running sums, 8 bytes for an entry. Invariants: indexes are contiguous behind the trimmed entry;
  * terms never decrease.
  */
+
+import { entryBytes } from "../../raft/entry-size.ts";
+import type { Entry } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
+import type { EntryPlace } from "./journal-record.ts";
 
 /** Free slots at the front of an array before it is copied. */
 const SLACK_MAX = 4096;
@@ -131,5 +135,135 @@ export class LogIndex {
       () => `size of ${index} outside of [${this.#trimmedIndex}, ${this.#lastIndex}]`,
     );
     return this.#sums[this.#head + index - this.#trimmedIndex] ?? 0;
+  }
+}
+
+// EntryPlaces knows where the data of each entry of a group's log are in the journal.
+//
+// Invariant: indexes are contiguous behind the trimmed entry, as in the LogIndex beside it.
+
+/** Places of the entries behind the trimmed one. */
+export class EntryPlaces {
+  #places: (EntryPlace | null)[] = [];
+  #head = 0;
+  #trimmedIndex: number;
+
+  constructor(trimmedIndex: number) {
+    this.#trimmedIndex = trimmedIndex;
+  }
+
+  /** Adds the place of the entry behind the last one. */
+  append(place: EntryPlace): void {
+    this.#places.push(place);
+  }
+
+  /** Returns the place of an entry. */
+  get(index: number): EntryPlace {
+    const place = this.#places[this.#head + index - this.#trimmedIndex - 1];
+    invariant(place !== undefined && place !== null, () => `entry ${index} has no place`);
+    return place;
+  }
+
+  /** Drops the entries from `index` on. */
+  truncateFrom(index: number): void {
+    const length = this.#head + index - this.#trimmedIndex - 1;
+    if (length < this.#places.length) this.#places.length = length;
+  }
+
+  /** Drops the entries up to and including `index`. */
+  trimThrough(index: number): void {
+    for (; this.#trimmedIndex < index; this.#trimmedIndex += 1) {
+      this.#places[this.#head] = null;
+      this.#head += 1;
+    }
+    if (this.#head <= SLACK_MAX) return;
+    this.#places = this.#places.slice(this.#head);
+    this.#head = 0;
+  }
+}
+
+// EntryCache keeps the newest durable entries of one group in memory, up to a number of bytes. So
+// applying and replicating them needs no read from disk.
+//
+// Invariant: the cached entries are contiguous and end at the last durable one.
+
+/** Free slots at the front of the array before it is copied. */
+const CACHE_SLACK_MAX = 1024;
+
+/**
+ * The newest entries of a log: at most `bytesMax` bytes as the core measures them, and no entry
+ * that is larger.
+ */
+export class EntryCache {
+  #entries: (Entry | undefined)[] = [];
+  #head = 0;
+  #bytes = 0;
+  #bytesMax: number;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  /** Bytes of the cached entries. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** Changes the limit, and drops the oldest entries above it. */
+  setBytesMax(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#shrink();
+  }
+
+  /** Returns the entry with this index; undefined when it is not cached. */
+  get(index: number): Entry | undefined {
+    const first = this.#entries[this.#head];
+    if (first === undefined || index < first.index) return undefined;
+    return this.#entries[this.#head + index - first.index];
+  }
+
+  /** Adds the entry behind the last durable one. */
+  append(entry: Entry): void {
+    const last = this.#entries[this.#entries.length - 1];
+    invariant(
+      last === undefined || last.index + 1 === entry.index,
+      () => `entry ${entry.index} cached behind ${last?.index ?? "none"}`,
+    );
+    this.#entries.push(entry);
+    this.#bytes += entryBytes(entry);
+    this.#shrink();
+  }
+
+  /** Drops the entries from `index` on. */
+  truncateFrom(index: number): void {
+    for (;;) {
+      const last = this.#entries[this.#entries.length - 1];
+      if (last === undefined || last.index < index) return;
+      this.#entries.pop();
+      this.#bytes -= entryBytes(last);
+      if (this.#entries.length === this.#head) this.#clear();
+    }
+  }
+
+  #shrink(): void {
+    while (this.#bytes > this.#bytesMax) {
+      const first = this.#entries[this.#head];
+      if (first === undefined) break;
+      this.#entries[this.#head] = undefined;
+      this.#head += 1;
+      this.#bytes -= entryBytes(first);
+    }
+    if (this.#head === this.#entries.length) {
+      this.#clear();
+    } else if (this.#head > CACHE_SLACK_MAX && this.#head * 2 > this.#entries.length) {
+      this.#entries = this.#entries.slice(this.#head);
+      this.#head = 0;
+    }
+  }
+
+  #clear(): void {
+    this.#entries = [];
+    this.#head = 0;
+    this.#bytes = 0;
   }
 }

@@ -5,12 +5,9 @@
  *
  * Invariant: the check changes nothing.
  */
-import { readdir, readFile } from "node:fs/promises";
+import { type FileHandle, open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { ByteReader } from "./byte-reader.ts";
-import { isLost, LevelDamage, scanLevelLog } from "./level-log.ts";
-import { type LevelManifest, readLevelManifest } from "./level-manifest.ts";
-import { checkLevelTable } from "./level-table.ts";
+import { crc32c, isLost, LevelDamage, maskCrc, scanLevelLog } from "./level-log.ts";
 
 /** Bytes of a sequence number and a count of rows. */
 const BATCH_HEADER_BYTES = 12;
@@ -164,5 +161,315 @@ async function naming(name: string, check: () => Promise<void>): Promise<void> {
     if (!(cause instanceof LevelDamage || isLost(cause))) throw cause;
     const found = cause instanceof Error ? cause.message : String(cause);
     throw new LevelDamage(`the file ${name}: ${found}`, { cause });
+  }
+}
+
+// Reads the manifest of a LevelDB. It says which tables are live, which write-ahead files count,
+// and up to which sequence number the tables go.
+
+/** Contents of a manifest. */
+interface LevelManifest {
+  /** File name, such as `MANIFEST-000012`. */
+  readonly name: string;
+  /** Lowest number of a write-ahead file that counts; 0 when none was made yet. */
+  readonly logNumber: number;
+  /** Number of one more write-ahead file that counts; 0 for none. */
+  readonly previousLogNumber: number;
+  /** Highest sequence number in the tables. */
+  readonly lastSequence: number;
+  /** Size of each live table in bytes, by table number. */
+  readonly tables: ReadonlyMap<number, number>;
+}
+
+/** Tags of a version edit. */
+const COMPARATOR = 1;
+const LOG_NUMBER = 2;
+const NEXT_FILE_NUMBER = 3;
+const LAST_SEQUENCE = 4;
+const COMPACT_POINTER = 5;
+const DELETED_FILE = 6;
+const NEW_FILE = 7;
+const PREVIOUS_LOG_NUMBER = 9;
+
+interface Draft {
+  logNumber: number;
+  previousLogNumber: number;
+  lastSequence: number;
+  readonly tables: Map<number, number>;
+}
+
+/**
+ * Reads the manifest that the file CURRENT names.
+ *
+ * @throws {LevelDamage} when the manifest is lost, or one of the two is not as LevelDB writes it.
+ */
+export async function readLevelManifest(directory: string): Promise<LevelManifest> {
+  const current = await readFile(join(directory, "CURRENT"), "latin1");
+  if (!/^MANIFEST-\d{6,}\n$/.test(current)) {
+    throw new LevelDamage(`the file CURRENT does not name a manifest (${current.length} bytes)`);
+  }
+  const name = current.trimEnd();
+  const file = await readFile(join(directory, name)).catch((cause: unknown) => {
+    if (!isLost(cause)) throw cause;
+    throw new LevelDamage(`the file ${name}, which CURRENT names, cannot be read`, { cause });
+  });
+  const draft: Draft = { logNumber: 0, previousLogNumber: 0, lastSequence: 0, tables: new Map() };
+  try {
+    const { records } = scanLevelLog(file, (fragments) => {
+      readEdit(new ByteReader(Buffer.concat(fragments)), draft);
+    });
+    if (records === 0) throw new LevelDamage("it has no records");
+  } catch (cause) {
+    if (!(cause instanceof LevelDamage)) throw cause;
+    throw new LevelDamage(`the file ${name}: ${cause.message}`, { cause });
+  }
+  return { name, ...draft };
+}
+
+function readEdit(reader: ByteReader, draft: Draft): void {
+  while (!reader.isAtEnd) {
+    const tag = reader.varint();
+    switch (tag) {
+      case COMPARATOR:
+        reader.lengthPrefixed();
+        break;
+      case LOG_NUMBER:
+        draft.logNumber = reader.varint();
+        break;
+      case NEXT_FILE_NUMBER:
+        reader.varint();
+        break;
+      case LAST_SEQUENCE:
+        draft.lastSequence = reader.varint();
+        break;
+      case COMPACT_POINTER:
+        reader.varint();
+        reader.lengthPrefixed();
+        break;
+      case DELETED_FILE:
+        reader.varint();
+        draft.tables.delete(reader.varint());
+        break;
+      case NEW_FILE: {
+        reader.varint();
+        const number = reader.varint();
+        draft.tables.set(number, reader.varint());
+        reader.lengthPrefixed();
+        reader.lengthPrefixed();
+        break;
+      }
+      case PREVIOUS_LOG_NUMBER:
+        draft.previousLogNumber = reader.varint();
+        break;
+      default:
+        throw new LevelDamage(`an edit has the unknown tag ${tag}`);
+    }
+  }
+}
+
+// Checks a table file of LevelDB. classic-level verifies no checksum when it reads, so a flipped
+// bit in a key, an index or a filter makes rows vanish silently. Therefore every block is checked
+// once, when the database opens.
+//
+// A table has data blocks, a filter block, an index of the filters, an index of the data blocks,
+// and a footer. Each block is followed by its type (1 byte) and a checksum (4). The check also
+// makes sure that the blocks in the indexes fill the file without a gap, so that no byte is without
+// a checksum.
+
+const FOOTER_BYTES = 48;
+const TRAILER_BYTES = 5;
+const MAGIC_LOW = 0x8b80fb57;
+const MAGIC_HIGH = 0xdb477524;
+/** Bytes that are read at a time. */
+const CHUNK_BYTES = 1024 * 1024;
+
+/** Position and size of a block; `size` does not count its trailer. */
+interface BlockHandle {
+  readonly offset: number;
+  readonly size: number;
+}
+
+/**
+ * Reads a whole table and checks it.
+ *
+ * @throws {LevelDamage} when any byte is not as it was written.
+ */
+export async function checkLevelTable(path: string, expectedBytes: number): Promise<void> {
+  const file = await open(path, "r");
+  try {
+    const { size } = await file.stat();
+    if (size !== expectedBytes) throw new LevelDamage(`it has ${size} bytes, not ${expectedBytes}`);
+    if (size < FOOTER_BYTES) throw new LevelDamage(`it has only ${size} bytes`);
+    const footer = readFooter(await readAt(file, size - FOOTER_BYTES, FOOTER_BYTES));
+    const filters = handlesOf(await readBlock(file, footer.filterIndex, size));
+    const blocks = handlesOf(await readBlock(file, footer.index, size));
+    const all = [...blocks, ...filters, footer.filterIndex, footer.index];
+    await checkBlocks(file, all, size - FOOTER_BYTES);
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Checks that the blocks follow each other from the first byte to `end`, and the checksum of each.
+ */
+async function checkBlocks(
+  file: FileHandle,
+  handles: readonly BlockHandle[],
+  end: number,
+): Promise<void> {
+  let at = 0;
+  let chunk: BlockHandle[] = [];
+  let chunkStart = 0;
+  const inOrder = [...handles].sort((one, other) => one.offset - other.offset);
+  for (const handle of inOrder) {
+    if (handle.offset !== at) throw new LevelDamage(`no block of its indexes begins at ${at}`);
+    at += handle.size + TRAILER_BYTES;
+    if (at > end) throw new LevelDamage(`the block at ${handle.offset} is too long`);
+    chunk.push(handle);
+    if (at - chunkStart >= CHUNK_BYTES) {
+      await checkChunk(file, chunk, { start: chunkStart, end: at });
+      chunk = [];
+      chunkStart = at;
+    }
+  }
+  if (at !== end) throw new LevelDamage(`its blocks end at ${at}, not at ${end}`);
+  await checkChunk(file, chunk, { start: chunkStart, end: at });
+}
+
+async function checkChunk(
+  file: FileHandle,
+  handles: readonly BlockHandle[],
+  range: { readonly start: number; readonly end: number },
+): Promise<void> {
+  const bytes = await readAt(file, range.start, range.end - range.start);
+  for (const handle of handles) checkBlock(bytes, handle.offset - range.start, handle);
+}
+
+function checkBlock(bytes: Uint8Array, at: number, handle: BlockHandle): void {
+  const end = at + handle.size + 1;
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  if (view.getUint32(end, true) !== maskCrc(crc32c(bytes, at, end))) {
+    throw new LevelDamage(`the checksum of the block at ${handle.offset} does not match`);
+  }
+}
+
+async function readBlock(
+  file: FileHandle,
+  handle: BlockHandle,
+  fileBytes: number,
+): Promise<Uint8Array> {
+  const bytes = handle.size + TRAILER_BYTES;
+  if (handle.offset + bytes > fileBytes) {
+    throw new LevelDamage(`the block at ${handle.offset} ends behind the file`);
+  }
+  const block = await readAt(file, handle.offset, bytes);
+  checkBlock(block, 0, handle);
+  if (block[handle.size] !== 0) throw new LevelDamage("an index is compressed");
+  return block.subarray(0, handle.size);
+}
+
+function readFooter(footer: Buffer): { filterIndex: BlockHandle; index: BlockHandle } {
+  const isOurs =
+    footer.readUInt32LE(FOOTER_BYTES - 8) === MAGIC_LOW &&
+    footer.readUInt32LE(FOOTER_BYTES - 4) === MAGIC_HIGH;
+  if (!isOurs) throw new LevelDamage("its footer is not that of a table");
+  const reader = new ByteReader(footer);
+  return { filterIndex: readHandle(reader), index: readHandle(reader) };
+}
+
+function readHandle(reader: ByteReader): BlockHandle {
+  const offset = reader.varint();
+  return { offset, size: reader.varint() };
+}
+
+/**
+ * Returns the handles in an index block. They are its values; its keys are compressed by their
+ * common prefixes.
+ */
+function handlesOf(block: Uint8Array): BlockHandle[] {
+  const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
+  if (block.length < 4) throw new LevelDamage("an index is too short");
+  const restarts = view.getUint32(block.length - 4, true);
+  const entriesEnd = block.length - 4 - 4 * restarts;
+  if (entriesEnd < 0) throw new LevelDamage("an index is too short");
+  const reader = new ByteReader(block.subarray(0, entriesEnd));
+  const handles: BlockHandle[] = [];
+  while (!reader.isAtEnd) {
+    reader.varint();
+    const keyBytes = reader.varint();
+    const valueBytes = reader.varint();
+    reader.take(keyBytes);
+    handles.push(readHandle(new ByteReader(reader.take(valueBytes))));
+  }
+  return handles;
+}
+
+async function readAt(file: FileHandle, position: number, length: number): Promise<Buffer> {
+  const bytes = Buffer.allocUnsafe(length);
+  let done = 0;
+  while (done < length) {
+    const { bytesRead } = await file.read(bytes, done, length - done, position + done);
+    if (bytesRead === 0) throw new LevelDamage(`it ends at ${position + done}`);
+    done += bytesRead;
+  }
+  return bytes;
+}
+
+// ByteReader reads the number formats of LevelDB's files, one after the other.
+
+/**
+ * A cursor over bytes. Every method throws LevelDamage where the bytes end too early or make no
+ * sense.
+ */
+class ByteReader {
+  readonly #bytes: Uint8Array;
+  #at: number;
+
+  constructor(bytes: Uint8Array, at = 0) {
+    this.#bytes = bytes;
+    this.#at = at;
+  }
+
+  get isAtEnd(): boolean {
+    return this.#at >= this.#bytes.length;
+  }
+
+  /** Reads a number of seven bits per byte, lowest first. It has to be a safe integer. */
+  varint(): number {
+    let value = 0;
+    let factor = 1;
+    for (;;) {
+      const byte = this.#bytes[this.#at];
+      if (byte === undefined) throw new LevelDamage("a number is cut off");
+      this.#at += 1;
+      value += (byte & 127) * factor;
+      if (!Number.isSafeInteger(value)) throw new LevelDamage("a number is too large");
+      if (byte < 128) return value;
+      factor *= 128;
+    }
+  }
+
+  /** Reads a length and returns as many bytes, as a view. */
+  lengthPrefixed(): Uint8Array {
+    return this.take(this.varint());
+  }
+
+  /** Passes over a length and as many bytes. A view of them would cost more than all else in a check. */
+  skipLengthPrefixed(): void {
+    this.#pass(this.varint());
+  }
+
+  /** Returns the next `length` bytes, as a view. */
+  take(length: number): Uint8Array {
+    const start = this.#at;
+    this.#pass(length);
+    return this.#bytes.subarray(start, this.#at);
+  }
+
+  #pass(length: number): void {
+    const end = this.#at + length;
+    if (end > this.#bytes.length) throw new LevelDamage("bytes are cut off");
+    this.#at = end;
   }
 }

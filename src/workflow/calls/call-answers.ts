@@ -16,8 +16,8 @@ import type { Machine, RunView } from "../../machine/machine.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { invariant, unreachable } from "../../util/assert.ts";
-import type { RunInsight } from "../residence/run-insight.ts";
-import type { StateHost } from "../residence/state-host.ts";
+import type { RunInsight } from "../cache/run-status.ts";
+import type { StateHost } from "../cache/state-host.ts";
 
 /**
  * The answer to a start.

@@ -27,43 +27,59 @@ import type {
 } from "../../api/service.ts";
 import {
   NoQuorumError,
+  PromiseNotFoundError,
   UpdateNotFoundError,
   WaitTimeoutError,
   WorkflowNotFoundError,
 } from "../../errors/index.ts";
-import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
-import type { RunView } from "../../machine/machine.ts";
-import type { CallCommand, Outcome } from "../../model/command.ts";
+import type { ActiveRun, CommandResult, RunEndedEffect } from "../../machine/effects.ts";
+import type { Machine, RunView } from "../../machine/machine.ts";
+import { NOTHING_SET } from "../../machine/queues.ts";
+import {
+  type CallCommand,
+  encodeCommand,
+  type Outcome,
+  type RunStart,
+} from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
+import { queueRequests } from "../../model/queue-commands.ts";
+import { REPLAY_RULES, REPLAY_RULES_LEVEL } from "../../model/replay-rules.ts";
 import type { RunQuery } from "../../model/run-listing.ts";
 import type { CountRequest } from "../../model/run-tally.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { IdSource } from "../../util/ids.ts";
-import { signalRequestId } from "../execution/send-ids.ts";
-import type { RunInsight } from "../residence/run-insight.ts";
-import { acceptCall } from "./accepted-call.ts";
-import { AskCalls, type AskCallsOptions } from "./ask-calls.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
+import type { RunInsight } from "../cache/run-status.ts";
+import type { StateHost } from "../cache/state-host.ts";
+import { isMadeBy, type NamedPromise, parsePromiseId } from "../execution/promises.ts";
+import type { Registry } from "../execution/registry.ts";
+import { firstSignal, signalRequestId } from "../execution/send-ids.ts";
 import { type BoundedCall, type CallHandler, callWithin } from "./bounded-call.ts";
-import { type CallOfRun, checkCallResult, foundRun, waitTimedOut } from "./call-answers.ts";
-import { updateRequestId } from "./call-ids.ts";
-import { type ReadRuns, readCaughtUp } from "./caught-up.ts";
-import { type FollowingFrame, readEvents } from "./event-calls.ts";
+import {
+  type CallOfRun,
+  checkCallResult,
+  foundRun,
+  startAnswer,
+  waitTimedOut,
+} from "./call-answers.ts";
 import { type ForkCallOptions, forkRun } from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
-import { encodeCall } from "./level-encoding.ts";
-import { type PromiseCallOptions, settlePromise } from "./promise-calls.ts";
-import { type CallFrame, ProposedCall, type ProposedCallOptions } from "./proposed-call.ts";
-import { describedQueue, setQueue } from "./queue-calls.ts";
-import { RunWaits } from "./run-waits.ts";
-import { type StartCallOptions, startRun } from "./start-calls.ts";
+import {
+  acceptCall,
+  type CallFrame,
+  ProposedCall,
+  type ProposedCallOptions,
+} from "./proposed-call.ts";
+import { AskCalls, type AskCallsOptions } from "./query-calls.ts";
+import type { RunReader } from "./run-reader.ts";
+import { type FollowingFrame, RunWaits, readEvents } from "./run-waits.ts";
 import { StreamCalls } from "./stream-calls.ts";
-import { UpdateCalls } from "./update-calls.ts";
-import { UpdateGate, type UpdateGateOptions } from "./update-gate.ts";
+import { UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
 
 /** What the calls stand on. */
-export interface GroupCallsOptions extends CallFrame, AskCallsOptions {
+interface GroupCallsOptions extends CallFrame, AskCallsOptions {
   readonly ids: IdSource;
   readonly historyLimits: HistoryLimits;
   readonly engine: AskCallsOptions["engine"] & {
@@ -397,4 +413,217 @@ export class GroupCalls implements WorkflowService {
   #find(target: RunTarget): RunView {
     return foundRun(this.#options.host.machine, target);
   }
+}
+
+// Starts of runs, as calls: proposed once, or again when the run that was there is about to end and cannot take their signal.
+
+/** What a start needs of the calls of its group. */
+interface StartCallOptions {
+  readonly ids: IdSource;
+  readonly host: StateHost;
+  readonly historyLimits: HistoryLimits;
+  readonly scheduler: Scheduler;
+  readonly propose: (
+    bounds: CallBounds,
+    options: Omit<ProposedCallOptions<CommandResult>, "call" | "frame">,
+  ) => Promise<CommandResult>;
+  /** Resolves when a run has ended. */
+  readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
+}
+
+/** Starts a run, or finds one. */
+async function startRun(
+  request: StartRequest,
+  bounds: CallBounds,
+  options: StartCallOptions,
+): Promise<StartAnswer> {
+  const { ids, host, historyLimits: limits, scheduler, propose, ended } = options;
+  const { workflowId } = request;
+  const requestId = ids.id16();
+  const given = { ...request, ...limits, runId: ids.id16(), requestId };
+  const command = { type: "RunStart", ...given, signal: firstSignal(request) } as const;
+  const start = (left: CallBounds): Promise<CommandResult> =>
+    propose(left, {
+      encode: (knownLevel) => encodeStart(command, knownLevel),
+      request: { type: "RunStart", workflowId, requestId },
+      name: `start of ${JSON.stringify(request.workflowId)}`,
+      answer: (result) => result,
+    });
+  const result =
+    request.signal === undefined
+      ? await start(bounds)
+      : await startAndSignal({ workflowId, bounds, scheduler, start, ended });
+  return startAnswer(request, result, { machine: host.machine, limits });
+}
+
+// Signalled starts bring a run its first signal. A run that is found may be about to end and take none any more: then the same start is made
+// again when it has ended, and begins the next one.
+
+/** What a start is made with. */
+interface SignalledStartOptions {
+  readonly workflowId: string;
+  readonly bounds: CallBounds;
+  readonly scheduler: Scheduler;
+  /** Makes the start, each time with the same request id. */
+  readonly start: (bounds: CallBounds) => Promise<CommandResult>;
+  /** Resolves when a run has ended. */
+  readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
+}
+
+/** What became of the start: `closing` only when the run has not ended in time. */
+async function startAndSignal(options: SignalledStartOptions): Promise<CommandResult> {
+  const { workflowId, bounds, scheduler, start, ended } = options;
+  const until = scheduler.now() + bounds.timeoutMs;
+  const left = (): CallBounds => ({
+    ...bounds,
+    timeoutMs: Math.max(0, until - scheduler.now()),
+  });
+  for (;;) {
+    const result = await start(left());
+    if (result.type !== "start" || result.outcome !== "closing") return result;
+    try {
+      await ended({ workflowId, runNumber: result.runNumber }, left());
+    } catch (error) {
+      if (error instanceof WaitTimeoutError) return result;
+      throw error;
+    }
+  }
+}
+
+// Settlements of promises, as calls from outside.
+
+/** What a settlement needs of the calls of its group. */
+interface PromiseCallOptions {
+  readonly scheduler: Scheduler;
+  readonly host: StateHost;
+  readonly ids: IdSource;
+  /** Resolves when everything acknowledged before is applied here. */
+  readonly caughtUp: () => Promise<void>;
+  readonly callRun: (
+    command: CallCommand,
+    called: Omit<CallOfRun, "limits">,
+    bounds: CallBounds,
+  ) => Promise<void>;
+}
+
+/**
+ * Settles a promise.
+ *
+ * @throws {InvalidArgumentError} @throws {PromiseNotFoundError} @throws {PromiseSettledError} @throws {RunEndedError}
+ */
+async function settlePromise(
+  { promiseId, outcome }: { readonly promiseId: string; readonly outcome: Outcome },
+  bounds: CallBounds,
+  { scheduler, host, ids, caughtUp, callRun }: PromiseCallOptions,
+): Promise<void> {
+  const promise = parsePromiseId(promiseId, "the id of the promise");
+  const from = scheduler.now();
+  // This node may not know the run yet.
+  if (!isPromiseKept(promise, host.machine)) await caughtUp();
+  if (!isPromiseKept(promise, host.machine)) throw new PromiseNotFoundError();
+  const { key, workflowId, runNumber } = promise;
+  const target = { workflowId, runNumber };
+  await callRun(
+    { type: "PromiseSettled", ...target, requestId: ids.id16(), key, outcome },
+    { name: `settlement of ${key}`, target, needsRunning: true, promiseKey: key },
+    { ...bounds, timeoutMs: bounds.timeoutMs - (scheduler.now() - from) },
+  );
+}
+
+// Calls about queues: what is set of one, and how it stands.
+
+/** Keys that a description has at most. */
+const KEYS_MAX = 100;
+
+/** Changes a queue. */
+async function setQueue(
+  change: QueueChange,
+  ids: IdSource,
+  propose: (
+    options: Omit<ProposedCallOptions<CommandResult>, "call" | "frame">,
+  ) => Promise<CommandResult>,
+): Promise<void> {
+  const requestId = ids.id16();
+  const command = { type: "QueueSet", requestId, ...change } as const;
+  await propose({
+    // There is nothing in it that a call could do without.
+    encode: () => encodeCommand(command),
+    request: { type: "QueueSet", workflowId: queueRequests(change.name), requestId },
+    name: `change of queue ${JSON.stringify(change.name)}`,
+    answer: (result) => result,
+  });
+}
+
+/** How a queue stands in the state. */
+function describedQueue(
+  name: string,
+  { host, registry }: { readonly host: StateHost; readonly registry: Registry },
+): DescribedQueue {
+  const view = host.machine.queues.get(name);
+  const { isPaused, limits } = view?.record ?? NOTHING_SET;
+  const keys = view?.keys;
+  return {
+    isPaused,
+    waiting: view?.waiting ?? 0,
+    running: view?.running ?? 0,
+    limits: limits ?? registry.limitsOf(name) ?? null,
+    areLimitsSet: limits !== null,
+    keys:
+      (keys?.size ?? 0) > KEYS_MAX
+        ? null
+        : Array.from(keys ?? [], ([key, { waiting, running }]) => ({ key, waiting, running })),
+  };
+}
+
+// Reads that show everything that was acknowledged before they were called.
+
+/** Reads something of the runs. `isOver` says that nobody waits for it any more. */
+type ReadRuns<T> = (reader: RunReader, isOver: () => boolean) => T | Promise<T>;
+
+/** Reads once this node has applied what was acknowledged. `within` bounds the work. */
+async function readCaughtUp<T>(
+  { host, reader }: { readonly host: StateHost; readonly reader: RunReader },
+  read: ReadRuns<T>,
+  within: (work: () => Promise<T>) => Promise<T>,
+): Promise<T> {
+  let isOver = false;
+  try {
+    return await within(async () => {
+      await host.caughtUp();
+      return read(reader, () => isOver);
+    });
+  } finally {
+    isOver = true;
+  }
+}
+
+// Ids by which updates are known again, and promises are found.
+
+/** The request id of an update. Names have no control characters, so it is no signal's. */
+function updateRequestId({ name, updateId }: StartedUpdate): Uint8Array {
+  return signalRequestId(`\u0000${name}\u0000${updateId}`);
+}
+
+/** True when the run that has made a promise is kept, whether or not it has ended. */
+function isPromiseKept(promise: NamedPromise, machine: Machine): boolean {
+  const run = machine.findRun(promise.workflowId, promise.runNumber);
+  return run !== undefined && isMadeBy(promise, run.runId);
+}
+
+// Encodes calls for members that know commands up to a level: what they do not know is left out where the call can do without.
+
+/** The bytes of a start. */
+function encodeStart(start: Omit<RunStart, "rules">, knownLevel: number): Uint8Array {
+  if (knownLevel >= REPLAY_RULES_LEVEL) return encodeCommand({ ...start, rules: REPLAY_RULES });
+  return encodeCommand({ ...start, searchable: undefined });
+}
+
+/** The bytes of any other call. Members of version 0.1 know the id of a signal for the dedupe window. */
+function encodeCall(command: CallCommand, knownLevel: number): Uint8Array {
+  if (knownLevel >= 2) return encodeCommand(command);
+  return encodeCommand(inLevel1(command));
+}
+
+function inLevel1<C extends CallCommand>(command: C): C {
+  return { ...command, keepId: undefined, workflowName: undefined, follow: undefined };
 }

@@ -1,7 +1,7 @@
 /** LeaderLink is how calls of this node reach other ones: commands the leader of their group, questions whoever can answer them. */
 
 import type { Failure } from "../../model/command.ts";
-import type { TooNew } from "../leading/proposals.ts";
+import type { TooNew } from "../dispatch/proposals.ts";
 
 /** What became of a call that was carried to the leader. */
 export type Forwarded =

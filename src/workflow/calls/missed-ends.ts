@@ -3,8 +3,8 @@
  * are new, and who the members are. Of runs that began and ended in between nothing is told.
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
-import type { EngineListener } from "../residence/engine-options.ts";
-import type { StateHost } from "../residence/state-host.ts";
+import type { EngineListener } from "../cache/engine-options.ts";
+import type { StateHost } from "../cache/state-host.ts";
 import type { RunReader } from "./run-reader.ts";
 
 /** Where the new state is seen, and who is told. */

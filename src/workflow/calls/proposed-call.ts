@@ -7,25 +7,31 @@
  * goes on until its deadline, and nobody can say what became of it.
  */
 import {
+  CancelledError,
+  MalformedBytesError,
   NoQuorumError,
   OutcomeUnknownError,
   OverloadedError,
   PayloadTooLargeError,
+  UnknownCommandError,
   UpgradeInProgressError,
 } from "../../errors/index.ts";
-import type { CommandResult } from "../../machine/effects.ts";
+import { APPLIED } from "../../machine/batch-changes.ts";
+import type { ActiveRun, CommandResult } from "../../machine/effects.ts";
 import type { RequestName } from "../../machine/requests.ts";
-import { APPLIED } from "../../machine/results.ts";
+import { type Command, decodeCommand, type StreamWrite } from "../../model/command.ts";
 import { COMMAND_LEVEL } from "../../model/command-levels.ts";
-import { errorOf } from "../../model/failure.ts";
+import { errorOf, failureOf } from "../../model/failure.ts";
+import { COMMAND_EXTRA_BYTES } from "../../model/limits.ts";
 import { levelOfAll } from "../../model/members.ts";
 import type { DropReason, ReplicatedLog } from "../../model/replicated-log.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { ProposalOutcome, ProposalOwner, Proposals, TooNew } from "../leading/proposals.ts";
-import type { StateHost } from "../residence/state-host.ts";
+import type { StateHost } from "../cache/state-host.ts";
+import type { ProposalOutcome, ProposalOwner, Proposals, TooNew } from "../dispatch/proposals.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
 import type { Forwarded, LeaderLink } from "./leader-link.ts";
+import type { UpdateGate } from "./update-calls.ts";
 
 /** What calls are proposed by. */
 export interface CallFrame {
@@ -341,4 +347,86 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       this.#again();
     }
   }
+}
+
+// Calls that another node has carried here because this one leads.
+
+interface AcceptingFrame extends CallFrame {
+  readonly engine: { awaitsStep(run: ActiveRun, key: string): boolean };
+}
+
+/**
+ * Proposes a call here, and tells what became of it. An update goes through `gate` first.
+ *
+ * @throws {MalformedBytesError} when it is none.
+ */
+export async function acceptCall(
+  encoded: Uint8Array,
+  frame: AcceptingFrame,
+  gate: UpdateGate,
+): Promise<Forwarded> {
+  const { log, host, payloadBytesMax } = frame;
+  // Whoever was called has looked at limits of its own. What stands in this log must fit what is around it, at every node.
+  if (encoded.length > payloadBytesMax + COMMAND_EXTRA_BYTES) {
+    return { type: "tooLarge", limitBytes: payloadBytesMax };
+  }
+  const command = commandOf(encoded, log.group);
+  // Of a newer version: this node does not know it, whatever the others do.
+  if (command === null) return { type: "tooNew", knownLevel: COMMAND_LEVEL };
+  // Everything else is the leader's own to propose.
+  if (!("requestId" in command || command.type === "StreamWrite")) {
+    const expected = "a call from outside, or what a step has written";
+    throw new MalformedBytesError({ field: "the call", expected, found: command.type });
+  }
+  const { term } = host;
+  if (term === null) return { type: "refused" };
+  if (command.type === "StreamWrite" && isObsolete(command, frame)) {
+    const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
+    return { type: "failed", failure: failureOf(error) };
+  }
+  // Under the term that it was validated in, however long that took.
+  const propose = (): Promise<Forwarded> => proposeIn(term, encoded, frame);
+  return command.type === "Update" ? gate.pass(command, propose) : propose();
+}
+
+/**
+ * Whether chunks come from a lost attempt of a step that has ended since. The state refuses them
+ * only if it knows the step: while that is pending, or if any of its attempts has written.
+ */
+function isObsolete({ workflowId, key }: StreamWrite, { host, engine }: AcceptingFrame): boolean {
+  const run = host.machine.activeRun(workflowId);
+  return run !== undefined && !engine.awaitsStep(run, key);
+}
+
+function proposeIn(term: number, encoded: Uint8Array, frame: CallFrame): Promise<Forwarded> {
+  return new Promise((resolve) => {
+    frame.proposals.propose({
+      command: encoded,
+      term,
+      source: "outside",
+      owner: {
+        proposalSettled: (outcome) => {
+          resolve(forwardedOf(outcome, frame));
+        },
+      },
+    });
+  });
+}
+
+function commandOf(encoded: Uint8Array, group: number): Command | null {
+  try {
+    return decodeCommand(encoded, { group, index: 0 });
+  } catch (error) {
+    if (error instanceof UnknownCommandError) return null;
+    throw error;
+  }
+}
+
+function forwardedOf(outcome: ProposalOutcome, frame: CallFrame): Forwarded {
+  if (outcome.type === "committed") return { type: "applied", index: frame.host.appliedIndex };
+  if (outcome.type === "lost") return { type: "unknown" };
+  if (outcome.type === "tooNew") return outcome;
+  if (outcome.reason !== "overloaded") return { type: "refused" };
+  const { inFlightBytes } = frame.log;
+  return { type: "overloaded", limitBytes: frame.inFlightBytesMax, inFlightBytes };
 }

@@ -8,8 +8,8 @@ import type { DescribedRun, EventsAnswer, ListAnswer } from "../../api/service.t
 import { WorkflowNotFoundError } from "../../errors/index.ts";
 import { attributesOf } from "../../machine/attributes.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
-import type { RunView } from "../../machine/machine.ts";
-import { waitingPlace } from "../../machine/places.ts";
+import type { Machine, RunView } from "../../machine/machine.ts";
+import { waitingPlace } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
 import {
   type Command,
@@ -22,22 +22,30 @@ import type { RunEvent } from "../../model/history-event.ts";
 import { parseOperationKey } from "../../model/operation-key.ts";
 import { decodePayload, encodePayload } from "../../model/payload-codec.ts";
 import {
+  type ListingScan,
   type ListingSource,
   listRuns,
   type RunQuery,
   type Search,
   searchRuns,
 } from "../../model/run-listing.ts";
+import { runAt } from "../../model/run-query.ts";
 import { decodeLastEvent, decodeRunEvents } from "../../model/run-record.ts";
 import { type CountRequest, groupsOf, talliesOf } from "../../model/run-tally.ts";
-import { historyKey, historyOf, parseHistoryKey, type RunName } from "../../model/state-keys.ts";
+import {
+  historyKey,
+  historyOf,
+  parseHistoryKey,
+  type RunName,
+  statusKey,
+} from "../../model/state-keys.ts";
 import type { StateRow } from "../../model/state-reader.ts";
 import { readRow, readValue } from "../../model/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
-import type { RunInsight, RunInspection } from "../residence/run-insight.ts";
-import type { StateHost } from "../residence/state-host.ts";
-import { RunLook } from "./run-look.ts";
-import { runningRows } from "./running-rows.ts";
+import { compareUtf8 } from "../../util/utf8-order.ts";
+import type { RunInsight, RunInspection } from "../cache/run-status.ts";
+import type { StateHost } from "../cache/state-host.ts";
+import { RunLook } from "./needs-attention.ts";
 
 /** What can be told of a run at a glance. */
 export interface RunGlance extends RunSummary {
@@ -46,7 +54,7 @@ export interface RunGlance extends RunSummary {
 }
 
 /** What a reader stands on. */
-export interface RunReaderOptions {
+interface RunReaderOptions {
   readonly group: number;
   readonly host: StateHost;
   readonly insight: RunInsight;
@@ -398,4 +406,43 @@ function noteVariable(
   if (before === undefined || before.count < (count ?? 0)) {
     variables.set(shown, { payload, count: count ?? 0 });
   }
+}
+
+// Running runs for a listing, from memory. On the disk their rows lie among those of all that have ended lately, which were removed and
+// have to be passed over: that takes longer than a look at each active run.
+
+/** Among more active runs than this the disk soon finds enough. */
+const ACTIVE_MAX = 50_000;
+const NO_VALUE = new Uint8Array(0);
+
+/** The rows that a scan of running runs would find; null when the scan has to be made. */
+export function runningRows(
+  machine: Pick<Machine, "activeRuns" | "activeRunCount">,
+  { status, span, range, limit }: ListingScan,
+): readonly StateRow[] | null {
+  if (status !== "running" || machine.activeRunCount > ACTIVE_MAX) return null;
+  const from = span.startedFrom ?? 0;
+  const last = span.below === null ? span.startedBefore : runAt(span.below).startedAt;
+  const keyOf = (run: { workflowId: string; runNumber: number; startedAt: number }): string =>
+    statusKey(run, { status, startedAt: run.startedAt });
+  const isIn = (run: Parameters<typeof keyOf>[0]): boolean => {
+    const { startedAt } = run;
+    if (startedAt < from || (last !== null && startedAt > last)) return false;
+    return startedAt !== last || compareUtf8(keyOf(run), range.lt) < 0;
+  };
+  // They come in the order of their starts: the first of the last ones is as old as any that is wanted.
+  const newest = new Float64Array(limit);
+  let count = 0;
+  for (const run of machine.activeRuns()) {
+    if (!isIn(run)) continue;
+    newest[count % limit] = run.startedAt;
+    count += 1;
+  }
+  const oldest = count > limit ? (newest[count % limit] ?? 0) : 0;
+  const keys: string[] = [];
+  for (const run of machine.activeRuns()) {
+    if (run.startedAt >= oldest && isIn(run)) keys.push(keyOf(run));
+  }
+  keys.sort((one, other) => compareUtf8(other, one));
+  return keys.slice(0, limit).map((key) => ({ key, value: NO_VALUE }));
 }

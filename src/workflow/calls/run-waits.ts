@@ -3,19 +3,29 @@
  *
  * Invariant: who waits has looked at the state in the same step, so that nothing falls between the two.
  */
-import type { RunEnding, RunTarget } from "../../api/service.ts";
-import { WorkflowNotFoundError } from "../../errors/index.ts";
-import type { RunEndedEffect } from "../../machine/effects.ts";
+import type {
+  CallBounds,
+  EventsAnswer,
+  EventsRequest,
+  RunEnding,
+  RunTarget,
+  WaitBounds,
+} from "../../api/service.ts";
+import { RuntimeClosedError, WorkflowNotFoundError } from "../../errors/index.ts";
+import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
+import type { RunEvent } from "../../model/history-event.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
+import type { EngineListener } from "../cache/engine-options.ts";
+import type { StateHost } from "../cache/state-host.ts";
 import { endingOf } from "../execution/run-ending.ts";
-import type { StateHost } from "../residence/state-host.ts";
-import type { BoundedCall } from "./bounded-call.ts";
-import { isMeant, notMeant } from "./call-answers.ts";
+import type { BoundedCall, CallHandler } from "./bounded-call.ts";
+import { foundRun, isMeant, notMeant } from "./call-answers.ts";
 import type { RunReader } from "./run-reader.ts";
 
 /** Somebody waits for the end of a run. */
-export interface EndWait {
+interface EndWait {
   readonly call: BoundedCall<RunEnding>;
   /** Also for that of the runs that it continues as. */
   readonly follow: boolean;
@@ -26,7 +36,7 @@ export interface EndWait {
 type Follower = BoundedCall<void>;
 
 /** Where runs are looked at. */
-export interface RunWaitsOptions {
+interface RunWaitsOptions {
   readonly host: StateHost;
   readonly reader: RunReader;
 }
@@ -167,4 +177,113 @@ function add<T>(waiters: ChurnMap<string, Set<T>>, key: string, waiter: T): void
 function remove<T>(waiters: ChurnMap<string, Set<T>>, key: string, waiter: T): void {
   const others = waiters.get(key);
   if (others?.delete(waiter) === true && others.size === 0) waiters.delete(key);
+}
+
+// Reading the history of a run, and waiting for what follows.
+
+/** What reads that wait for more stand on. */
+export interface FollowingFrame {
+  readonly host: StateHost;
+  readonly scheduler: Scheduler;
+  /** Makes a call that ends within its bounds. */
+  readonly call: <T>(
+    bounds: WaitBounds,
+    begin: (call: BoundedCall<T>) => CallHandler,
+  ) => Promise<T>;
+  /** Does work within them. */
+  readonly bounded: <T>(bounds: CallBounds, work: () => Promise<T>) => Promise<T>;
+}
+
+/** Events of a run, behind all that was acknowledged before. */
+export async function readEvents(
+  target: RunTarget,
+  request: EventsRequest & { readonly bounds: CallBounds },
+  frame: FollowingFrame & { readonly reader: RunReader; readonly waits: RunWaits },
+): Promise<EventsAnswer> {
+  const { host, reader, scheduler, bounded } = frame;
+  const { bounds } = request;
+  const from = scheduler.now();
+  await bounded(bounds, () => host.caughtUp());
+  const run = foundRun(host.machine, target);
+  let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
+  if (request.wait && run.status === "running" && run.historyLength <= request.from) {
+    // As long as the run lives; only its caller's signal ends it earlier.
+    await nextEvent(run, bounds.abortSignal, frame);
+    ({ timeoutMs } = bounds);
+  }
+  const { workflowId, runNumber } = run;
+  const found = foundRun(host.machine, { workflowId, runNumber });
+  return bounded({ ...bounds, timeoutMs }, () => reader.events(found, request.from));
+}
+
+function nextEvent(
+  run: RunName,
+  abortSignal: AbortSignal | undefined,
+  { call, waits }: Pick<FollowingFrame, "call"> & { readonly waits: RunWaits },
+): Promise<void> {
+  return call<void>({ timeoutMs: undefined, abortSignal }, (waiting) => {
+    waits.awaitEvent(run, waiting);
+    return {
+      timedOut: () => new RuntimeClosedError(),
+      over: () => {
+        waits.awaitEventNoMore(run, waiting);
+      },
+    };
+  });
+}
+
+// RunWatchers are those who want to know of everything that happens to runs: calls that wait, a feed of changes,
+// counters. They are called once for each event that is applied, on every node, so a watcher notes what it needs and
+// does the rest later.
+
+/** Told after the state is true. Must not throw. */
+export interface RunWatcher {
+  runStarted?(run: ActiveRun): void;
+  /** Something was appended to the history of a run that goes on. */
+  eventAppended?(run: ActiveRun, event: RunEvent): void;
+  runEnded?(ended: RunEndedEffect): void;
+  /** A run cannot go on on this node. */
+  runBlocked?(run: ActiveRun): void;
+  /** This node has computed something else than what was committed. */
+  determinismMismatch?(run: ActiveRun): void;
+}
+
+/** The watchers of one group. */
+export class RunWatchers {
+  /** Replaced, never changed: a watcher may leave while it is told. */
+  #all: readonly RunWatcher[] = [];
+
+  /** Adds a watcher, and returns the function that removes it. */
+  add(watcher: RunWatcher): () => void {
+    this.#all = [...this.#all, watcher];
+    return () => {
+      this.#all = this.#all.filter((one) => one !== watcher);
+    };
+  }
+
+  /** A listener that tells the watchers, and then `next`. */
+  before<L extends Omit<EngineListener, "eventAppended">>(next: L): L & EngineListener {
+    return {
+      ...next,
+      runStarted: (run) => {
+        for (const watcher of this.#all) watcher.runStarted?.(run);
+        next.runStarted(run);
+      },
+      eventAppended: (run, event) => {
+        for (const watcher of this.#all) watcher.eventAppended?.(run, event);
+      },
+      runEnded: (ended) => {
+        for (const watcher of this.#all) watcher.runEnded?.(ended);
+        next.runEnded(ended);
+      },
+      determinismMismatch: (run, mismatch) => {
+        for (const watcher of this.#all) watcher.determinismMismatch?.(run);
+        next.determinismMismatch(run, mismatch);
+      },
+      runBlocked: (run, error) => {
+        for (const watcher of this.#all) watcher.runBlocked?.(run);
+        next.runBlocked(run, error);
+      },
+    };
+  }
 }

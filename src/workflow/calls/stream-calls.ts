@@ -29,17 +29,18 @@ import {
   decodeStreamRow,
   type StreamRow,
   type StreamRowPart,
-} from "../../model/stream-codec.ts";
-import { streamKey, streamRowKey } from "../../model/stream-keys.ts";
+  streamKey,
+  streamRowKey,
+} from "../../model/stream-commands.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { Proposals } from "../leading/proposals.ts";
-import type { StreamSink } from "../leading/step-streams.ts";
+import type { Proposals } from "../dispatch/proposals.ts";
+import type { StreamSink } from "../dispatch/step-streams.ts";
 import type { BoundedCall } from "./bounded-call.ts";
 import { foundRun } from "./call-answers.ts";
-import type { FollowingFrame } from "./event-calls.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
+import type { FollowingFrame } from "./run-waits.ts";
 
 /** What they stand on. */
 export interface StreamCallsOptions extends FollowingFrame {

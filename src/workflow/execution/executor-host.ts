@@ -1,10 +1,11 @@
 /** What an executor is made of and stands on, and what it tells of. */
+
+import type { StepFn } from "../../api/context.ts";
 import type { AnyWorkflowFn } from "../../api/definition.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "./executor.ts";
-import type { Operation } from "./operation.ts";
-import type { StepInterceptor } from "./step-interceptor.ts";
+import type { Operation, OperationOptions } from "./operation.ts";
 import type { StepOptionsReader } from "./step-options.ts";
 import type { DeterminismMismatch } from "./verification.ts";
 
@@ -81,4 +82,19 @@ export interface ExecutorOptions {
   readonly host: ExecutorHost;
   /** Of the run's definition. */
   readonly steps: StepOptionsReader;
+}
+
+// StepInterceptor stands between the leader and the functions of steps: test runtimes count and replace them.
+
+/** Gives the function that is run in place of a step's own one. Called once for each step operation that is created. */
+export type StepInterceptor = (stepName: string, fn: StepFn<unknown>) => StepFn<unknown>;
+
+/** An operation with the interceptor's function, if it is a step and there is one. */
+export function intercepted(
+  options: OperationOptions,
+  interceptStep: StepInterceptor | undefined,
+): OperationOptions {
+  const { work, name } = options;
+  if (interceptStep === undefined || work.type !== "step") return options;
+  return { ...options, work: { ...work, fn: interceptStep(name, work.fn) } };
 }

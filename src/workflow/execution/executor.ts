@@ -11,41 +11,37 @@
  */
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { heldAt } from "../../machine/places.ts";
+import { heldAt } from "../../machine/queues.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { invariant } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
+import { SmallMap } from "../../util/small-map.ts";
+import { Delivery, EventQueue } from "./checkpoint-queue.ts";
+import {
+  type ExecutorHost,
+  type ExecutorOptions,
+  type ExecutorSettings,
+  type ExecutorState,
+  intercepted,
+} from "./executor-host.ts";
+import { FunctionCall } from "./function-call.ts";
+import { hear } from "./hearing.ts";
+import { NEVER, Operation, type OperationOptions } from "./operation.ts";
+import { Patches } from "./patches.ts";
+import { Queries } from "./queries.ts";
+import { Continuation, type FunctionEnding } from "./run-ending.ts";
+import { RunInspector } from "./run-inspector.ts";
+import { Scope } from "./scope.ts";
+import { Signals } from "./signals.ts";
+import type { StepOptionsReader } from "./step-options.ts";
+import type { TurnTaker } from "./turn-queue.ts";
 import {
   askPredicate,
   Conditions,
   type JudgedCondition,
   type PredicateAnswer,
   settleJudged,
-} from "./conditions.ts";
-import { Continuation } from "./continuation.ts";
-import { Delivery } from "./delivery.ts";
-import { EventQueue } from "./event-queue.ts";
-import type {
-  ExecutorHost,
-  ExecutorOptions,
-  ExecutorSettings,
-  ExecutorState,
-} from "./executor-host.ts";
-import { FunctionCall } from "./function-call.ts";
-import { hear } from "./hearing.ts";
-import { Lead } from "./lead.ts";
-import { LiveLogger } from "./live-logger.ts";
-import { NEVER, Operation, type OperationOptions } from "./operation.ts";
-import { OperationTable } from "./operation-table.ts";
-import { outsideOfTurn } from "./outside-of-turn.ts";
-import { Patches } from "./patches.ts";
-import { Queries } from "./queries.ts";
-import type { FunctionEnding } from "./run-ending.ts";
-import { RunInspector } from "./run-inspector.ts";
-import type { Scope } from "./scope.ts";
-import { Signals } from "./signals.ts";
-import { intercepted } from "./step-interceptor.ts";
-import type { StepOptionsReader } from "./step-options.ts";
-import type { TurnTaker } from "./turn-queue.ts";
+} from "./waits.ts";
 
 export type {
   ExecutorHost,
@@ -451,4 +447,203 @@ export class RunExecutor implements TurnTaker {
 
 function toError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
+}
+
+// Lead is what the node that leads notes of a run in its term. Other nodes have no use for it.
+
+/** Notes on one executor. */
+class Lead {
+  /** Seq through which the run must have consumed before its operations are driven; null: this node does not lead. */
+  driveFrom: number | null = null;
+  /** Seq of the first event that a function of this run was never given in this term: what it logs from there on is new. */
+  freshFrom: number = Infinity;
+  /** True once pending operations have been driven in this term. */
+  isLive = false;
+  /** Term in which its end was proposed. */
+  endingProposedIn: number | null = null;
+  /** Timers of the old branch may be left, which waits for the answer to a marker. */
+  hasToCleanUp = false;
+  /** Its end was about to be proposed when operations were created: these have not been driven. */
+  isLeftAlone = false;
+}
+
+// Where a call on the context comes from when it does not come out of the run's turn.
+
+/** For a ContextMisuseError; null when the call is to have its effect, or to be without one. */
+function outsideOfTurn(
+  executor: RunExecutor,
+  host: ExecutorHost,
+  closedStatus: string | null,
+): string | null {
+  const { state } = executor;
+  const isInStep = host.hasClosures(executor);
+  // Of a function that was replaced nothing is heard any more, but a step of it may still be running.
+  if (state === "dropped" && !isInStep) return null;
+  if (state === "judging") return "inside the predicate of a condition";
+  if (state === "asked") {
+    return "inside the handler of a query, the validator of an update or ctx.whenLive";
+  }
+  if (closedStatus !== null) return `after the run's end (${closedStatus})`;
+  if (isInStep) return "inside a step";
+  if (state === "blocked") return "while the run is blocked on this node";
+  return executor.isActing() ? null : "after awaiting something that is not a context call";
+}
+
+// LiveLogger writes only while a run is driven live, so that replay and other nodes repeat no line.
+
+/** A logger with a gate. */
+class LiveLogger implements Logger {
+  readonly #logger: Logger;
+  readonly #isLive: () => boolean;
+
+  constructor(logger: Logger, isLive: () => boolean) {
+    this.#logger = logger;
+    this.#isLive = isLive;
+  }
+
+  debug(fields: object, message: string): void {
+    if (this.#isLive()) this.#logger.debug(fields, message);
+  }
+
+  info(fields: object, message: string): void {
+    if (this.#isLive()) this.#logger.info(fields, message);
+  }
+
+  warn(fields: object, message: string): void {
+    if (this.#isLive()) this.#logger.warn(fields, message);
+  }
+
+  error(fields: object, message: string): void {
+    if (this.#isLive()) this.#logger.error(fields, message);
+  }
+
+  child(fields: object): Logger {
+    return new LiveLogger(this.#logger.child(fields), this.#isLive);
+  }
+}
+
+// OperationTable knows which operations a run's function has created and which of them are pending, over all scopes.
+//
+// Settled operations leave nothing behind but the count of their scope. So a run's memory does not grow with its history.
+
+const NONE: readonly Operation[] = Object.freeze([]);
+const NO_KEYS: readonly string[] = Object.freeze([]);
+
+/** Operations of one run on one node. */
+class OperationTable {
+  /** The scope of the run itself. */
+  readonly root: Scope = new Scope();
+  readonly #pending = new SmallMap<Operation>();
+  #created: Operation[] = [];
+  #released: Operation[] = [];
+  /** Pending operations that nobody awaits. */
+  #inner = 0;
+  #lastKey: string | null = null;
+  #cancelledChildren: Set<string> | null = null;
+
+  /** Pending operations that somebody can await. */
+  get awaitable(): number {
+    return this.#pending.size - this.#inner;
+  }
+
+  /** The key created last. */
+  get lastKey(): string | null {
+    return this.#lastKey;
+  }
+
+  /** Adds an operation; one of a cancelled scope has its key and is rejected at once. */
+  add(operation: Operation): void {
+    const { key, scope } = operation;
+    invariant(!this.#pending.has(key), () => `${key} is pending already`);
+    this.#lastKey = key;
+    const isKept = operation.work.type === "child" && operation.onCancel === "wait";
+    if (scope.cancelledBy !== null && !isKept) {
+      operation.cancel(scope.cancelledBy);
+      return;
+    }
+    this.#pending.set(key, operation);
+    if (operation.isInner) this.#inner += 1;
+    this.#created.push(operation);
+  }
+
+  /** True when the function has created this key, whether or not it is settled. */
+  isCreated(key: string): boolean {
+    return this.#pending.has(key) || this.root.hasMade(key);
+  }
+
+  /** A pending operation. */
+  get(key: string): Operation | undefined {
+    return this.#pending.get(key);
+  }
+
+  /** Takes a pending operation out, to settle it by the event that bears its key. */
+  take(key: string): Operation | undefined {
+    const operation = this.#pending.get(key);
+    if (operation === undefined) return undefined;
+    this.#pending.delete(key);
+    if (operation.isInner) this.#inner -= 1;
+    return operation;
+  }
+
+  /** Takes a pending operation out because something else settles it: what a leader does for it is of no use any more. */
+  release(operation: Operation): void {
+    if (this.take(operation.key) === undefined) return;
+    this.#released.push(operation);
+  }
+
+  /** Keys of children that are to end because the scope of their start was cancelled; some may have ended, or never have begun. */
+  get cancelledChildren(): Iterable<string> {
+    return this.#cancelledChildren ?? NO_KEYS;
+  }
+
+  /** Cancels a scope: what is pending in it rejects in order of creation, but for children that are waited for while they clean up. */
+  cancel(scope: Scope, error: Error): void {
+    const scopes = new Set(scope.cancel(error));
+    if (scopes.size === 0) return;
+    for (const operation of this.#pending.values()) {
+      const { cancelledBy } = operation.scope;
+      if (cancelledBy === null) continue;
+      const { onCancel } = operation;
+      if (onCancel === "wait" || onCancel === "try") {
+        this.#cancelledChildren ??= new Set();
+        this.#cancelledChildren.add(operation.key);
+      }
+      if (onCancel !== "wait") {
+        this.release(operation);
+        operation.cancel(cancelledBy);
+      }
+      // It may be one that has ended before its operation.
+      scopes.add(operation.scope);
+    }
+    for (const cancelled of scopes) cancelled.abort();
+  }
+
+  /** In order of creation. */
+  pending(): Iterable<Operation> {
+    return this.#pending.values();
+  }
+
+  /** What was created since this was asked last, in order. */
+  takeCreated(): readonly Operation[] {
+    if (this.#created.length === 0) return NONE;
+    const created = this.#created;
+    this.#created = [];
+    return created;
+  }
+
+  /** What was released since this was asked last, in order. */
+  takeReleased(): readonly Operation[] {
+    if (this.#released.length === 0) return NONE;
+    const released = this.#released;
+    this.#released = [];
+    return released;
+  }
+
+  clear(): void {
+    this.#pending.clear();
+    this.#inner = 0;
+    this.#created = [];
+    this.#released = [];
+    this.#cancelledChildren = null;
+  }
 }

@@ -3,10 +3,10 @@
  *
  * Invariant: it is settled at most once: by an event of the run's history, or by local state that follows from it.
  */
-
 import type { StepFn } from "../../api/context.ts";
 import type { StepQueue } from "../../api/queue.ts";
 import type { NewestWorkflows } from "../../api/start-request.ts";
+import type { ErrorCode } from "../../errors/base.ts";
 import { MalformedBytesError, UnknownCommandError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type {
@@ -25,7 +25,6 @@ import { decodePayload } from "../../model/payload-codec.ts";
 import type { ResolvedRetryPolicy } from "../../model/retry-policy.ts";
 import type { RowSource } from "../../model/state-rows.ts";
 import { InvariantError, invariant } from "../../util/assert.ts";
-import { isEngineFailure } from "./engine-failure.ts";
 import type { Scope } from "./scope.ts";
 
 /** Where the attempts of a step may run. */
@@ -133,7 +132,7 @@ export interface OperationOptions {
 }
 
 /** What of a step counts for its retry policy and its total timeout. */
-export interface StepCount {
+interface StepCount {
   /** Attempts up to this one do not count. */
   readonly attemptsBefore: number;
   /** Failed attempts behind it that do not count either. */
@@ -296,4 +295,28 @@ export function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
 
 function unset(): never {
   throw new InvariantError("an operation was settled before its promise was made");
+}
+
+// Failures of steps that are the engine's doing: a call on the runtime that could not be served just then.
+
+const ENGINE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
+  "ERR_NO_QUORUM",
+  "ERR_NOT_LEADER",
+  "ERR_OUTCOME_UNKNOWN",
+  "ERR_OVERLOADED",
+  "ERR_RUNTIME_CLOSED",
+  "ERR_UPGRADE_IN_PROGRESS",
+]);
+
+/**
+ * True when a step failed because the engine did not serve a call of it, also when it has wrapped that error in one of its own. Such
+ * an attempt is none of those that the step has: leadership, load and shutdown never fail a run.
+ */
+export function isEngineFailure(failure: Failure): boolean {
+  for (let at: Failure | null = failure; at !== null; at = at.cause) {
+    // How another run failed is told, not suffered.
+    if (at.code === "ERR_WORKFLOW_FAILED") return false;
+    if (ENGINE_CODES.has(at.code)) return true;
+  }
+  return false;
 }

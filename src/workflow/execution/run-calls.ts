@@ -9,24 +9,41 @@ import {
   type DefinitionDetails,
   definitionDetails,
 } from "../../api/definition.ts";
+import { declaredSchema, type GivenSignal, signalRequest } from "../../api/message-requests.ts";
 import { checkFlag, describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import type { ChildOptions, InnerStartOptions } from "../../api/other-runs.ts";
-import { resultOf } from "../../api/run-result.ts";
-import { type GivenSignal, signalRequest } from "../../api/signal-request.ts";
+import type { SignalOptions } from "../../api/run.ts";
+import { resultOf } from "../../api/run-handle.ts";
+import { withValidated } from "../../api/standard-schema.ts";
 import { type NewestWorkflow, startChoices, startRequest } from "../../api/start-request.ts";
-import { InvalidArgumentError, WorkflowNotRegisteredError } from "../../errors/index.ts";
-import { type ChildPolicy, decodeCommand, type RunStart } from "../../model/command.ts";
+import {
+  HistoryLimitError,
+  InvalidArgumentError,
+  RunEndedError,
+  WorkflowAlreadyStartedError,
+  WorkflowIdConflictError,
+  WorkflowNotFoundError,
+  WorkflowNotRegisteredError,
+} from "../../errors/index.ts";
+import {
+  type Cancel,
+  type ChildEnded,
+  type ChildPolicy,
+  decodeCommand,
+  type RunStart,
+  type Sent,
+  type Signal,
+} from "../../model/command.ts";
+import type { HistoryLimits } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
-import { decodePayload } from "../../model/payload-codec.ts";
+import { decodePayload, encodeChecked, encodePayload } from "../../model/payload-codec.ts";
 import { REPLAY_RULES } from "../../model/replay-rules.ts";
-import { encodedNow } from "./encoded-now.ts";
+import { invariant, unreachable } from "../../util/assert.ts";
 import type { CopiedChild, Operation, SendHost, SendPlace, SendWork } from "./operation.ts";
-import { ChildHandle, OtherRunHandle, StartedHandle } from "./other-run.ts";
 import { endingOf } from "./run-ending.ts";
 import { countedAs } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
-import { firstSignal, sendIds, sentWorkflowId } from "./send-ids.ts";
-import { checkSent } from "./sent-answer.ts";
+import { firstSignal, sendIds, sentWorkflowId, signalRequestId } from "./send-ids.ts";
 
 const START_KEYS = [
   "workflowId",
@@ -44,7 +61,7 @@ const CHILD_KEYS = [...START_KEYS, "parentClosePolicy", "cancellation", "keepOnC
 type SignalledOptions = InnerStartOptions & { signal?: GivenSignal | undefined };
 
 /** What a start was given. */
-export interface GivenStart<Options> {
+interface GivenStart<Options> {
   /** A name stands for the highest version that any node has when the run is started. */
   readonly definition: AnyWorkflow | string;
   readonly input: unknown;
@@ -291,3 +308,219 @@ function detailsOf(definition: AnyWorkflow, field: string): DefinitionDetails {
 
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const promiseThen: Promise<unknown>["then"] = Promise.prototype.then;
+
+// Handles on other runs, as a run's function has them. Their calls are operations of the scope whose context gave the handle.
+
+/** The run that a handle is for. */
+interface OtherTarget {
+  /** Null when it was given by its id alone. */
+  readonly definition: AnyWorkflow | null;
+  readonly workflowId: string;
+  /** Null for the newest one. */
+  readonly runNumber: number | null;
+}
+
+/** The handle of `ctx.getRun`. */
+class OtherRunHandle {
+  readonly workflowId: string;
+  readonly #calls: ScopeCalls;
+  readonly #target: OtherTarget;
+
+  constructor(calls: ScopeCalls, target: OtherTarget) {
+    this.#calls = calls;
+    this.#target = target;
+    this.workflowId = target.workflowId;
+  }
+
+  signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void> {
+    const { executor } = this.#calls;
+    executor.enter("signal of another run");
+    assertWellFormed(name, "signal: name");
+    const { signalId } = optionsObject("signal", options, { known: ["signalId"] });
+    if (signalId !== undefined) assertWellFormed(signalId, "signal.signalId");
+    const { definition } = this.#target;
+    const schema =
+      definition === null
+        ? undefined
+        : declaredSchema(name, {
+            workflowName: definition.name,
+            signals: definitionDetails(definition)?.signals ?? null,
+          });
+    const field = `signal ${JSON.stringify(name)}`;
+    const { payloadBytesMax: limitBytes } = executor.settings;
+    const given = encodedNow(payload ?? null, { field, limitBytes });
+    const prepare = async ({ run, key, host }: SendPlace): Promise<Signal> => {
+      const checked = await withValidated(
+        { schema, field },
+        decodePayload(given(), field),
+        (value) => encodeChecked(value ?? null, { field, limitBytes: host.payloadBytesMax }),
+      );
+      const ids = signalId === undefined ? sendIds(run.runId, key) : null;
+      return {
+        type: "Signal",
+        ...this.#ref(),
+        ...host.historyLimits,
+        requestId: ids?.requestId ?? signalRequestId(signalId ?? ""),
+        name,
+        payload: checked.payload,
+        ...(ids === null ? { keepId: true } : null),
+      };
+    };
+    return this.#send(name, field, { type: "send", child: null, prepare });
+  }
+
+  cancel(options?: { reason?: string | undefined }): Promise<void> {
+    this.#calls.executor.enter("cancel of another run");
+    const { reason = "" } = optionsObject("cancel", options, { known: ["reason"] });
+    if (reason !== "") assertWellFormed(reason, "cancel.reason");
+    const prepare = ({ run, key }: SendPlace): Promise<Cancel> => {
+      const { requestId } = sendIds(run.runId, key);
+      return Promise.resolve({ type: "Cancel", ...this.#ref(), requestId, reason });
+    };
+    return this.#send("cancel", "cancel", { type: "send", child: null, prepare });
+  }
+
+  #send(name: string, call: string, work: SendWork): Promise<void> {
+    const { definition: workflow, workflowId, runNumber } = this.#target;
+    const { historyLimits } = this.#calls.executor.call;
+    const answered = (event: Sent | ChildEnded): void => {
+      checkSent(event, { workflowId, runNumber, workflow, call, historyLimits });
+    };
+    const operation = this.#calls.create(countedAs("send", name), {
+      name,
+      work,
+      hooks: { answered },
+    });
+    return operation.promise as Promise<void>;
+  }
+
+  #ref(): Pick<Signal, "workflowId" | "runNumber" | "follow" | "workflowName"> {
+    const { workflowId, runNumber, definition } = this.#target;
+    return {
+      workflowId,
+      runNumber,
+      ...(runNumber === null ? null : { follow: true }),
+      ...(definition === null ? null : { workflowName: definition.name }),
+    };
+  }
+}
+
+/** The handle that `ctx.startWorkflow` gives. */
+class StartedHandle extends OtherRunHandle {
+  readonly runNumber: number;
+  readonly started: boolean;
+
+  constructor(
+    calls: ScopeCalls,
+    target: OtherTarget & { readonly runNumber: number },
+    started: boolean,
+  ) {
+    super(calls, target);
+    this.runNumber = target.runNumber;
+    this.started = started;
+  }
+}
+
+/** The handle that `ctx.startChild` gives. */
+class ChildHandle extends OtherRunHandle {
+  readonly runNumber: number;
+  readonly #ended: Promise<unknown>;
+
+  /** `ended` is settled by the end of the child. */
+  constructor(
+    calls: ScopeCalls,
+    target: OtherTarget & { readonly runNumber: number },
+    ended: Promise<unknown>,
+  ) {
+    super(calls, target);
+    this.runNumber = target.runNumber;
+    this.#ended = ended;
+  }
+
+  waitForCompletion(options?: Record<never, never>): Promise<unknown> {
+    optionsObject("waitForCompletion of a child", options, { known: [] });
+    return this.#ended;
+  }
+}
+
+// What became of a call from run to run, as the errors that such a call has from outside.
+
+/** What was asked for. */
+interface AskedCall {
+  readonly workflowId: string;
+  /** Null for the newest run. */
+  readonly runNumber: number | null;
+  /** Null for any workflow. */
+  readonly workflow: { readonly name: string; readonly version: number } | null;
+  /** For messages; "cancel" is none that needs a run that goes on. */
+  readonly call: string;
+  readonly historyLimits: HistoryLimits;
+}
+
+/** Gives a Sent back that says that the call was taken. Throws what a caller from outside would get. */
+export function checkSent(event: Sent | ChildEnded, asked: AskedCall): Sent {
+  invariant(event.type === "Sent", "an end comes behind a start");
+  const { workflowId, runNumber, workflow, call } = asked;
+  switch (event.outcome) {
+    case "started":
+    case "existing":
+    case "done":
+    case "repeated":
+      return event;
+    case "alreadyRunning":
+    case "alreadyClosed":
+      throw new WorkflowAlreadyStartedError({ workflowId, status: event.status });
+    case "notFound":
+      throw new WorkflowNotFoundError({ workflowId, runNumber });
+    case "closed":
+      if (call === "cancel") return event;
+      throw new RunEndedError({ workflowId, call, status: event.status });
+    case "closing":
+      throw new RunEndedError({ workflowId, call, status: "about to end" });
+    case "historyLimit": {
+      const { historyLength, historyBytes } = event.full ?? { historyLength: 0, historyBytes: 0 };
+      throw new HistoryLimitError({
+        workflowId,
+        ...asked.historyLimits,
+        historyLength,
+        historyBytes,
+      });
+    }
+    case "idConflict":
+    case "otherWorkflow": {
+      const { existing } = event;
+      const found = existing === null ? "another workflow" : named(existing);
+      const name =
+        workflow === null
+          ? "any workflow"
+          : `${JSON.stringify(workflow.name)} version ${workflow.version}`;
+      throw new WorkflowIdConflictError({ workflowId, existing: found, asked: name });
+    }
+    default:
+      return unreachable(event.outcome);
+  }
+}
+
+function named(workflow: { workflowName: string; workflowVersion: number }): string {
+  return `${JSON.stringify(workflow.workflowName)} version ${workflow.workflowVersion}`;
+}
+
+// Encodes what a run's function gives to a call, as it is at that moment.
+
+/**
+ * Gives the bytes of a value as it is now. A value that cannot be sent is told to whoever asks for them: that is the leader, whose answer
+ * all nodes get.
+ */
+export function encodedNow(
+  value: unknown,
+  { field, limitBytes }: { readonly field: string; readonly limitBytes: number },
+): () => Uint8Array {
+  try {
+    const payload = encodePayload(value, { field, limitBytes });
+    return () => payload;
+  } catch (error) {
+    return () => {
+      throw error;
+    };
+  }
+}

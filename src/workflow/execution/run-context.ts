@@ -31,22 +31,19 @@ import { historyStanding } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import { type Duration, parseTimeLeft, timeToMs } from "../../util/duration.ts";
 import type { Logger } from "../../util/logger.ts";
+import { catchRejection } from "../../util/thenable.ts";
 import { setAttributes } from "./attributes.ts";
-import { assertFunction } from "./call-checks.ts";
-import type { Dice } from "./dice.ts";
 import type { RunExecutor } from "./executor.ts";
-import { makePromise } from "./promises.ts";
+import { makePromise, rejectOther, resolveOther } from "./promises.ts";
 import { handleQueries } from "./queries.ts";
+import { openVariable } from "./replicated-var.ts";
 import { getOther, startChild, startOther } from "./run-calls.ts";
 import { runSaga, type SagaRun } from "./saga.ts";
-import { countedAs, handlersAround, type Scope } from "./scope.ts";
-import { ScopeCalls } from "./scope-calls.ts";
+import { countedAs, type Dice, handlersAround, type Scope } from "./scope.ts";
+import { assertFunction, ScopeCalls } from "./scope-calls.ts";
 import { concurrencyOf, itemsOf, runMap, runScope, scopeBounds } from "./scoped-calls.ts";
-import { rejectOther, resolveOther } from "./settlements.ts";
 import { checkUpdateHandler, handleUpdates, type UpdateFunctions } from "./updates.ts";
-import { openVariable } from "./variable.ts";
 import { handleSignals, waitForCondition, waitForSignal } from "./waits.ts";
-import { callWhenLive } from "./when-live.ts";
 
 /** The context of one scope of a run. */
 export class RunContext implements TypedWorkflowContext<unknown, None, None, None> {
@@ -365,5 +362,20 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   /** The context of a scope inside this one; the same kind, so that it fits where this one does. */
   #inside(scope: Scope, saga: SagaRun | null = this.#saga): this {
     return new RunContext(this.#executor, scope, { runId: this.runId, saga }) as this;
+  }
+}
+
+// `ctx.whenLive`: what is to happen once, and not again on every replay and every node. No path of the function may hang on it.
+
+/** Calls a function of the user's where what the run does is new, with nothing of the context at hand but the time. */
+function callWhenLive(executor: RunExecutor, fn: () => unknown): void {
+  if (!executor.isLive) return;
+  const failed = (error: unknown): void => {
+    executor.logger.warn({ err: error }, "a function given to ctx.whenLive threw");
+  };
+  try {
+    catchRejection(executor.askedBetweenTurns(fn), failed);
+  } catch (error) {
+    failed(error);
   }
 }

@@ -9,10 +9,9 @@ import type { StepFn, StepOptions } from "../../api/context.ts";
 import type { SagaStepOptions } from "../../api/saga.ts";
 import { CancelledError, SagaFailedError, WorkflowContinuedError } from "../../errors/index.ts";
 import { isInstance } from "../../model/failure.ts";
-import { assertFunction } from "./call-checks.ts";
 import type { StepWork } from "./operation.ts";
 import { countedAs, type Scope } from "./scope.ts";
-import { ScopeCalls } from "./scope-calls.ts";
+import { assertFunction, ScopeCalls } from "./scope-calls.ts";
 import { runScope } from "./scoped-calls.ts";
 
 /** One step of a saga, as it is called. */

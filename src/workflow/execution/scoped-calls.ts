@@ -4,11 +4,11 @@ import { describeValue, optionsObject } from "../../api/options.ts";
 import { checkedSignal } from "../../api/start-request.ts";
 import { CancelledError, InvalidArgumentError, ScopeTimeoutError } from "../../errors/index.ts";
 import { parseTimeLeft } from "../../util/duration.ts";
-import { booleanOf } from "./call-checks.ts";
 import type { RunExecutor } from "./executor.ts";
 import { NEVER, type Operation } from "./operation.ts";
 import { countedAs, type Scope, scopeSegment } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
+import { booleanOf } from "./scope-calls.ts";
 
 /** How a scope ends earlier than what is in it, and whether that of its surroundings reaches it. */
 export interface ScopeBounds {

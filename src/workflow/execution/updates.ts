@@ -9,12 +9,12 @@ import { HandlerNotFoundError, RunEndedError, UpdateRefusedError } from "../../e
 import type { Outcome } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import { decodePayload, encodeChecked } from "../../model/payload-codec.ts";
-import { assertFunction } from "./call-checks.ts";
 import type { RunExecutor } from "./executor.ts";
 import { NEVER } from "./operation.ts";
 import { ASK_NEXT_RUN, assertNoPromise, type Question } from "./queries.ts";
 import { countedAs, type Scope } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
+import { assertFunction } from "./scope-calls.ts";
 import type { ReceivedSignal } from "./signals.ts";
 
 /** What a function registers for an update. */

@@ -1,15 +1,14 @@
 // A state in memory with the rows in the order of their UTF-8 bytes, and a machine loaded from it as a host does.
 import { type MalformedBytesError, StorageCorruptedError } from "../../../src/errors/index.ts";
-import type { AppliedBatch } from "../../../src/machine/batch-changes.ts";
-import { Machine } from "../../../src/machine/machine.ts";
 import {
   loadedOperation,
   loadedRun,
   restoreQueue,
   restoreStarts,
-} from "../../../src/machine/run-loading.ts";
-import { digestState } from "../../../src/machine/state-digest.ts";
-import { allQueueStarts, allQueues } from "../../../src/model/queue-keys.ts";
+} from "../../../src/machine/active-runs.ts";
+import type { AppliedBatch } from "../../../src/machine/batch-changes.ts";
+import { Machine } from "../../../src/machine/machine.ts";
+import { allQueueStarts, allQueues } from "../../../src/model/queue-commands.ts";
 import { decodeMachineRecord, decodeRunRecord } from "../../../src/model/run-record.ts";
 import {
   allHeads,
@@ -23,6 +22,7 @@ import {
   workflowIdOf,
 } from "../../../src/model/state-keys.ts";
 import type { KeyRange, StateReader, StateRow } from "../../../src/model/state-reader.ts";
+import { digestState } from "../../../src/testing/state-digest.ts";
 
 export class MemoryState implements StateReader {
   readonly #rows = new Map<string, Uint8Array>();

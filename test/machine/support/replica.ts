@@ -4,9 +4,9 @@ import { encodeBatch } from "../../../src/model/batch.ts";
 import { type Command, encodeCommand } from "../../../src/model/command.ts";
 import type { StateChanges, StateReader } from "../../../src/model/state-reader.ts";
 import { Overlay } from "../../../src/storage/group/overlay.ts";
-import { MemoryTable } from "../../../src/storage/table/memory-table.ts";
+import { MemoryTable } from "../../../src/storage/memory-disk.ts";
 import { PrefixReader } from "../../../src/storage/table/prefix-reader.ts";
-import { loadState } from "../../../src/workflow/residence/state-loader.ts";
+import { loadState } from "../../../src/workflow/cache/state-host.ts";
 import { describeEffect } from "./shown.ts";
 
 export class Replica {

@@ -2,7 +2,7 @@
 import type { RaftConfig } from "../../../src/raft/config.ts";
 import { MemoryLogStorage } from "../../../src/raft/log-storage.ts";
 import type { Peer } from "../../../src/raft/peer.ts";
-import { startPeer } from "../../../src/raft/start-peer.ts";
+import { startPeer } from "../../../src/raft/raw-node.ts";
 import { step, tick } from "../../../src/raft/step.ts";
 import {
   EMPTY_CONF_STATE,

@@ -8,16 +8,18 @@ import { promisify } from "node:util";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { LogEvent } from "../../../src/model/replicated-log.ts";
-import type { LinePort } from "../../../src/runtime/thread/line.ts";
+import type { LinePort } from "../../../src/runtime/thread/channel.ts";
 import { packEvents, packProposals, unpackEvents } from "../../../src/runtime/thread/records.ts";
-import { type RingRecord, ThreadRing } from "../../../src/runtime/thread/ring.ts";
 import {
   decodeToHost,
   decodeToMain,
   encodeToHost,
   encodeToMain,
-} from "../../../src/runtime/thread/ring-forms.ts";
-import { type RingForm, RingPort } from "../../../src/runtime/thread/ring-port.ts";
+  type RingForm,
+  RingPort,
+  type RingRecord,
+  ThreadRing,
+} from "../../../src/runtime/thread/ring.ts";
 import { BusyPoll } from "../../../src/util/busy-poll.ts";
 import { LoopScheduler } from "../../support/loop-scheduler.ts";
 import { slowTest } from "../../support/suite.ts";

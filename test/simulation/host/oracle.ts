@@ -15,7 +15,7 @@ import {
 import type { RunStatusWord } from "../../../src/model/history-event.ts";
 import type { Members } from "../../../src/model/members.ts";
 import { decodePayload } from "../../../src/model/payload-codec.ts";
-import { idempotencyKeyOf } from "../../../src/workflow/leading/step-run.ts";
+import { idempotencyKeyOf } from "../../../src/workflow/dispatch/step-run.ts";
 import { MemoryState } from "../../support/memory-state.ts";
 import { expectRule } from "../core/violation.ts";
 import { Chains } from "./chains.ts";

@@ -1,6 +1,6 @@
 /** World is what all parts of one simulated run share: its plan, time, network, trace, what is committed, and the first rule that broke. */
-import { MemoryNetwork } from "../../../src/transport/memory-network.ts";
-import { VirtualScheduler } from "../../../src/util/virtual-scheduler.ts";
+import { MemoryNetwork } from "../../../src/testing/memory-network.ts";
+import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { Violation } from "../core/violation.ts";
 import { Oracle } from "./oracle.ts";
 import type { HostPlan } from "./plan.ts";

@@ -48,7 +48,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     scenario: "the only voter of a new configuration learns that it is",
   }),
   mutant("patience below the election timeout", "leaders count on one without being told", {
-    file: "src/raft/patience.ts",
+    file: "src/raft/election-timeout.ts",
     original: `    return Math.max(this.#min, this.#now.ticks, this.#before.ticks);`,
     replacement: `    return Math.max(1, this.#now.ticks, this.#before.ticks);`,
   }),

@@ -45,7 +45,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "host: steps before the term's first entry",
     "a leader drives before it has applied what earlier leaders have committed",
     {
-      file: "src/workflow/residence/state-host.ts",
+      file: "src/workflow/cache/state-host.ts",
       original: `    if (this.#appliedIndex < this.#firstIndex) return;
 `,
       replacement: "",
@@ -71,7 +71,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "host: ends before the last signals",
     "a signal is accepted between the return of a function and the end of its run",
     {
-      file: "src/workflow/leading/run-ends.ts",
+      file: "src/workflow/dispatch/run-ends.ts",
       original: "const allSeen = ending.allSeen === true && knowsAllSeen;",
       replacement: "const allSeen = ending.allSeen === true && this.#host.knownLevel < 0;",
     },
@@ -85,7 +85,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     this.#now`,
   }),
   hostPatch("host: state batch split", "state and applied index are two writes", {
-    file: "src/storage/node-writes.ts",
+    file: "src/storage/node-store.ts",
     original: `    await this.#guarded("a save", () => this.#store.write(rows));
 `,
     replacement: `    const isState = rows.keys.map((key) => key.includes("/state/"));
@@ -101,7 +101,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   }),
   host("host: stale term accepted", "a deposed leader's step settles in a later term of it", [
     {
-      file: "src/workflow/leading/driver.ts",
+      file: "src/workflow/dispatch/dispatcher.ts",
       original: `    for (const slot of slots) this.#abandonAll(slot, reason);
     this.places.end();`,
       replacement: `    void slots;
@@ -109,7 +109,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     this.places.end();`,
     },
     {
-      file: "src/workflow/leading/driver.ts",
+      file: "src/workflow/dispatch/dispatcher.ts",
       original: `if (drive.term !== this.term || this.#own.propose`,
       replacement: `if (drive.term === 0 || this.#own.propose`,
     },
@@ -118,7 +118,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "host: continues without what was set aside",
     "signals that came during the clean-up of a run are nobody's",
     {
-      file: "src/workflow/leading/run-ends.ts",
+      file: "src/workflow/dispatch/run-ends.ts",
       original: "kept: continuation.kept() }",
       replacement: "kept: continuation.kept().slice(0, 0) }",
     },
@@ -127,7 +127,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "host: continues without its cancellation",
     "a run that is cancelled while it continues as new goes on for ever",
     {
-      file: "src/machine/continuing.ts",
+      file: "src/machine/own-commands.ts",
       original: `  return type === "Signal" || type === "Update" || type === "Cancel";`,
       replacement: `  return type === "Signal" || type === "Update";`,
     },
@@ -149,7 +149,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     replacement: "  if (settles) removePending(run, key, changes);",
   }),
   hostPatch("host: places filled twice", "what is under way is not counted", {
-    file: "src/workflow/leading/start-queues.ts",
+    file: "src/workflow/dispatch/start-queues.ts",
     original: "if (queue === undefined || queue.isUnderWay) return;",
     replacement: "if (queue === undefined) return;",
   }),
@@ -161,13 +161,13 @@ export const HOST_MUTANTS: readonly Mutant[] = [
 `,
   }),
   hostPatch("host: place lost on the way", "a run that continues as new is counted no more", {
-    file: "src/machine/continuing.ts",
+    file: "src/machine/own-commands.ts",
     original: "  keepPlace({ from: run, to: next }, changes);\n",
     replacement: "",
   }),
   {
     ...mutant("host: queued fork not held", "a fork that waits in a queue runs its steps", {
-      file: "src/machine/places.ts",
+      file: "src/machine/queues.ts",
       original: "isWaitingFork(run) ? run.parkedThrough : run.pauseSeq",
       replacement: "isWaitingFork(run) ? null : run.pauseSeq",
       scenario: "a queued fork runs no step before its turn",
@@ -185,7 +185,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   },
   {
     ...mutant("host: child not inherited", "a kept child outlives the last run of its parent", {
-      file: "src/machine/continuing.ts",
+      file: "src/machine/own-commands.ts",
       original: "  inheritChildren({ from: run, to: next }, changes);\n",
       replacement: "",
       scenario: "a child passes to a fork and to its next run, and ends with that",
@@ -194,7 +194,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   },
   {
     ...mutant("host: rates forgotten", "a node that starts again knows of no earlier start", {
-      file: "src/workflow/residence/state-loader.ts",
+      file: "src/workflow/cache/state-host.ts",
       original: "restoreStarts(queues, given)",
       replacement: "restoreStarts(queues, { ...given, value: new Uint8Array(0) })",
       scenario: "a queue's rate holds over a restart",
@@ -217,7 +217,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       "host: steps begin however late they are told",
       "a node takes what its leader said for new, whenever it comes",
       {
-        file: "src/workflow/steps/quotes.ts",
+        file: "src/workflow/worker/assigned-steps.ts",
         original: "getFloat64(0) + contactLeftMs;",
         replacement: "getFloat64(0) + 100_000 * contactLeftMs;",
         scenario: "a step that a node hears of when it is long committed does not begin",
@@ -230,7 +230,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       "host: steps begin that are over",
       "a node does not look whether an attempt has failed",
       {
-        file: "src/workflow/steps/assigned-steps.ts",
+        file: "src/workflow/worker/assigned-steps.ts",
         original: `else if (newest >= number) attempt.refuse("over");`,
         replacement: `else if (newest >= 2 * number) attempt.refuse("over");`,
         scenario: "an attempt that has failed does not begin elsewhere",
@@ -240,7 +240,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   },
   {
     ...mutant("host: any attempt's report counts", "a late word of an attempt that was given up", {
-      file: "src/workflow/leading/placed-attempt.ts",
+      file: "src/workflow/dispatch/remote-worker.ts",
       original: "if (this.#hasEnded || attempt !== this.number || offer !== this.#offer) return;",
       replacement: "if (this.#hasEnded || attempt > this.number || offer > this.#offer) return;",
       scenario: "what is said again of an attempt is not taken for the next one's",
@@ -249,7 +249,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   },
   {
     ...mutant("host: ends forgotten when heard", "the leader that has heard of one dies with it", {
-      file: "src/workflow/steps/assigned-steps.ts",
+      file: "src/workflow/worker/assigned-steps.ts",
       original: `if (said.what.type === "notBegun") attempt.overSince`,
       replacement: `if (said.what.type !== "lasts") attempt.overSince`,
       scenario: "a step whose end was heard and not committed does not run again",
@@ -261,7 +261,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       "host: steps that go on are not counted",
       "a queue is filled twice after a failover",
       {
-        file: "src/workflow/leading/step-places.ts",
+        file: "src/workflow/dispatch/workers.ts",
         original: `    if (place?.replicaId !== replicaId) return false;
     this.#sit(seat, place);`,
         replacement: `    if (place?.replicaId !== replicaId) return false;
@@ -272,13 +272,13 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     simulator: "host",
   },
   hostPatch("host: a queue takes one more", "its limit is the first number that is too many", {
-    file: "src/workflow/leading/step-queues.ts",
+    file: "src/workflow/dispatch/step-queues.ts",
     original: "queue.underWay >= concurrency",
     replacement: "queue.underWay > concurrency",
   }),
   {
     ...mutant("host: room of a lost node kept", "a dead node's steps hold their queue up", {
-      file: "src/workflow/leading/step-places.ts",
+      file: "src/workflow/dispatch/workers.ts",
       original: "    this.#queues.leave(seat.queues);",
       replacement: "    if (place.hasRoom) this.#queues.leave(seat.queues);",
       scenario: "a queue has room again when the node of its step has died",

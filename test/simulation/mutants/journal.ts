@@ -5,7 +5,7 @@ const JOURNAL = "src/storage/journal/journal.ts";
 const RECORD = "src/storage/journal/journal-record.ts";
 const LOADER = "src/storage/journal/loader.ts";
 const NODE_STORE = "src/storage/node-store.ts";
-const NODE_WRITES = "src/storage/node-writes.ts";
+const NODE_WRITES = "src/storage/node-store.ts";
 const GROUP_STORE = "src/storage/group/store.ts";
 
 function journal(name: string, story: string, ...patches: readonly Patch[]): Mutant {

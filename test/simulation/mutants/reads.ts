@@ -2,7 +2,7 @@
 import { type Mutant, mutant } from "./mutant.ts";
 
 const READS = "src/raft/reads.ts";
-const QUEUE = "src/raft/read-queue.ts";
+const QUEUE = "src/raft/reads.ts";
 
 export const READ_MUTANTS: readonly Mutant[] = [
   mutant("reads without a quorum", "a leader that is none any more answers (etcd#741)", {

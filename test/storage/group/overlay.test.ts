@@ -11,7 +11,7 @@ import type {
   StateChanges,
 } from "../../../src/model/state-reader.ts";
 import { Overlay } from "../../../src/storage/group/overlay.ts";
-import { MemoryTable } from "../../../src/storage/table/memory-table.ts";
+import { MemoryTable } from "../../../src/storage/memory-disk.ts";
 import { PrefixReader } from "../../../src/storage/table/prefix-reader.ts";
 import { compareUtf8 } from "../../../src/util/utf8-order.ts";
 import { cases } from "../../support/suite.ts";

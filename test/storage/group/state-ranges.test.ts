@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import type { KeyRange, ScanOptions, StateRow } from "../../../src/model/state-reader.ts";
 import { statePrefix } from "../../../src/storage/base/keys.ts";
 import { StateRanges } from "../../../src/storage/group/state-ranges.ts";
+import { MemoryTable } from "../../../src/storage/memory-disk.ts";
 import type { KeyValueStore } from "../../../src/storage/table/key-value-store.ts";
-import { MemoryTable } from "../../../src/storage/table/memory-table.ts";
 import { bytesOf } from "../values.ts";
 
 const GROUP = 1;

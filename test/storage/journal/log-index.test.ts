@@ -2,8 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { entryBytes } from "../../../src/raft/entry-size.ts";
 import type { Entry } from "../../../src/raft/types.ts";
-import { EntryCache } from "../../../src/storage/journal/entry-cache.ts";
-import { LogIndex } from "../../../src/storage/journal/log-index.ts";
+import { EntryCache, LogIndex } from "../../../src/storage/journal/log-index.ts";
 import { SeededRandom } from "../../../src/util/random.ts";
 import { some } from "../../support/suite.ts";
 import { entry, seeds } from "../support.ts";

@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
 import { placeOf, statusKey, statusRange } from "../../../src/model/state-keys.ts";
-import { runningRows } from "../../../src/workflow/calls/running-rows.ts";
+import { runningRows } from "../../../src/workflow/calls/run-reader.ts";
 
 const started = fc.record({
   workflowId: fc.constantFrom("a", "b", "c/1", "\uffff", "😀"),

@@ -1,6 +1,6 @@
 /** Goal: an error about a run's code names the user's line, whatever stacks look like. Method: frames as engines and source maps write them. */
 import { afterEach, describe, expect, test } from "vitest";
-import { describeCallSite, takeCallSite } from "../../../src/workflow/execution/call-site.ts";
+import { describeCallSite, takeCallSite } from "../../../src/workflow/execution/run-inspector.ts";
 
 const before = Object.getOwnPropertyDescriptor(Error, "prepareStackTrace");
 

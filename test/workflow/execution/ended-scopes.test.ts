@@ -4,8 +4,12 @@
  */
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/util/random.ts";
-import { EndedScopes } from "../../../src/workflow/execution/ended-scopes.ts";
-import { countedAs, Scope, scopeSegment } from "../../../src/workflow/execution/scope.ts";
+import {
+  countedAs,
+  EndedScopes,
+  Scope,
+  scopeSegment,
+} from "../../../src/workflow/execution/scope.ts";
 import { seeds } from "../../storage/support.ts";
 
 const STEP = countedAs("step", "a");

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { checkOptions } from "../../../src/runtime/options.ts";
-import { checkRunOn } from "../../../src/workflow/execution/run-on.ts";
+import { checkRunOn } from "../../../src/workflow/execution/step-options.ts";
 import { Harness } from "../harness.ts";
 
 test.each<[unknown, string]>([

@@ -1,0 +1,86 @@
+/** Values on the command line: JSON, or `-` for JSON on stdin. */
+import { buffer } from "node:stream/consumers";
+import type { Value } from "../server/answers.ts";
+import { durationOfText } from "../util/duration.ts";
+import { REPLACEMENT, strictText } from "../util/file-text.ts";
+import { parseJson, positionIn } from "../util/json-text.ts";
+import { CommandError, EXIT } from "./command-error.ts";
+
+const SHOWN_MAX = 60;
+
+/**
+ * The value of an argument; undefined when it is not given.
+ *
+ * @throws {CommandError} when it is not JSON, or has an integer that would be rounded.
+ * @throws {InvalidArgumentError} when stdin is not UTF-8.
+ */
+export async function givenJson(
+  given: string | undefined,
+  field: string,
+): Promise<Value | undefined> {
+  if (given === undefined) return undefined;
+  const refuse = (expected: string, found: string): never => {
+    throw new CommandError(`${field}: expected ${expected}, found ${found}`, EXIT.usage);
+  };
+  // Node has decoded the arguments already, so the replacement is the only trace of an invalid byte.
+  if (given.includes(REPLACEMENT)) {
+    const at = positionIn(given, given.indexOf(REPLACEMENT));
+    refuse("UTF-8", `an invalid byte at ${at} (write \\ufffd if you mean that character)`);
+  }
+  const source = given === "-" ? strictText(await buffer(process.stdin), field) : given;
+  const parsed = parseJson(source);
+  if (parsed.type === "value") return parsed.value as Value;
+  if (parsed.type === "rounded") return refuse(parsed.expected, parsed.found);
+  // The text is shown because the shell may have removed its quotes.
+  const shown = source.length > SHOWN_MAX ? `${source.slice(0, SHOWN_MAX)}…` : source;
+  const found = source.trim() === "" ? "none" : `${parsed.found}: ${shown.trimEnd()}`;
+  return refuse(`JSON, such as '{"cents":5}' or '"text"'`, found);
+}
+
+/** A key for the header idempotency-key. @throws {CommandError} */
+export function checkKey(key: string | undefined): string | undefined {
+  if (key === undefined || /^[\x21-\x7e]{1,256}$/.test(key)) return key;
+  const expected = "1 to 256 letters, digits and signs of ASCII without blanks";
+  throw new CommandError(`--key: expected ${expected}, found ${key || "none"}`, EXIT.usage);
+}
+
+// Numbers on the command line.
+
+/** A number; undefined when it is not given. @throws {CommandError} naming the flag and what was found. */
+export function givenNumber(given: string | undefined, flag: string): number | undefined {
+  return given === undefined ? undefined : checked(given, flag, "a number", Number.isFinite);
+}
+
+/** A whole number from `min` on; undefined when it is not given. @throws {CommandError} naming the flag and what was found. */
+export function givenWhole(given: string, flag: string, min: number): number;
+export function givenWhole(
+  given: string | undefined,
+  flag: string,
+  min: number,
+): number | undefined;
+export function givenWhole(
+  given: string | undefined,
+  flag: string,
+  min: number,
+): number | undefined {
+  if (given === undefined) return undefined;
+  const expected = `a whole number from ${min}`;
+  return checked(given, flag, expected, (value) => Number.isSafeInteger(value) && value >= min);
+}
+
+/** A duration such as `1 min` or `1m30s` in the form that the server takes. Any other text is passed on, and refused there. */
+export function givenDuration(given: string): string;
+export function givenDuration(given: string | undefined): string | undefined;
+export function givenDuration(given: string | undefined): string | undefined {
+  return given === undefined ? undefined : `${durationOfText(given) ?? given}`;
+}
+
+function checked(
+  given: string,
+  flag: string,
+  ...[expected, fits]: [expected: string, fits: (value: number) => boolean]
+): number {
+  const text = given.trim();
+  if (text !== "" && fits(Number(text))) return Number(text);
+  throw new CommandError(`${flag}: expected ${expected}, found ${text || "none"}`, EXIT.usage);
+}

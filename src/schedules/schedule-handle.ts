@@ -1,0 +1,292 @@
+/** Schedules as callers see them: each call is one on the schedule's own run. */
+import type { WorkflowClient } from "../api/client.ts";
+import type { AnyWorkflow } from "../api/definition.ts";
+import type { PageOptions } from "../api/description.ts";
+import { checkFlag, describeValue, optionsObject } from "../api/options.ts";
+import type { RunOf, WorkflowRun } from "../api/run.ts";
+import type {
+  BackfillOptions,
+  Schedule,
+  ScheduleChanges,
+  ScheduleDescription,
+  ScheduleOptions,
+  SchedulePage,
+} from "../api/schedule.ts";
+import { withValidated } from "../api/standard-schema.ts";
+import type { NewestWorkflows } from "../api/start-request.ts";
+import {
+  InvalidArgumentError,
+  RunEndedError,
+  ScheduleNotFoundError,
+  UpdateFailedError,
+  UpgradeInProgressError,
+  WorkflowNotFoundError,
+} from "../errors/index.ts";
+import { assertWellFormed, SCHEDULE_RULES_LEVEL, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { nextTimes } from "./next-times.ts";
+import { scheduleRunId, scheduleWorkflow } from "./schedule.ts";
+import {
+  CHOICES,
+  checkScheduleId,
+  checkTime,
+  type GivenSchedule,
+  specOf,
+} from "./schedule-options.ts";
+import { planTimes, upcomingTimes } from "./schedule-plan.ts";
+import type { ScheduleState } from "./schedule-spec.ts";
+import { choicesOf, type ScheduleSpec } from "./schedule-spec.ts";
+
+/** The client through which schedules are reached. */
+export interface ScheduleHost extends WorkflowClient, NewestWorkflows {
+  readonly payloadBytesMax: number;
+  machineTimeNow(): number;
+}
+
+/** Somebody may delete a schedule as often as it is made. */
+const TRIES_MAX = 10;
+/** The run of a schedule that was deleted ends when the start that it is at is done. */
+const ENDING_MS = 10_000;
+/** Times that a description has. */
+const SHOWN_MAX = 10;
+
+/** Makes a schedule, or changes the one that has its id. */
+export async function makeSchedule(
+  host: ScheduleHost,
+  workflow: AnyWorkflow | string,
+  options: ScheduleOptions<unknown>,
+): Promise<ScheduleHandle> {
+  const { scheduleId, input, ...choices } = optionsObject("schedule", options, {
+    known: ["scheduleId", "input", ...CHOICES],
+  });
+  checkScheduleId(scheduleId, "schedule.scheduleId");
+  const workflowName = nameOf(workflow);
+  const spec = await checkedSpec(host, { workflowName, input, choices });
+  await setUp(host, scheduleId, spec);
+  return new ScheduleHandle(host, scheduleId, typeof workflow === "string" ? null : workflow);
+}
+
+/** Has the schedule's run take a specification, or starts it. */
+async function setUp(host: ScheduleHost, scheduleId: string, spec: ScheduleSpec): Promise<void> {
+  const workflowId = scheduleRunId(scheduleId);
+  const start = { workflowId, input: { scheduleId, spec } };
+  for (let left = TRIES_MAX - 1; ; left -= 1) {
+    try {
+      await host.updateWithStart(scheduleWorkflow, start, "set", { spec, revision: null });
+      return;
+    } catch (error) {
+      const { cause } = error as Error;
+      if (!(cause instanceof ScheduleNotFoundError) || left === 0) throw error;
+      // It has just been deleted. The next one can begin when its run has ended.
+      await host.getRun(workflowId).waitForCompletion({ timeout: ENDING_MS });
+    }
+  }
+}
+
+/** The handle on a schedule. @throws {InvalidArgumentError} when the id is none. */
+export function scheduleOf(host: ScheduleHost, scheduleId: string): ScheduleHandle {
+  checkScheduleId(scheduleId, "getSchedule: scheduleId");
+  return new ScheduleHandle(host, scheduleId, null);
+}
+
+/** One page of schedules. */
+export async function listSchedules(
+  host: ScheduleHost,
+  page: PageOptions | undefined,
+): Promise<SchedulePage> {
+  const filter = { workflowName: SCHEDULE_WORKFLOW, status: "running" } as const;
+  const { runs, nextCursor } = await host.listRuns(filter, page);
+  const found = await Promise.all(
+    runs.map(async ({ workflowId }) => {
+      const handle = new ScheduleHandle(host, workflowId.slice(scheduleRunId("").length), null);
+      return handle.describe().catch((error: unknown) => {
+        // It has been deleted meanwhile.
+        if (error instanceof ScheduleNotFoundError) return null;
+        throw error;
+      });
+    }),
+  );
+  return { schedules: found.filter((one) => one !== null), nextCursor };
+}
+
+/** The handle that `schedule` and `getSchedule` return, whatever its types. */
+export class ScheduleHandle implements Schedule {
+  readonly scheduleId: string;
+  readonly #host: ScheduleHost;
+  /** Null when it is known by its name alone. */
+  readonly #workflow: AnyWorkflow | null;
+
+  constructor(host: ScheduleHost, scheduleId: string, workflow: AnyWorkflow | null) {
+    this.#host = host;
+    this.scheduleId = scheduleId;
+    this.#workflow = workflow;
+  }
+
+  async pause(options?: { reason?: string | undefined }): Promise<void> {
+    const { reason = null } = optionsObject("pause", options, { known: ["reason"] });
+    if (reason !== null) assertWellFormed(reason, "pause.reason");
+    await this.#told(this.#run.update("pause", reason));
+  }
+
+  async resume(): Promise<void> {
+    await this.#told(this.#run.update("resume"));
+  }
+
+  async trigger(): Promise<WorkflowRun> {
+    const workflowId = await this.#told(this.#run.update("trigger"));
+    const run: unknown =
+      this.#workflow === null
+        ? this.#host.getRun(workflowId)
+        : this.#host.getRun(this.#workflow, workflowId);
+    return run as WorkflowRun;
+  }
+
+  async backfill(range: BackfillOptions): Promise<void> {
+    const given = optionsObject("backfill", range, { known: ["from", "to", "rerun"] });
+    const rerun = checkFlag("backfill.rerun", given.rerun);
+    const from = checkTime("backfill.from", given.from);
+    const through = checkTime("backfill.to", given.to);
+    if (through < from) {
+      const [start, found] = [from, through].map((time) => new Date(time).toISOString());
+      const expected = `no earlier than from (${start})`;
+      throw new InvalidArgumentError({ field: "backfill.to", expected, found: `${found}` });
+    }
+    if (rerun && (await this.#state()).progress === undefined) {
+      const levels = { commandLevel: SCHEDULE_RULES_LEVEL, knownLevel: SCHEDULE_RULES_LEVEL - 1 };
+      throw new UpgradeInProgressError({ call: "backfill with rerun", ...levels });
+    }
+    const backfill = { after: from - 1, through, ...(rerun ? { rerun } : null) };
+    await this.#told(this.#run.update("backfill", backfill));
+  }
+
+  async update(changes: ScheduleChanges): Promise<void> {
+    const given = optionsObject("update", changes, { known: ["input", ...CHOICES] });
+    for (;;) {
+      const { spec: before, revision } = await this.#state();
+      const spec = await checkedSpec(this.#host, changedBy(given, before));
+      // Somebody else may have changed it meanwhile.
+      if (await this.#told(this.#run.update("set", { spec, revision }))) return;
+    }
+  }
+
+  async describe(): Promise<ScheduleDescription> {
+    const { status } = await this.#told(this.#run.describe());
+    const state = await this.#state();
+    const { isDeleted, spec, pause, recentRuns, lastError } = state;
+    if (isDeleted || status !== "running") throw this.#notFound();
+    const { start, workflowName, input, cron, timeZone, startAt, endAt, overlap } = spec;
+    const { nextTimes: next, skipped } = await this.#outlook(state);
+    return {
+      scheduleId: this.scheduleId,
+      workflowName,
+      cron,
+      every: spec.everyMs,
+      timeZone,
+      startAt,
+      endAt,
+      jitter: spec.jitterMs,
+      catchUp: spec.catchUpMs,
+      overlap,
+      input,
+      attributes: start.attributes ?? {},
+      memo: start.memo ?? {},
+      runTimeout: start.runTimeout,
+      pausedAt: pause?.since ?? null,
+      pauseReason: pause?.reason ?? null,
+      nextTimes: next,
+      recentRuns,
+      lastError,
+      skipped,
+    };
+  }
+
+  /** Computes the next and the skipped times as of now; the schedule's own state is as old as its last event. */
+  async #outlook(
+    state: ScheduleState,
+  ): Promise<Pick<ScheduleDescription, "nextTimes" | "skipped">> {
+    const { spec, pause, blockedBy: workflowId = null } = state;
+    if (pause !== null) return { nextTimes: [], skipped: null };
+    if (state.progress === undefined)
+      return { nextTimes: await timesByRules1(state), skipped: null };
+    const { progress } = await planTimes(state.progress, {
+      scheduleId: this.scheduleId,
+      spec,
+      now: this.#host.machineTimeNow(),
+      isBlocked: workflowId !== null,
+    });
+    const { skipped } = progress;
+    return {
+      nextTimes: await upcomingTimes(progress, spec, SHOWN_MAX),
+      skipped: skipped === null || workflowId === null ? null : { ...skipped, workflowId },
+    };
+  }
+
+  async delete(): Promise<void> {
+    await this.#told(this.#run.update("delete"));
+  }
+
+  get #run(): RunOf<typeof scheduleWorkflow> {
+    return this.#host.getRun(scheduleWorkflow, scheduleRunId(this.scheduleId));
+  }
+
+  #state(): Promise<ScheduleState> {
+    return this.#told(this.#run.query("state"));
+  }
+
+  /** The answer of the schedule's run, with errors that speak of the schedule. */
+  async #told<T>(answer: Promise<T>): Promise<T> {
+    try {
+      return await answer;
+    } catch (error) {
+      if (error instanceof WorkflowNotFoundError || error instanceof RunEndedError) {
+        throw this.#notFound();
+      }
+      if (error instanceof UpdateFailedError && error.cause instanceof Error) throw error.cause;
+      throw error;
+    }
+  }
+
+  #notFound(): ScheduleNotFoundError {
+    return new ScheduleNotFoundError({ scheduleId: this.scheduleId });
+  }
+}
+
+async function timesByRules1({ spec, times }: ScheduleState): Promise<number[]> {
+  const { buffered, known, knownThrough } = times;
+  const due = [...(buffered === null ? [] : [buffered]), ...known].map(({ time }) => time);
+  const missing = SHOWN_MAX - due.length;
+  const more = missing > 0 ? await nextTimes(spec, { after: knownThrough, count: missing }) : [];
+  return [...due, ...more].slice(0, SHOWN_MAX);
+}
+
+/** The specification, and whether the workflow is there and takes the input. */
+async function checkedSpec(host: ScheduleHost, given: GivenSchedule): Promise<ScheduleSpec> {
+  const spec = await specOf(given, host.payloadBytesMax);
+  const { workflow, input } = await host.newestOf(spec.workflowName, spec.input);
+  await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+  return spec;
+}
+
+/** A specification with some options changed. Times are either expressions or an interval. */
+function changedBy(changes: ScheduleChanges, before: ScheduleSpec): GivenSchedule {
+  const choices: Record<string, unknown> = { ...choicesOf(before) };
+  if (changes.every !== undefined && changes.every !== null) {
+    delete choices["cron"];
+    delete choices["timeZone"];
+  }
+  if (changes.cron !== undefined && changes.cron !== null) delete choices["every"];
+  for (const name of CHOICES) {
+    const change = changes[name];
+    if (change !== undefined) choices[name] = change ?? undefined;
+  }
+  const { workflowName } = before;
+  const input = Object.hasOwn(changes, "input") ? changes.input : before.input;
+  return { workflowName, input, choices };
+}
+
+function nameOf(workflow: AnyWorkflow | string): string {
+  const name: unknown = typeof workflow === "string" ? workflow : workflow?.name;
+  if (typeof name === "string") return name;
+  const expected = "a definition or a name";
+  const found = describeValue(workflow);
+  throw new InvalidArgumentError({ field: "schedule: the workflow", expected, found });
+}

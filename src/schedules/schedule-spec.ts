@@ -1,0 +1,143 @@
+/** ScheduleSpec is what a schedule is asked to do, as the log has it: options with their defaults, times and durations in ms. */
+import type { JsonObject } from "../api/description.ts";
+import type { QueryType, SignalType, UpdateType } from "../api/messages.ts";
+import type { OverlapPolicy, ScheduleChoices, ScheduledRun } from "../api/schedule.ts";
+import type { SCHEDULE_RULES } from "../model/names.ts";
+import type { DueTimesState } from "./due-times.ts";
+import type { Progress } from "./schedule-plan.ts";
+import type { StartedTimes } from "./started-times.ts";
+
+/** Times up to this late always get their run, because it may take that long to elect a leader. */
+export const LATE_MS = 10_000;
+
+/** When a schedule starts runs. */
+export interface ScheduleTiming {
+  /** Empty for a schedule with an interval. */
+  readonly cron: readonly string[];
+  /** Null for a schedule with expressions. */
+  readonly everyMs: number | null;
+  readonly timeZone: string;
+  readonly startAt: number | null;
+  readonly endAt: number | null;
+  readonly jitterMs: number;
+}
+
+/** Options of the runs that are started. */
+export interface ScheduledStart {
+  /** Null for the workflow's own. */
+  readonly runTimeout: number | null;
+  readonly attributes: JsonObject | null;
+  readonly memo: JsonObject | null;
+}
+
+/** What a schedule is asked to do. */
+export interface ScheduleSpec extends ScheduleTiming {
+  readonly workflowName: string;
+  readonly input: unknown;
+  readonly catchUpMs: number;
+  readonly overlap: OverlapPolicy;
+  readonly start: ScheduledStart;
+}
+
+/** True when both have the same times. */
+export function isSameTiming(one: ScheduleTiming, other: ScheduleTiming): boolean {
+  const text = ({ cron, everyMs, timeZone, startAt, endAt, jitterMs }: ScheduleTiming): string =>
+    JSON.stringify([cron, everyMs, timeZone, startAt, endAt, jitterMs]);
+  return text(one) === text(other);
+}
+
+/** The options that lead to a specification. */
+export function choicesOf(spec: ScheduleSpec): ScheduleChoices {
+  const { cron, everyMs, timeZone, startAt, endAt, start } = spec;
+  const { runTimeout, attributes, memo } = start;
+  return {
+    ...(everyMs === null ? { cron, timeZone } : { every: everyMs }),
+    startAt: startAt ?? undefined,
+    endAt: endAt ?? undefined,
+    jitter: spec.jitterMs,
+    catchUp: spec.catchUpMs,
+    overlap: spec.overlap,
+    start: {
+      runTimeout: runTimeout ?? undefined,
+      attributes: attributes ?? undefined,
+      memo: memo ?? undefined,
+    },
+  };
+}
+
+// What a schedule's own run is started with, asked and told.
+
+/** Past times that are to get a run: those behind `after`, up to `through`. */
+export interface Backfill {
+  readonly after: number;
+  readonly through: number;
+  /** Includes the times that have had a run. Rules 2 only. @defaultValue false */
+  readonly rerun?: boolean;
+}
+
+/** A pause of a schedule. */
+export interface SchedulePause {
+  readonly since: number;
+  readonly reason: string | null;
+}
+
+/** How a schedule stands. */
+export interface ScheduleState {
+  /** Its run is about to end. */
+  readonly isDeleted: boolean;
+  readonly spec: ScheduleSpec;
+  /** Grows with each change of the specification. */
+  readonly revision: number;
+  /** Used under rules 1. */
+  readonly times: DueTimesState;
+  /** Absent under rules 1. */
+  readonly progress?: Progress;
+  /** Workflow id of the run in progress that prevents the next start. Absent under rules 1. */
+  readonly blockedBy?: string | null;
+  readonly pause: SchedulePause | null;
+  readonly backfills: readonly Backfill[];
+  /** The newest first. */
+  readonly recentRuns: readonly ScheduledRun[];
+  readonly lastError: string | null;
+  /** Time of the last run that somebody asked for. */
+  readonly triggeredAt: number;
+}
+
+/** What a schedule's run begins with. */
+export interface ScheduleStart {
+  readonly scheduleId: string;
+  readonly spec: ScheduleSpec;
+  /** Of the run before. @defaultValue the schedule is new */
+  readonly state?: Omit<ScheduleState, "spec"> | undefined;
+  /** Of the run before. Absent under rules 1. */
+  readonly started?: StartedTimes | undefined;
+}
+
+/** A new specification. */
+export interface SpecChange {
+  readonly spec: ScheduleSpec;
+  /** It was made of this one; null for one that holds in any case. */
+  readonly revision: number | null;
+}
+
+/** Signals of a schedule's run. */
+export type ScheduleSignals = {
+  readonly [SCHEDULE_RULES]: SignalType<null>;
+};
+
+/** Queries of a schedule's run. */
+export type ScheduleQueries = {
+  readonly state: QueryType<() => ScheduleState>;
+};
+
+/** Updates of a schedule's run. */
+export type ScheduleUpdates = {
+  /** False when the specification has changed meanwhile. */
+  readonly set: UpdateType<(change: SpecChange) => boolean>;
+  readonly pause: UpdateType<(reason: string | null) => void>;
+  readonly resume: UpdateType<() => void>;
+  /** Gives the workflow id of the run. */
+  readonly trigger: UpdateType<() => string>;
+  readonly backfill: UpdateType<(range: Backfill) => void>;
+  readonly delete: UpdateType<() => void>;
+};

@@ -1,0 +1,47 @@
+/**
+ * The built-in workflow of schedules: one run for each schedule, for as long as that exists. Every node has it, so a schedule goes on
+ * wherever the leader is.
+ */
+import { defineWorkflow, type WorkflowDefinition } from "../api/definition.ts";
+import { query, signal, update } from "../api/messages.ts";
+import { SCHEDULE_RULES, SCHEDULE_RUN_PREFIX, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { type ScheduleContext, ScheduleRun } from "./schedule-run.ts";
+import type {
+  Backfill,
+  ScheduleQueries,
+  ScheduleSignals,
+  ScheduleStart,
+  ScheduleState,
+  ScheduleUpdates,
+  SpecChange,
+} from "./schedule-spec.ts";
+
+/** The workflow. */
+export const scheduleWorkflow: WorkflowDefinition<
+  ScheduleStart,
+  void,
+  ScheduleSignals,
+  ScheduleQueries,
+  ScheduleUpdates
+> = defineWorkflow(
+  {
+    name: SCHEDULE_WORKFLOW,
+    version: 1,
+    signals: { [SCHEDULE_RULES]: signal() },
+    queries: { state: query<() => ScheduleState>() },
+    updates: {
+      set: update<(change: SpecChange) => boolean>(),
+      pause: update<(reason: string | null) => void>(),
+      resume: update<() => void>(),
+      trigger: update<() => string>(),
+      backfill: update<(range: Backfill) => void>(),
+      delete: update<() => void>(),
+    },
+  },
+  async (ctx, start: ScheduleStart) => new ScheduleRun(ctx as ScheduleContext, start).run(),
+);
+
+/** The workflow id of a schedule's own run. */
+export function scheduleRunId(scheduleId: string): string {
+  return SCHEDULE_RUN_PREFIX + scheduleId;
+}

@@ -1,0 +1,169 @@
+/** Routes that tell of the cluster: its members, and which workflows they have. */
+import * as v from "valibot";
+import { COMMAND_NAME } from "../commands/command-run.ts";
+import { SCHEDULE_WORKFLOW } from "../model/names.ts";
+import type { Duration } from "../util/duration.ts";
+import { quorumText } from "../view/cluster.ts";
+import { clusterAnswer, figuresAnswer, workflowsAnswer } from "./answer-schemas.ts";
+import type {
+  ClusterAnswer,
+  LeaveBody,
+  LeftAnswer,
+  TransferBody,
+  TransferredAnswer,
+  WorkflowAnswer,
+  WorkflowVersionAnswer,
+} from "./answers.ts";
+import { type Route, route } from "./route.ts";
+import type { ServedNode } from "./served-node.ts";
+import type { WorkflowFigures } from "./workflow-figures.ts";
+
+/** Every node has these of itself, and nobody starts them. */
+const BUILT_IN: ReadonlySet<string> = new Set([COMMAND_NAME, SCHEDULE_WORKFLOW]);
+
+/** The routes. */
+export const clusterReads: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/workflows",
+    role: "read",
+    summary: "Workflows that nodes have or runs need, with their versions",
+    answers: { 200: workflowsAnswer },
+    handle: async ({ node, figures }) => {
+      const known = await figures.workflows(node.asOf().time);
+      const workflows = workflowsOf(node, known);
+      return { status: 200, body: { asOf: node.asOf(), workflows, since: known.since } };
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/cluster",
+    role: "read",
+    summary: "The members of the cluster and how they stand",
+    answers: { 200: clusterAnswer },
+    handle: async ({ node }) => ({ status: 200, body: await clusterOf(node) }),
+  }),
+  route({
+    method: "GET",
+    path: "/cluster/figures",
+    role: "read",
+    summary: "How the cluster went in the last 15 minutes, as this node has seen it",
+    answers: { 200: figuresAnswer },
+    handle: ({ figures }) => ({ status: 200, body: figures.cluster.answer() }),
+  }),
+];
+
+/** One version of a workflow, while it is put together. */
+interface FoundVersion {
+  readonly nodeIds: Set<string>;
+  activeRuns: number;
+}
+
+function workflowsOf(node: ServedNode, figures: WorkflowFigures): WorkflowAnswer[] {
+  const { group, registry, nodeId } = node.core;
+  const found = new Map<string, Map<number, FoundVersion>>();
+  const versionOf = (name: string, version: number): FoundVersion => {
+    const versions = found.get(name) ?? new Map<number, FoundVersion>();
+    found.set(name, versions);
+    const one = versions.get(version) ?? { nodeIds: new Set<string>(), activeRuns: 0 };
+    versions.set(version, one);
+    return one;
+  };
+  const others = group.members().members.filter((member) => member.nodeId !== nodeId);
+  const published = [
+    { at: nodeId, workflows: registry.published() },
+    ...others.map((member) => ({
+      at: member.nodeId,
+      workflows: group.published(member.nodeId)?.workflows ?? [],
+    })),
+  ];
+  for (const { at, workflows } of published) {
+    for (const { name, versions } of workflows) {
+      if (BUILT_IN.has(name)) continue;
+      for (const version of versions) versionOf(name, version).nodeIds.add(at);
+    }
+  }
+  for (const { name, version, runs } of group.workflowsInUse()) {
+    if (!BUILT_IN.has(name)) versionOf(name, version).activeRuns = runs;
+  }
+  return [...found.keys()].toSorted().map((name) => {
+    const versions = [...(found.get(name) ?? [])]
+      .toSorted(([one], [other]) => other - one)
+      .map(([version, { nodeIds, activeRuns }]): WorkflowVersionAnswer => {
+        const messages = messagesOf(node, name, version);
+        const ended = figures.runsOf(name, version);
+        return { version, nodeIds: [...nodeIds].toSorted(), activeRuns, ended, messages };
+      });
+    const activeRuns = versions.reduce((sum, version) => sum + version.activeRuns, 0);
+    return { name, activeRuns, versions, steps: figures.stepsOf(name) };
+  });
+}
+
+function messagesOf(
+  { core }: ServedNode,
+  name: string,
+  version: number,
+): WorkflowVersionAnswer["messages"] {
+  const registered = core.registry.get(name, version);
+  if (registered === undefined) return null;
+  const { signals, queries, updates } = registered;
+  return { signals: Object.keys(signals ?? {}), queries, updates };
+}
+
+async function clusterOf(node: ServedNode): Promise<ClusterAnswer> {
+  const { nodeId: _asked, ...stats } = await node.runtime.cluster.stats();
+  return { asOf: node.asOf(), ...stats, standing: quorumText(stats) };
+}
+
+// Routes that change the cluster: who is a member of it, and who leads.
+
+const duration = v.union([v.number(), v.string()]);
+const transferBody: v.GenericSchema<unknown, TransferBody> = v.strictObject({
+  to: v.optional(v.string()),
+  drain: v.optional(duration),
+});
+const transferred: v.GenericSchema<TransferredAnswer> = v.object({ leaderNodeId: v.string() });
+const leaveBody: v.GenericSchema<unknown, LeaveBody> = v.strictObject({
+  drain: v.optional(duration),
+});
+const left: v.GenericSchema<LeftAnswer> = v.object({ nodeId: v.string() });
+
+/** The routes. */
+export const clusterCalls: readonly Route[] = [
+  route({
+    method: "DELETE",
+    path: "/cluster/members/{nodeId}",
+    role: "admin",
+    summary: "Removes a node from the cluster, dead or alive, for ever",
+    answers: { 204: null },
+    handle: async ({ node, path }) => {
+      await node.runtime.cluster.remove(path["nodeId"] ?? "");
+      return { status: 204 };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/cluster/transfer",
+    role: "admin",
+    summary: "Moves leadership to another node, or to the one that is named",
+    body: transferBody,
+    answers: { 200: transferred },
+    handle: async ({ node, body: { to, drain } }) => {
+      const options = { to, drain: drain as Duration | undefined };
+      return { status: 200, body: { leaderNodeId: await node.runtime.cluster.transfer(options) } };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/cluster/leave",
+    role: "admin",
+    summary: "Takes the node that is asked out of its cluster, in good order, and closes it",
+    body: leaveBody,
+    answers: { 200: left },
+    handle: async ({ node, body }) => {
+      const { nodeId, cluster } = node.runtime;
+      await cluster.leave({ drain: body.drain as Duration | undefined });
+      return { status: 200, body: { nodeId } };
+    },
+  }),
+];

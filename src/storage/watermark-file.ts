@@ -1,0 +1,290 @@
+/**
+ * WitnessKeeper keeps the file WITNESS beside the database up to date. The file has the identity of
+ * the node and the number of a durable flush. So a journal that has lost its newest flushes is
+ * found out when it opens.
+ *
+ * Invariants: the file never names a flush that is not durable. It is behind by at most
+ * `intervalMs` and the time of one write. It is written beside the flushes, and no flush waits for
+ * it.
+ */
+
+import { type FileHandle, open, rename, writeFile } from "node:fs/promises";
+import { crc32 } from "node:zlib";
+import { MalformedBytesError, StorageCorruptedError, StorageFailedError } from "../errors/index.ts";
+import { invariant } from "../util/assert.ts";
+import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
+import { seal, unseal } from "./base/checksum.ts";
+import type { DataPaths } from "./base/data-dir.ts";
+import { bytesOf, SYNCED_FLAGS, syncDirectory, WRITES_ARE_SYNCED } from "./base/durable-files.ts";
+import {
+  decodeWitness,
+  encodeWitness,
+  type NodeIdentity,
+  type WitnessRecord,
+} from "./journal/records.ts";
+import type { StorageBackend, WitnessFile } from "./table/key-value-store.ts";
+
+/** Name in the checksum of the file, in place of a key. */
+const WITNESS_KEY = "WITNESS";
+
+/**
+ * Reads the witness; undefined when there is none. @throws {StorageCorruptedError} when it is
+ * damaged.
+ */
+export async function readWitness(backend: StorageBackend): Promise<WitnessRecord | undefined> {
+  const sealed = await backend.witness.read();
+  if (sealed === undefined) return undefined;
+  const record = witnessOf(sealed);
+  if (record !== undefined) return record;
+  throw new StorageCorruptedError({
+    dataDir: backend.location,
+    found: `the file WITNESS (${sealed.length} bytes) cannot be read`,
+  });
+}
+
+/** Decodes the content of the file; undefined when it is damaged. */
+export function witnessOf(sealed: Uint8Array): WitnessRecord | undefined {
+  const value = unseal(WITNESS_KEY, sealed);
+  try {
+    return value && decodeWitness(value);
+  } catch (cause) {
+    if (cause instanceof MalformedBytesError) return undefined;
+    throw cause;
+  }
+}
+
+/** What WitnessKeeper needs. */
+interface WitnessKeeperOptions {
+  readonly file: WitnessFile;
+  readonly identity: NodeIdentity;
+  /** Number of the flush that the file names now; 0 when there is no file. */
+  readonly flushNumber: number;
+  readonly intervalMs: number;
+  readonly scheduler: Scheduler;
+  /** Called once when the file cannot be written. */
+  readonly onFailure: (cause: unknown) => void;
+}
+
+/** Writes the witness, at most once in `intervalMs`. */
+export class WitnessKeeper {
+  readonly #file: WitnessFile;
+  readonly #identity: NodeIdentity;
+  readonly #intervalMs: number;
+  readonly #scheduler: Scheduler;
+  readonly #onFailure: (cause: unknown) => void;
+  #written: number;
+  #durable: number;
+  #lastWriteMs: number = Number.NEGATIVE_INFINITY;
+  #timer: TimerHandle | null = null;
+  #writing: Promise<void> | null = null;
+  #isStopped = false;
+
+  constructor(options: WitnessKeeperOptions) {
+    this.#file = options.file;
+    this.#identity = options.identity;
+    this.#intervalMs = options.intervalMs;
+    this.#scheduler = options.scheduler;
+    this.#onFailure = options.onFailure;
+    this.#written = options.flushNumber;
+    this.#durable = options.flushNumber;
+  }
+
+  /** Notes that a flush is durable. The file follows by itself. */
+  flushed(flushNumber: number): void {
+    invariant(
+      flushNumber >= this.#durable,
+      () => `witness of flush ${flushNumber} after ${this.#durable}`,
+    );
+    this.#durable = flushNumber;
+    this.#arm();
+  }
+
+  /** Writes the file now if it is behind. Rejects when that fails. */
+  async checkpoint(): Promise<void> {
+    // When one write ends, another caller may start the next one.
+    while (this.#writing !== null) await this.#writing;
+    if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
+    this.#timer = null;
+    if (this.#written < this.#durable && !this.#isStopped) await this.#write();
+  }
+
+  /**
+   * Stops writing, after a failure or at the end. Waits for the write in progress, however that
+   * ends.
+   */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
+    this.#timer = null;
+    await this.#writing?.catch(() => {});
+  }
+
+  #arm(): void {
+    if (this.#timer !== null || this.#writing !== null || this.#isStopped) return;
+    if (this.#written === this.#durable) return;
+    const restMs = this.#lastWriteMs + this.#intervalMs - this.#scheduler.now();
+    if (restMs <= 0) {
+      this.#writeBeside();
+      return;
+    }
+    this.#timer = this.#scheduler.setTimeout(() => {
+      this.#timer = null;
+      this.#writeBeside();
+    }, restMs);
+  }
+
+  #writeBeside(): void {
+    // `#write` has reported the failure.
+    this.#write().catch(() => {});
+  }
+
+  #write(): Promise<void> {
+    invariant(this.#writing === null, "two writes of the witness at a time");
+    const flushNumber = this.#durable;
+    const record = { identity: this.#identity, flushNumber };
+    this.#lastWriteMs = this.#scheduler.now();
+    const writing = this.#file.write(seal(WITNESS_KEY, encodeWitness(record))).then(
+      () => {
+        this.#writing = null;
+        this.#written = flushNumber;
+        this.#arm();
+      },
+      (cause: unknown) => {
+        this.#writing = null;
+        this.#isStopped = true;
+        this.#onFailure(cause);
+        throw cause;
+      },
+    );
+    this.#writing = writing;
+    return writing;
+  }
+}
+
+// WitnessOnDisk keeps the file WITNESS. It has two slots that are written in turn, each in one
+// write that changes nothing but bytes. (A new file that is renamed takes a file system ten times
+// as long, and flushes in progress wait for it.)
+//
+// ```
+// slot     at 0 and at 4,096: number of the write (8 bytes), length of the content and CRC-32 over
+//          all the rest (4 bytes each); the content; zeros
+// ```
+//
+// Invariants: a slot is written only while the other one is durable and whole, so the earlier
+// content survives any crash. A process makes a new file before its first write, and renames it, so
+// that slots of two processes are never compared.
+
+/**
+ * Bytes of a slot. It is as large as a page, and a sector of modern disks, so a torn write of one
+ * slot leaves the other alone.
+ */
+const SLOT_BYTES = 4096;
+const FILE_BYTES: number = 2 * SLOT_BYTES;
+const NUMBER_AT = 0;
+const LENGTH_AT = 8;
+const CHECKSUM_AT = 12;
+const CONTENT_AT = 16;
+
+/** The file of one data directory. One write at a time. */
+export class WitnessOnDisk implements WitnessFile {
+  readonly #directory: DataPaths;
+  #file: FileHandle | null = null;
+  #written = 0;
+
+  /** Does not touch the disk yet. */
+  constructor(directory: DataPaths) {
+    this.#directory = directory;
+  }
+
+  async read(): Promise<Uint8Array | undefined> {
+    try {
+      const bytes = await bytesOf(this.#directory.witnessPath);
+      return bytes && newestContent(bytes);
+    } catch (cause) {
+      throw new StorageFailedError({ operation: "reading the file WITNESS", cause });
+    }
+  }
+
+  async write(bytes: Uint8Array): Promise<void> {
+    const number = this.#written + 1;
+    const slot = slotOf(number, bytes);
+    if (this.#file === null) this.#file = await this.#make(slot);
+    else {
+      await writeWhole(this.#file, slot, number % 2 === 0 ? SLOT_BYTES : 0);
+      if (!WRITES_ARE_SYNCED) await this.#file.datasync();
+    }
+    this.#written = number;
+  }
+
+  /** Closes the file. No write may be in progress. */
+  async close(): Promise<void> {
+    const file = this.#file;
+    this.#file = null;
+    await file?.close();
+  }
+
+  /** Replaces the file of an earlier process. */
+  async #make(first: Uint8Array): Promise<FileHandle> {
+    const { path, witnessPath } = this.#directory;
+    const bytes = new Uint8Array(FILE_BYTES);
+    bytes.set(first);
+    await writeFile(`${witnessPath}.new`, bytes, { flush: true });
+    await rename(`${witnessPath}.new`, witnessPath);
+    await syncDirectory(path);
+    return open(witnessPath, SYNCED_FLAGS);
+  }
+}
+
+/**
+ * Writes all bytes, also when the system takes them in parts. The other slot must not be written
+ * before this one is whole.
+ */
+async function writeWhole(file: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
+  for (let done = 0; done < bytes.length; ) {
+    const { bytesWritten } = await file.write(bytes, done, bytes.length - done, at + done);
+    if (bytesWritten === 0) throw new Error("the file takes no more bytes");
+    done += bytesWritten;
+  }
+}
+
+/**
+ * Returns the content that was written last into a file of two slots. Returns all bytes when no
+ * slot is whole: the file is damaged, or was written by an early version, which had the content
+ * alone. Callers can tell, because the content has a checksum of its own.
+ */
+export function newestContent(file: Uint8Array): Uint8Array {
+  if (file.length !== FILE_BYTES) return file;
+  let newest: { readonly number: bigint; readonly content: Uint8Array } | null = null;
+  for (const at of [0, SLOT_BYTES]) {
+    const slot = readSlot(file.subarray(at, at + SLOT_BYTES));
+    if (slot !== null && slot.number > (newest?.number ?? 0n)) newest = slot;
+  }
+  return newest?.content ?? file;
+}
+
+function slotOf(number: number, content: Uint8Array): Uint8Array {
+  invariant(
+    content.length <= SLOT_BYTES - CONTENT_AT,
+    () => `a witness of ${content.length} bytes does not fit its slot`,
+  );
+  const slot = Buffer.alloc(SLOT_BYTES);
+  slot.writeBigUInt64LE(BigInt(number), NUMBER_AT);
+  slot.writeUInt32LE(content.length, LENGTH_AT);
+  slot.set(content, CONTENT_AT);
+  slot.writeUInt32LE(checksumOf(slot), CHECKSUM_AT);
+  return slot;
+}
+
+function readSlot(
+  bytes: Uint8Array,
+): { readonly number: bigint; readonly content: Uint8Array } | null {
+  const slot = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  if (slot.readUInt32LE(CHECKSUM_AT) !== checksumOf(slot)) return null;
+  const length = slot.readUInt32LE(LENGTH_AT);
+  const content = bytes.slice(CONTENT_AT, CONTENT_AT + length);
+  return { number: slot.readBigUInt64LE(NUMBER_AT), content };
+}
+
+function checksumOf(slot: Buffer): number {
+  return crc32(slot.subarray(CONTENT_AT), crc32(slot.subarray(NUMBER_AT, CHECKSUM_AT)));
+}

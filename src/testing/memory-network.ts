@@ -1,0 +1,621 @@
+/**
+ * MemoryNetwork is a network inside of one process, on any Scheduler. A seed decides its faults:
+ * delay, loss, duplication, partitions (also in one direction only), pauses and crashes of places.
+ * Its transports run the same code as those over gRPC, and really encode and decode their bytes.
+ *
+ * Like TCP, it never reorders the messages of one stream. Unlike TCP, it loses and repeats single
+ * frames, where TCP would break the stream. That is harder on Raft, not easier. Messages of
+ * different streams overtake each other as their delays fall.
+ */
+
+import { ListenFailedError } from "../errors/index.ts";
+import { NodeTransport, type NodeTransportOptions } from "../transport/node-transport.ts";
+import type { Transport } from "../transport/transport.ts";
+import {
+  NeverConnectedError,
+  type Wire,
+  type WireAcceptor,
+  type WireConnection,
+  type WireHandler,
+  type WireListenOptions,
+  type WireMethod,
+  type WireStream,
+} from "../transport/wire.ts";
+import { SeededRandom } from "../util/random.ts";
+import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
+
+/** Faults by chance. They may be changed at any time. */
+export interface MemoryNetworkFaults {
+  /** Shortest delay of a message, in ms. @defaultValue 0.05 */
+  readonly delayMinMs?: number | undefined;
+  /** Longest delay of a message, in ms. @defaultValue 0.5 */
+  readonly delayMaxMs?: number | undefined;
+  /**
+   * Chance that a frame is lost, or that another message breaks its stream, 0 to 1. @defaultValue 0
+   */
+  readonly lossRate?: number | undefined;
+  /** Chance that a frame arrives twice, 0 to 1. @defaultValue 0 */
+  readonly duplicateRate?: number | undefined;
+}
+
+/** {@link MemoryNetworkFaults} with all default values. */
+type AllFaults = { readonly [K in keyof MemoryNetworkFaults]-?: number };
+
+/** Options of a network. */
+interface MemoryNetworkOptions {
+  readonly scheduler: Scheduler;
+  /** Seed of the dice. The same seed and the same calls give the same events. */
+  readonly seed: number;
+  readonly faults?: MemoryNetworkFaults | undefined;
+  /** Time after which a stream breaks that nothing can pass, in ms. @defaultValue 7500 */
+  readonly stallMs?: number | undefined;
+  /** Time after which a dial without an answer is given up, in ms. @defaultValue 1000 */
+  readonly dialTimeoutMs?: number | undefined;
+}
+
+/** A network inside of one process. */
+export class MemoryNetwork {
+  readonly scheduler: Scheduler;
+  readonly random: SeededRandom;
+  readonly stallMs: number;
+  readonly dialTimeoutMs: number;
+  readonly #listeners = new Map<string, MemoryWire>();
+  readonly #streams = new Set<MemoryStream>();
+  readonly #wires = new Set<MemoryWire>();
+  readonly #cut = new Set<string>();
+  readonly #blocked = new Set<string>();
+  readonly #paused = new Map<string, (() => void)[]>();
+  #faults: AllFaults;
+  #nextPort = 1;
+
+  constructor(options: MemoryNetworkOptions) {
+    this.scheduler = options.scheduler;
+    this.random = new SeededRandom(options.seed);
+    this.stallMs = options.stallMs ?? 7500;
+    this.dialTimeoutMs = options.dialTimeoutMs ?? 1000;
+    this.#faults = withDefaults(options.faults);
+  }
+
+  /**
+   * Makes a transport for a node, on this network's scheduler. The node's place has the same name.
+   */
+  transport(options: Omit<NodeTransportOptions, "wire" | "scheduler" | "random">): Transport {
+    const { scheduler } = this;
+    const random = new SeededRandom(this.random.below(2 ** 32));
+    return new NodeTransport({ ...options, scheduler, random, wire: this.wire(options.nodeId) });
+  }
+
+  /** Gives a place access to the network. Cuts, pauses and crashes name places. */
+  wire(place: string): MemoryWire {
+    const wire = new MemoryWire(this, place);
+    this.#wires.add(wire);
+    return wire;
+  }
+
+  /** Number of streams that are open at either end. */
+  get openStreams(): number {
+    return this.#streams.size;
+  }
+
+  /**
+   * Number of streams to an address that their openers have not given up, whether anybody is there
+   * or not.
+   */
+  openStreamsTo(address: string): number {
+    return [...this.#streams].filter((stream) => stream.isKeptTo(address)).length;
+  }
+
+  /** Changes the given faults; the others stay as they are. */
+  setFaults(faults: MemoryNetworkFaults): void {
+    this.#faults = withDefaults({ ...this.#faults, ...faults });
+  }
+
+  get faults(): AllFaults {
+    return this.#faults;
+  }
+
+  /**
+   * Lets nothing pass from one place to another one until it is healed. The way back stays open.
+   */
+  cut(from: string, to: string): void {
+    this.#cut.add(link(from, to));
+    for (const stream of this.#streams) stream.watchStall();
+  }
+
+  /**
+   * Drops everything on the streams that one place opens to another, as a firewall in front of a
+   * port does, until `healAll`. Streams that the other place opens keep working.
+   */
+  block(from: string, to: string): void {
+    this.#blocked.add(link(from, to));
+    for (const stream of this.#streams) stream.watchStall();
+  }
+
+  isBlocked(from: string, to: string): boolean {
+    return this.#blocked.size > 0 && this.#blocked.has(link(from, to));
+  }
+
+  /** Cuts a place off from all others that have a wire, in both directions. */
+  isolate(place: string): void {
+    for (const { place: other } of this.#wires) {
+      if (other === place) continue;
+      this.cut(place, other);
+      this.cut(other, place);
+    }
+  }
+
+  /** Heals one direction. */
+  heal(from: string, to: string): void {
+    this.#cut.delete(link(from, to));
+  }
+
+  /** Heals all cuts and blocks. */
+  healAll(): void {
+    this.#cut.clear();
+    this.#blocked.clear();
+  }
+
+  isCut(from: string, to: string): boolean {
+    return this.#cut.has(link(from, to));
+  }
+
+  /**
+   * Holds all messages to and from a place, as for a stopped process. The timers of that process go
+   * on.
+   */
+  pause(place: string): void {
+    if (!this.#paused.has(place)) this.#paused.set(place, []);
+  }
+
+  /** Lets all held messages go on, in order. */
+  resume(place: string): void {
+    this.scheduler.setImmediate(() => {
+      // The place stays paused until here, so that nothing overtakes the held messages.
+      const held = this.#paused.get(place) ?? [];
+      this.#paused.delete(place);
+      for (const run of held) run();
+    });
+  }
+
+  /**
+   * Kills the process at a place. Its streams break at the other ends, and its wire hears nothing
+   * any more. A new wire at the same place is a new process. Close the transport of the dead one to
+   * stop its timers.
+   */
+  crash(place: string): void {
+    // The system closes what a dead process leaves. Closings that were held are still told.
+    const hasHeld = this.#paused.delete(place);
+    if (hasHeld) for (const stream of this.#streams) stream.left(place);
+    for (const wire of this.#wires) if (wire.place === place) wire.die();
+  }
+
+  /** @internal Takes an address for a wire; null when it is in use. */
+  bind(wire: MemoryWire, { host, port }: { host: string; port: number }): string | null {
+    const address = `${host}:${port === 0 ? this.#nextPort++ : port}`;
+    if (this.#listeners.has(address)) return null;
+    this.#listeners.set(address, wire);
+    return address;
+  }
+
+  /** @internal */
+  unbind(wire: MemoryWire): void {
+    for (const [address, bound] of this.#listeners) {
+      if (bound === wire) this.#listeners.delete(address);
+    }
+    this.#wires.delete(wire);
+  }
+
+  /** @internal */
+  listenerAt(address: string): MemoryWire | undefined {
+    return this.#listeners.get(address);
+  }
+
+  /** @internal */
+  track(stream: MemoryStream): void {
+    this.#streams.add(stream);
+  }
+
+  /** @internal */
+  forget(stream: MemoryStream): void {
+    this.#streams.delete(stream);
+  }
+
+  /** @internal Calls `run` at a place: now, or as soon as the place is not paused. */
+  at(place: string, run: () => void): void {
+    const held = this.#paused.get(place);
+    if (held === undefined) run();
+    else held.push(run);
+  }
+
+  /** @internal Returns the delay of one message, in ms. */
+  delayMs(): number {
+    const { delayMinMs, delayMaxMs } = this.#faults;
+    return delayMinMs + this.random.next() * Math.max(0, delayMaxMs - delayMinMs);
+  }
+}
+
+function link(from: string, to: string): string {
+  return JSON.stringify([from, to]);
+}
+
+function withDefaults(faults: MemoryNetworkFaults = {}): AllFaults {
+  return {
+    delayMinMs: faults.delayMinMs ?? 0.05,
+    delayMaxMs: faults.delayMaxMs ?? 0.5,
+    lossRate: faults.lossRate ?? 0,
+    duplicateRate: faults.duplicateRate ?? 0,
+  };
+}
+
+// MemoryWire is the access of one process to a MemoryNetwork. MemoryStream is what passes between
+// two of them.
+
+/** One process's access to a network in memory. */
+class MemoryWire implements Wire {
+  readonly place: string;
+  readonly #network: MemoryNetwork;
+  readonly #ends = new Set<MemoryEnd>();
+  #accept: WireAcceptor | null = null;
+  #isDead = false;
+
+  constructor(network: MemoryNetwork, place: string) {
+    this.#network = network;
+    this.place = place;
+  }
+
+  get isDead(): boolean {
+    return this.#isDead;
+  }
+
+  async listen(options: WireListenOptions, accept: WireAcceptor): Promise<string> {
+    // The address is there one turn later, as with sockets.
+    await Promise.resolve();
+    const address = this.#network.bind(this, options);
+    if (address === null) {
+      const { host, port } = options;
+      throw new ListenFailedError({ address: `${host}:${port}`, reason: "it is taken" });
+    }
+    this.#accept = accept;
+    return address;
+  }
+
+  connect(address: string): WireConnection {
+    const opened = new Set<MemoryEnd>();
+    return {
+      open: (method, handler) => {
+        // A dead process dials nobody, even while its timers still fire.
+        if (this.#isDead) return NO_STREAM;
+        const stream = new MemoryStream({ network: this.#network, address, method });
+        const end = stream.open(this, handler);
+        opened.add(end);
+        end.onOver = () => opened.delete(end);
+        return end;
+      },
+      close: () => {
+        for (const end of opened) end.break("the connection was closed");
+        opened.clear();
+      },
+    };
+  }
+
+  reload(): Promise<void> {
+    return Promise.resolve();
+  }
+
+  close(): Promise<void> {
+    this.die();
+    return Promise.resolve();
+  }
+
+  /** Breaks all streams at their other ends, and hears nothing any more. */
+  die(): void {
+    this.#isDead = true;
+    this.#accept = null;
+    for (const end of this.#ends) end.cancel();
+    this.#network.unbind(this);
+  }
+
+  /** @internal */
+  adopt(end: MemoryEnd): void {
+    this.#ends.add(end);
+  }
+
+  /** @internal */
+  forget(end: MemoryEnd): void {
+    this.#ends.delete(end);
+  }
+
+  /** @internal Accepts a stream; null when nobody takes streams here. */
+  accepted(method: WireMethod, end: MemoryEnd): WireHandler | null {
+    return this.#accept?.(method, end) ?? null;
+  }
+}
+
+const NO_STREAM: WireStream = { write: () => {}, end: () => {}, cancel: () => {} };
+
+/** What MemoryStream needs. */
+interface MemoryStreamParts {
+  readonly network: MemoryNetwork;
+  readonly address: string;
+  readonly method: WireMethod;
+}
+
+/** A stream between two ends. */
+class MemoryStream {
+  readonly network: MemoryNetwork;
+  readonly method: WireMethod;
+  readonly #address: string;
+  #opener: MemoryEnd | null = null;
+  #acceptor: MemoryEnd | null = null;
+  #stallTimer: TimerHandle | null = null;
+  /**
+   * True when a message was lost that had to arrive. Then the stream breaks even if the cut heals.
+   */
+  #isDoomed = false;
+
+  constructor({ network, address, method }: MemoryStreamParts) {
+    this.network = network;
+    this.#address = address;
+    this.method = method;
+  }
+
+  /** Makes the opening end. The other end is made when the news arrives. */
+  open(wire: MemoryWire, handler: WireHandler): MemoryEnd {
+    const { network } = this;
+    const opener = new MemoryEnd(this, wire, handler);
+    this.#opener = opener;
+    network.track(this);
+    network.at(wire.place, () => {
+      const target = network.listenerAt(this.#address);
+      const isCut = target !== undefined && this.#isCutBetween(wire.place, target.place);
+      if (isCut) this.#refuseLater(opener);
+      else opener.pass(() => this.#arrived(opener));
+    });
+    return opener;
+  }
+
+  other(end: MemoryEnd): MemoryEnd | null {
+    return end === this.#opener ? this.#acceptor : this.#opener;
+  }
+
+  /** True when the stream goes to an address and its opener has not given it up. */
+  isKeptTo(address: string): boolean {
+    return this.#address === address && this.#opener?.isOver === false;
+  }
+
+  isAcceptor(end: MemoryEnd): boolean {
+    return end === this.#acceptor;
+  }
+
+  /** True when the messages that an end sends do not arrive. */
+  isCutFrom(end: MemoryEnd): boolean {
+    const { network } = this;
+    const other = this.other(end)?.wire ?? network.listenerAt(this.#address);
+    const from = end.wire.place;
+    const to = other?.place ?? this.#address;
+    if (network.isCut(from, to)) return true;
+    return end === this.#opener ? network.isBlocked(from, to) : network.isBlocked(to, from);
+  }
+
+  /**
+   * Watches a stream whose ends may be cut off from each other. It breaks when that lasts for the
+   * stall time.
+   */
+  watchStall(isDoomed = false): void {
+    const [one, other] = [this.#opener?.wire.place, this.#acceptor?.wire.place];
+    if (one === undefined || other === undefined) return;
+    const isCut = (): boolean => this.#isCutBetween(one, other);
+    this.#isDoomed ||= isDoomed;
+    if (this.#stallTimer !== null || !(this.#isDoomed || isCut())) return;
+    const { scheduler, stallMs } = this.network;
+    this.#stallTimer = scheduler.setTimeout(() => {
+      this.#stallTimer = null;
+      if (!this.#isDoomed && !isCut()) return;
+      this.#opener?.stalled();
+      this.#acceptor?.stalled();
+    }, stallMs);
+  }
+
+  /**
+   * Notes that the process at a place is gone. The other end hears of it, however the end there was
+   * closed.
+   */
+  left(place: string): void {
+    for (const end of [this.#opener, this.#acceptor])
+      if (end?.wire.place === place && end.isOver) end.tellOver();
+  }
+
+  /** Forgets the stream when both ends are closed. */
+  maybeForget(): void {
+    if (this.#opener?.isOver === false || this.#acceptor?.isOver === false) return;
+    if (this.#stallTimer !== null) this.network.scheduler.clearTimeout(this.#stallTimer);
+    this.#stallTimer = null;
+    this.network.forget(this);
+  }
+
+  #arrived(opener: MemoryEnd): void {
+    const target = this.network.listenerAt(this.#address);
+    if (opener.isOver) return;
+    if (target === undefined) {
+      opener.refused("nobody listens there");
+      return;
+    }
+    const acceptor = new MemoryEnd(this, target, NOBODY);
+    this.#acceptor = acceptor;
+    const handler = target.accepted(this.method, acceptor);
+    if (handler === null) acceptor.cancel();
+    else acceptor.handler = handler;
+  }
+
+  #refuseLater(opener: MemoryEnd): void {
+    const { scheduler, dialTimeoutMs } = this.network;
+    opener.timer = scheduler.setTimeout(() => opener.refused("no answer"), dialTimeoutMs);
+  }
+
+  #isCutBetween(opener: string, acceptor: string): boolean {
+    const { network } = this;
+    if (network.isBlocked(opener, acceptor)) return true;
+    return network.isCut(opener, acceptor) || network.isCut(acceptor, opener);
+  }
+}
+
+const NOBODY: WireHandler = { onMessage: () => {}, onClose: () => {} };
+
+/** One end of a stream. */
+export class MemoryEnd implements WireStream {
+  readonly wire: MemoryWire;
+  handler: WireHandler;
+  /** Timer of a dial that nobody has answered. */
+  timer: TimerHandle | null = null;
+  /** Called when the end is closed and nothing needs it any more. */
+  onOver: () => void = () => {};
+  readonly #stream: MemoryStream;
+  /** Time at which the last message arrives at the other end. None may arrive before it. */
+  #lastArrival = 0;
+  /** What is on its way to the other end, in order. */
+  readonly #passing: (() => void)[] = [];
+  #written = 0;
+  #isOver = false;
+
+  constructor(stream: MemoryStream, wire: MemoryWire, handler: WireHandler) {
+    this.#stream = stream;
+    this.wire = wire;
+    this.handler = handler;
+    wire.adopt(this);
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  write(message: Uint8Array, sent?: () => void): void {
+    if (this.#isOver) return;
+    const { network } = this.#stream;
+    // The message is copied, because the sender may change its bytes afterwards.
+    const copy = message.slice();
+    this.#written += 1;
+    const isFirst = this.#written === 1;
+    network.at(this.wire.place, () => this.#transmit(copy, isFirst));
+    if (sent !== undefined) {
+      network.scheduler.setImmediate(() => network.at(this.wire.place, sent));
+    }
+  }
+
+  end(): void {
+    if (this.#isOver) return;
+    const { network } = this.#stream;
+    // When the accepting side ends the stream, it is over for both. The opening side only stops
+    // writing.
+    const isAcceptor = this.#stream.isAcceptor(this);
+    network.at(this.wire.place, () => {
+      const other = (): MemoryEnd | null => this.#stream.other(this);
+      if (this.#stream.isCutFrom(this)) this.#stream.watchStall(true);
+      else if (isAcceptor) this.pass(() => other()?.closed(null));
+      else this.pass(() => other()?.ended());
+    });
+    if (isAcceptor) this.#finish();
+  }
+
+  cancel(): void {
+    if (this.#isOver) return;
+    const { network } = this.#stream;
+    this.#finish();
+    network.at(this.wire.place, () => this.tellOver());
+  }
+
+  /** @internal Tells the other end that this one is closed, as soon as it can be reached. */
+  tellOver(): void {
+    if (this.#stream.isCutFrom(this)) {
+      this.#stream.watchStall(true);
+    } else {
+      this.pass(() => this.#stream.other(this)?.closed(new Error("stream cancelled")));
+    }
+  }
+
+  /** Closes the connection on this side, and tells the handler. */
+  break(reason: string): void {
+    if (this.#isOver) return;
+    const { handler } = this;
+    this.cancel();
+    this.#stream.network.scheduler.setImmediate(() => {
+      if (!this.wire.isDead) handler.onClose(new Error(reason));
+    });
+  }
+
+  /** @internal Notes that the dial has failed. */
+  refused(reason: string): void {
+    this.closed(new NeverConnectedError(reason));
+  }
+
+  /** @internal Notes that nothing has passed for the stall time. */
+  stalled(): void {
+    this.closed(new Error("no sign of life"));
+  }
+
+  /** @internal Notes that the opening side writes no more. */
+  ended(): void {
+    this.#stream.network.at(this.wire.place, () => {
+      if (!this.#isOver) this.handler.onEnd?.();
+    });
+  }
+
+  /** @internal Notes that the other end, or the network, has closed the stream. */
+  closed(error: Error | null): void {
+    this.#stream.network.at(this.wire.place, () => {
+      if (this.#isOver) return;
+      this.#finish();
+      this.handler.onClose(error);
+    });
+  }
+
+  /** @internal Calls `run` at the other end, behind everything that was sent before. */
+  pass(run: () => void): void {
+    const { scheduler } = this.#stream.network;
+    const now = scheduler.now();
+    this.#lastArrival = Math.max(this.#lastArrival, now + this.#stream.network.delayMs());
+    // Real timers that are due together may ring in another order.
+    this.#passing.push(run);
+    scheduler.setTimeout(() => this.#passing.shift()?.(), this.#lastArrival - now);
+  }
+
+  #transmit(message: Uint8Array, isFirst: boolean): void {
+    const { network, method } = this.#stream;
+    const { lossRate, duplicateRate } = network.faults;
+    const isCut = this.#stream.isCutFrom(this);
+    const isFrame = method === "Frames" && !isFirst;
+    const isLost = isCut || (lossRate > 0 && network.random.next() < lossRate);
+    if (isLost) {
+      if (isCut) this.#stream.watchStall(!isFrame);
+      else if (!isFrame) this.#reset();
+      return;
+    }
+    this.pass(() => this.#arrive(message));
+    const isTwice = isFrame && duplicateRate > 0 && network.random.next() < duplicateRate;
+    if (isTwice) this.pass(() => this.#arrive(message.slice()));
+  }
+
+  #arrive(message: Uint8Array): void {
+    const other = this.#stream.other(this);
+    if (other === null) return;
+    this.#stream.network.at(other.wire.place, () => {
+      if (!other.isOver) other.handler.onMessage(message);
+    });
+  }
+
+  /** Breaks a stream that has lost a message it cannot do without. Both ends are told. */
+  #reset(): void {
+    const error = new Error("connection reset");
+    this.pass(() => this.#stream.other(this)?.closed(error));
+    this.#stream.network.scheduler.setImmediate(() => this.closed(error));
+  }
+
+  #finish(): void {
+    this.#isOver = true;
+    const { scheduler } = this.#stream.network;
+    if (this.timer !== null) scheduler.clearTimeout(this.timer);
+    this.timer = null;
+    this.wire.forget(this);
+    this.onOver();
+    this.#stream.maybeForget();
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * AppliedEffects is what applied batches do to the runs on this node: events go to functions, timers and attempts to the driver, ends to
+ * all of them, and the listener is told.
+ */
+import type { ActiveRun, Effect, RunEndedEffect } from "../../machine/effects.ts";
+import type { Command, ForkOrigin } from "../../model/command.ts";
+import type { RunEvent } from "../../model/history-event.ts";
+import { parseOperationKey } from "../../model/operation-key.ts";
+import { unreachable } from "../../util/assert.ts";
+import type { Logger } from "../../util/logger.ts";
+import type { Driver } from "../dispatch/dispatcher.ts";
+import type { AssignedSteps } from "../worker/assigned-steps.ts";
+import type { ResidentRuns, RunSlots } from "./cached-runs.ts";
+import type { EngineListener, StepFailed } from "./engine-options.ts";
+import { isParked } from "./eviction.ts";
+
+/** Whom effects reach. */
+export interface AppliedEffectsOptions {
+  /** Null when there are no other nodes. */
+  readonly assigned: AssignedSteps | null;
+  readonly slots: RunSlots;
+  readonly driver: Driver;
+  readonly residents: ResidentRuns;
+  readonly listener: EngineListener;
+  readonly logger: Logger;
+}
+
+/** Takes the effects of one group. */
+export class AppliedEffects {
+  readonly #assigned: AssignedSteps | null;
+  readonly #slots: RunSlots;
+  readonly #driver: Driver;
+  readonly #residents: ResidentRuns;
+  readonly #listener: EngineListener;
+  readonly #logger: Logger;
+
+  constructor(options: AppliedEffectsOptions) {
+    this.#assigned = options.assigned;
+    this.#slots = options.slots;
+    this.#driver = options.driver;
+    this.#residents = options.residents;
+    this.#listener = options.listener;
+    this.#logger = options.logger;
+  }
+
+  /** Takes one effect; in the order in which things happened. */
+  take(effect: Effect): void {
+    // Runs that are retired have ended: nothing of them is here.
+    if (effect.type === "retired") return;
+    if (effect.type === "membersChanged") {
+      this.#driver.places.membersChanged();
+      this.#listener.membersChanged(effect.members);
+      return;
+    }
+    if (effect.type === "outboxGrew") {
+      this.#listener.outboxGrew();
+      return;
+    }
+    if (effect.type === "queueChanged") {
+      this.#listener.queueChanged(effect.name);
+      return;
+    }
+    const { run } = effect;
+    switch (effect.type) {
+      case "runStarted":
+        this.#started(run, effect.event);
+        return;
+      case "historyAppended":
+        this.#appended(run, effect.event);
+        return;
+      case "timerSet":
+        this.#driver.timerSet(run, effect);
+        return;
+      case "timerRemoved":
+        this.#driver.timerRemoved();
+        return;
+      case "runEnded":
+        this.#ended(effect);
+        return;
+      case "runParked":
+        this.#slots.maybeSleep(this.#slots.get(run));
+        return;
+      case "attemptStarted":
+        this.#assigned?.attemptStarted(run, effect.key, effect.attempt);
+        this.#announced(run);
+        return;
+      case "streamsGrew":
+        this.#listener.streamsGrew(run, effect.names);
+        return;
+      case "heartbeat":
+      case "cancelRequested":
+        return;
+      default:
+        unreachable(effect);
+    }
+  }
+
+  #started(run: ActiveRun, event: RunEvent): void {
+    if (isParked(run)) {
+      // It waits for its place in a queue: nothing of it has to be in memory.
+      this.#listener.runStarted(run);
+      return;
+    }
+    const slot = this.#slots.add(run, -1);
+    const { command } = event;
+    const forkedFrom = command.type === "RunStart" ? command.forkedFrom : undefined;
+    if (forkedFrom !== undefined) slot.freshFrom = firstOwn(forkedFrom);
+    // A forked run has a history already: it comes into memory as a run does that was there before.
+    const executor = forkedFrom === undefined ? this.#residents.begin(slot) : null;
+    if (executor !== null) {
+      this.#driver.started(slot, executor);
+      executor.append(event);
+    } else if (this.#residents.definitionOf(slot) === undefined) {
+      const { workflowId, workflowName, workflowVersion } = run;
+      this.#logger.warn(
+        { workflowId, workflowName, workflowVersion },
+        "run waits for its definition",
+      );
+    }
+    this.#listener.runStarted(run);
+    if (executor === null) this.#residents.append(slot, event);
+  }
+
+  #appended(run: ActiveRun, event: RunEvent): void {
+    const { command } = event;
+    if (command.type === "Checkpoint") this.#assigned?.attemptOver(run, command.key);
+    if (command.type === "StepAttemptFailed") {
+      this.#assigned?.attemptOver(run, command.key, command.attempt);
+    }
+    // A parked run that a later command of the same batch has ended need not be brought back for this, nor one that is paused.
+    const slot = isParked(run) ? this.#slots.get(run) : this.#slots.wake(run);
+    if (slot !== undefined) {
+      if (isOutcome(command)) this.#driver.settled(slot, command.key);
+      this.#residents.append(slot, event);
+    }
+    if (command.type === "Checkpoint") this.#listener.checkpointSet(run, command.key);
+    const failed = failedStep(command);
+    if (failed !== null) this.#listener.stepFailed(run, failed);
+    if (command.type === "Pause") this.#listener.runPaused(run, command.reason);
+    if (command.type === "Resume") this.#listener.runResumed(run);
+    this.#listener.eventAppended(run, event);
+  }
+
+  /** No event tells of it, so a run that was parked may be out of memory; whoever leads next has to find it there. */
+  #announced(run: ActiveRun): void {
+    const slot = this.#slots.wake(run);
+    if (slot !== undefined) this.#residents.hydrate(slot);
+  }
+
+  #ended(effect: RunEndedEffect): void {
+    const { run, status } = effect;
+    const slot = this.#slots.get(run);
+    this.#driver.runEnded(effect, slot);
+    this.#assigned?.runEnded(run, status);
+    if (slot !== undefined) {
+      this.#slots.remove(slot);
+      this.#residents.ended(slot);
+      slot.executor?.close(status, effect.event);
+      slot.tellSettled(() => true);
+    }
+    this.#listener.runEnded(effect);
+  }
+}
+
+/** Seq from which on events of a forked run are no copies. */
+function firstOwn({ copiedThrough }: ForkOrigin): number {
+  return copiedThrough === 0 ? 0 : copiedThrough + 1;
+}
+
+/** True for what settles the operation whose key it bears. */
+function isOutcome(command: Command): command is Extract<Command, { readonly type: OutcomeType }> {
+  return OUTCOMES.has(command.type);
+}
+
+type OutcomeType =
+  | "Checkpoint"
+  | "UpdateCompleted"
+  | "AttributesSet"
+  | "PromiseSettled"
+  | "TimerFired"
+  | "Sent";
+
+const OUTCOMES: ReadonlySet<string> = new Set<OutcomeType>([
+  "Checkpoint",
+  "UpdateCompleted",
+  "AttributesSet",
+  "PromiseSettled",
+  "TimerFired",
+  "Sent",
+]);
+
+/** Null for all but the end of an attempt that failed. */
+function failedStep(command: Command): StepFailed | null {
+  if (command.type === "StepAttemptFailed") {
+    const { key, failure, retryDelayMs } = command;
+    return { key, failure, retryDelayMs };
+  }
+  if (command.type !== "Checkpoint" || command.outcome.type !== "failure") return null;
+  return parseOperationKey(command.key).kind === "step"
+    ? { key: command.key, failure: command.outcome.failure, retryDelayMs: null }
+    : null;
+}

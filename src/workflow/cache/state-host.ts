@@ -1,0 +1,594 @@
+/**
+ * StateHost is one group's state machine on this node: it applies committed batches, shows the applied state, gives what
+ * follows to the engine, and hands the changes to the log to be saved.
+ *
+ * State is given to be saved when there is enough of it, after a while, or when the log asks for it: until then a row that changes again,
+ * or comes and goes, costs nothing but memory. While one save is under way the next one grows.
+ *
+ * Invariants: batches are applied in order, each once, and answered once per delivered burst; what is given is all that was not given
+ * before; nothing is driven before the first entry of this node's term is applied. An error of `apply` changes nothing and stops the
+ * node. What an earlier life had applied and told, and is not in the state on disk, is applied before anything follows from the
+ * state. When a snapshot has replaced the state, nothing that was made of the former one is saved, and the events behind it wait until
+ * a new machine has loaded it.
+ */
+
+import {
+  type LoadedOperation,
+  loadedOperation,
+  loadedRun,
+  restoreQueue,
+  restoreStarts,
+} from "../../machine/active-runs.ts";
+import type { CommandResult, Effect } from "../../machine/effects.ts";
+import { Machine } from "../../machine/machine.ts";
+import { readMembers, readPublished } from "../../machine/members.ts";
+import { compareOperationKeys } from "../../model/operation-key.ts";
+import { allQueueStarts, allQueues } from "../../model/queue-commands.ts";
+import type {
+  CommittedBatch,
+  LogEvent,
+  LogSink,
+  ReplicatedLog,
+  SnapshotInstalled,
+} from "../../model/replicated-log.ts";
+import { decodeHead, decodeMachineRecord, decodeRunRecord } from "../../model/run-record.ts";
+import {
+  allHeads,
+  allOperations,
+  allRequests,
+  headKey,
+  historyKey,
+  MACHINE_KEY,
+  parseStatusKey,
+  type RunName,
+  runKey,
+  runsWithStatus,
+  workflowIdOf,
+} from "../../model/state-keys.ts";
+import type { AppliedChanges, StateReader } from "../../model/state-reader.ts";
+import { readRow, readValue } from "../../model/state-rows.ts";
+import type { Overlay } from "../../storage/group/overlay.ts";
+import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
+import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
+import { TaskGroup } from "../../util/task-group.ts";
+import { compareUtf8 } from "../../util/utf8-order.ts";
+import type { Proposals } from "../dispatch/proposals.ts";
+
+/** Takes what follows from applied batches. */
+export interface StateListener {
+  applied(effects: readonly Effect[]): void;
+  /** This node leads in `term` and has applied everything before its first entry. */
+  leads(term: number): void;
+  leadsNoMore(): void;
+  /** A snapshot has replaced the state: nothing in memory follows from it any more. This node does not lead. */
+  stateReplaced(): void;
+  /** Its active runs are loaded; before the first effect that follows. */
+  stateLoaded(): void;
+  /** The same for the first time: nothing has happened in this life. */
+  opened(): void;
+}
+
+/** What a state host is made of. */
+interface StateHostOptions {
+  readonly log: ReplicatedLog;
+  /** Holds what is on disk already: restored before the stream opens. */
+  readonly machine: Machine;
+  readonly overlay: Overlay;
+  readonly proposals: Proposals;
+  readonly listener: StateListener;
+  /** For the time that state may wait. */
+  readonly scheduler: Scheduler;
+  /** That time in ms. @defaultValue see save-pace.ts */
+  readonly saveWaitMs?: number | undefined;
+  /** This node leads in `term`, or leads no more. Called after `term` says so. */
+  readonly leaderKnown: (leader: { term: number; leaderReplicaId: number }) => void;
+  /** An installed state cannot be read, or does not fit: the node has to stop. */
+  readonly onFatal: (error: unknown) => void;
+}
+
+/** Waits for an index to be applied. */
+interface AppliedWaiter {
+  readonly index: number;
+  readonly resolve: () => void;
+}
+
+const NOTHING: {
+  readonly changes: AppliedChanges;
+  readonly effects: readonly Effect[];
+  readonly results: readonly CommandResult[];
+} = { changes: { keys: [], values: [], tails: [] }, effects: [], results: [] };
+
+/** The state of one group. */
+export class StateHost implements LogSink {
+  readonly overlay: Overlay;
+  readonly #log: ReplicatedLog;
+  readonly #proposals: Proposals;
+  readonly #listener: StateListener;
+  readonly #leaderKnown: StateHostOptions["leaderKnown"];
+  readonly #tasks: TaskGroup;
+  #machine: Machine;
+  #generation: number;
+  #appliedIndex: number;
+  /** Events that wait until an installed state is loaded; null when none is being loaded. */
+  #waiting: LogEvent[] | null = null;
+  /** Batches through this index belong to an earlier life. */
+  readonly #openThrough: number;
+  /** Called when they are applied; null once that was. */
+  #onOpened: (() => void) | null = () => {};
+  /** Term this node leads in, whether or not its first entry is applied. */
+  #term: number | null = null;
+  /** First entry of that term while it is not applied. */
+  #firstIndex: number | null = null;
+  /** Batches through this index were answered. */
+  #answeredIndex: number;
+  readonly #pace: SavePace;
+  #appliedWaiters: AppliedWaiter[] = [];
+  #leaderReplicaId = 0;
+  readonly #leaderWaiters = new Set<() => void>();
+
+  constructor(options: StateHostOptions) {
+    this.#machine = options.machine;
+    this.#tasks = new TaskGroup(options.onFatal);
+    this.overlay = options.overlay;
+    this.#log = options.log;
+    this.#proposals = options.proposals;
+    this.#listener = options.listener;
+    this.#leaderKnown = options.leaderKnown;
+    const { appliedIndex, toldIndex, generation } = options.log.position;
+    this.#appliedIndex = appliedIndex;
+    this.#answeredIndex = appliedIndex;
+    this.#pace = new SavePace({
+      appliedIndex,
+      scheduler: options.scheduler,
+      waitMs: options.saveWaitMs,
+      untaken: () => this.overlay.untaken,
+      onDue: () => this.#maybeSave(),
+    });
+    this.#openThrough = toldIndex;
+    this.#generation = generation;
+  }
+
+  /** Opens the stream. Resolves when what was committed before is applied. */
+  open(): Promise<void> {
+    const opened = new Promise<void>((resolve) => {
+      this.#onOpened = resolve;
+    });
+    this.#maybeOpened();
+    this.#log.open(this, { machineTime: this.#machine.machineTime });
+    return opened;
+  }
+
+  /** Stops waiting for what is being loaded, and waits for the end of that. Idempotent. */
+  async close(): Promise<void> {
+    this.#waiting = null;
+    this.#onOpened?.();
+    this.#pace.end();
+    // A failure may end it while a batch is being applied, of which the log has not been told: that one is applied anew at the next start.
+    if (this.#appliedIndex === this.#answeredIndex) this.#maybeSave();
+    await this.#tasks.close();
+  }
+
+  /** The state machine. Another one after a snapshot was installed. */
+  get machine(): Machine {
+    return this.#machine;
+  }
+
+  /** Everything through this index is applied. */
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  /** The term this node leads in; null when it does not. */
+  get term(): number | null {
+    return this.#term;
+  }
+
+  /** The term this node leads in, once everything before its first entry is applied; null otherwise. */
+  get drivingTerm(): number | null {
+    return this.#firstIndex === null ? this.#term : null;
+  }
+
+  /** The replica that leads, as far as this node knows; 0 when it knows none. */
+  get leaderReplicaId(): number {
+    return this.#leaderReplicaId;
+  }
+
+  /** Calls back when there is a leader, this node or another one; returns the removal. */
+  onLeader(callback: () => void): () => void {
+    this.#leaderWaiters.add(callback);
+    return () => {
+      this.#leaderWaiters.delete(callback);
+    };
+  }
+
+  /** Resolves when machine and rows are of one state: at once, but while an installed state is loaded. */
+  loaded(): Promise<void> {
+    return this.appliedThrough(0);
+  }
+
+  /** Resolves when everything through `index` is applied here, and can be read; never when this node stops before. */
+  async appliedThrough(index: number): Promise<void> {
+    if (index <= this.#appliedIndex && this.#waiting === null) return;
+    await new Promise<void>((resolve) => {
+      this.#appliedWaiters.push({ index, resolve });
+    });
+  }
+
+  /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
+  async caughtUp(): Promise<void> {
+    await this.appliedThrough(await this.#log.readIndex());
+  }
+
+  onEvents(events: readonly LogEvent[]): void {
+    for (const event of events) {
+      if (event.type === "snapshotInstalled") this.#replaced(event);
+      else if (this.#waiting !== null) this.#waiting.push(event);
+      else this.#take(event);
+    }
+    this.#answer();
+    this.#maybeSave();
+    if (this.#appliedWaiters.length > 0) this.#wakeReaders();
+  }
+
+  #replaced(event: SnapshotInstalled): void {
+    this.#generation = event.generation;
+    this.overlay.reset(event.index);
+    // Nothing of the former state is answered or saved any more.
+    this.#answeredIndex = this.#appliedIndex;
+    this.#pace.restart(event.index);
+    // Batches that waited for an earlier snapshot are part of this one.
+    const waiting = (this.#waiting ?? []).filter(({ type }) => type !== "committed");
+    this.#waiting = waiting;
+    this.#listener.stateReplaced();
+    this.#tasks.run("load an installed state", async () => {
+      const machine = new Machine({ group: this.#log.group, state: this.overlay });
+      const isCurrent = (): boolean => this.#waiting === waiting;
+      await loadState(machine, this.#log.diskState).catch((error: unknown) => {
+        // The next snapshot came while it was read, or the node stops.
+        if (isCurrent()) throw error;
+      });
+      if (!isCurrent()) return;
+      this.#machine = machine;
+      this.#appliedIndex = event.index;
+      this.#answeredIndex = event.index;
+      this.#waiting = null;
+      if (this.#onOpened === null) this.#listener.stateLoaded();
+      else this.#maybeOpened();
+      this.onEvents(waiting);
+    });
+  }
+
+  #take(event: LogEvent): void {
+    switch (event.type) {
+      case "committed":
+        this.#committed(event);
+        return;
+      case "saved":
+        this.overlay.saved(event.appliedIndex);
+        this.#pace.saved(event.appliedIndex);
+        return;
+      case "saveWanted":
+        this.#pace.hurry();
+        return;
+      case "dropped":
+        this.#proposals.dropped(event.tickets, event.reason);
+        return;
+      case "becameLeader":
+        this.#term = event.term;
+        this.#firstIndex = event.firstIndex;
+        this.#maybeDrive();
+        this.#wakeCallers();
+        return;
+      case "lostLeadership":
+        this.#term = null;
+        this.#firstIndex = null;
+        this.#listener.leadsNoMore();
+        this.#proposals.termEnded();
+        return;
+      case "leaderKnown": {
+        const { term, leaderReplicaId } = event;
+        this.#leaderReplicaId = leaderReplicaId;
+        if (leaderReplicaId !== 0) this.#wakeCallers();
+        this.#leaderKnown({ term, leaderReplicaId });
+        return;
+      }
+      case "snapshotInstalled":
+        throw new InvariantError("a snapshot goes before all other events");
+      default:
+        unreachable(event);
+    }
+  }
+
+  #committed(batch: CommittedBatch): void {
+    const { index, bytes, tickets } = batch;
+    invariant(
+      index === this.#appliedIndex + 1,
+      () => `committed index ${index}, expected ${this.#appliedIndex + 1}`,
+    );
+    // The log's own entries are empty; the applied index moves on all the same.
+    const applied = bytes.length === 0 ? NOTHING : this.#machine.apply({ index, bytes });
+    const { changes, results, effects } = applied;
+    this.overlay.apply(changes, index);
+    this.#appliedIndex = index;
+    this.#pace.applied(index, bytes.length);
+    if (this.#onOpened !== null) this.#maybeOpened();
+    else if (effects.length > 0) this.#listener.applied(effects);
+    if (tickets !== null) this.#proposals.committed(tickets, results);
+    this.#maybeDrive();
+  }
+
+  #maybeOpened(): void {
+    const onOpened = this.#onOpened;
+    if (onOpened === null || this.#appliedIndex < this.#openThrough) return;
+    this.#onOpened = null;
+    this.#listener.opened();
+    onOpened();
+  }
+
+  #maybeDrive(): void {
+    if (this.#firstIndex === null || this.#term === null) return;
+    if (this.#appliedIndex < this.#firstIndex) return;
+    this.#firstIndex = null;
+    this.#listener.leads(this.#term);
+  }
+
+  #answer(): void {
+    const { appliedIndex } = this;
+    if (appliedIndex === this.#answeredIndex) return;
+    this.#answeredIndex = appliedIndex;
+    this.#log.applied({ appliedIndex, generation: this.#generation });
+  }
+
+  #maybeSave(): void {
+    if (!this.#pace.isDue) return;
+    const { appliedIndex } = this;
+    this.#pace.given();
+    const changes = this.overlay.take();
+    this.#log.save({ appliedIndex, generation: this.#generation, changes });
+  }
+
+  #wakeCallers(): void {
+    // A call that finds no leader waits again.
+    const callbacks = [...this.#leaderWaiters];
+    for (const callback of callbacks) callback();
+  }
+
+  #wakeReaders(): void {
+    // The rows are those of an installed state, which the machine does not know yet.
+    if (this.#waiting !== null) return;
+    const waiters = this.#appliedWaiters;
+    this.#appliedWaiters = waiters.filter(({ index }) => index > this.#appliedIndex);
+    for (const { index, resolve } of waiters) if (index <= this.#appliedIndex) resolve();
+  }
+}
+
+// SavePace says when a group's state is given to be saved.
+//
+// The longer it waits, the less there is to write: a run that begins and ends in the meantime leaves its result and one row of history. What
+// waits is memory, and time at the next start, when it is applied again.
+
+/** So many changed rows are enough… */
+const ROWS_MAX = 4096;
+/** …or so many bytes of commands that they came from… */
+const BYTES_MAX = 2 * 1024 * 1024;
+/** …or this time, in ms, when nobody says otherwise. */
+const WAIT_MS = 100;
+/** So many times as much is enough while a save is under way. */
+const BACKLOG = 4;
+
+/** What it stands on. */
+interface SavePaceOptions {
+  /** State through this index is on disk. */
+  readonly appliedIndex: number;
+  readonly scheduler: Scheduler;
+  /** The longest that state waits, in ms. @defaultValue 100 */
+  readonly waitMs?: number | undefined;
+  /** Changed rows that wait. */
+  readonly untaken: () => number;
+  /** Time has made a save due. */
+  readonly onDue: () => void;
+}
+
+/** The pace of one group's saves. */
+export class SavePace {
+  readonly #options: SavePaceOptions;
+  #appliedIndex: number;
+  #givenIndex: number;
+  #savedIndex: number;
+  #bytes = 0;
+  #isWanted = false;
+  #isOverdue = false;
+  #isEnding = false;
+  #timer: TimerHandle | null = null;
+
+  constructor(options: SavePaceOptions) {
+    this.#options = options;
+    this.#appliedIndex = options.appliedIndex;
+    this.#givenIndex = options.appliedIndex;
+    this.#savedIndex = options.appliedIndex;
+  }
+
+  /** Whether state is to be given now. */
+  get isDue(): boolean {
+    if (this.#givenIndex === this.#appliedIndex) return false;
+    if (this.#isWanted || this.#isEnding) return true;
+    const isUnderWay = this.#savedIndex < this.#givenIndex;
+    if (this.#isOverdue && !isUnderWay) return true;
+    const times = isUnderWay ? BACKLOG : 1;
+    return this.#bytes >= times * BYTES_MAX || this.#options.untaken() >= times * ROWS_MAX;
+  }
+
+  /** A batch was applied that has so many bytes. */
+  applied(index: number, bytes: number): void {
+    this.#appliedIndex = index;
+    this.#bytes += bytes;
+    if (this.#timer !== null || this.#isOverdue || this.#isEnding) return;
+    this.#timer = this.#options.scheduler.setTimeout(() => {
+      this.#timer = null;
+      this.#isOverdue = true;
+      this.#options.onDue();
+    }, this.#options.waitMs ?? WAIT_MS);
+  }
+
+  /** Somebody waits for what is applied. */
+  hurry(): void {
+    this.#isWanted = true;
+  }
+
+  /** All of it was given. */
+  given(): void {
+    this.#givenIndex = this.#appliedIndex;
+    this.#bytes = 0;
+    this.#isWanted = false;
+    this.#isOverdue = false;
+    this.#disarm();
+  }
+
+  /** What was given through an index is on disk. */
+  saved(index: number): void {
+    this.#savedIndex = Math.max(this.#savedIndex, index);
+  }
+
+  /** Another state is on disk, as of an index. */
+  restart(index: number): void {
+    this.#appliedIndex = index;
+    this.#savedIndex = index;
+    this.given();
+  }
+
+  /** From now on nothing waits. */
+  end(): void {
+    this.#isEnding = true;
+    this.#disarm();
+  }
+
+  #disarm(): void {
+    if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
+    this.#timer = null;
+  }
+}
+
+// Loading: what of a group's state is kept in memory, read from the disk before the stream opens. Only active runs;
+// ended ones stay where they are.
+//
+// There may be a million runs asleep, so nothing is scanned for a run of its own: a scan waits for a thread, and costs
+// more than twenty reads by key.
+
+/**
+ * Restores clock and active runs of a machine, the oldest run first. What is read later, in timers where an error would be nobody's, is
+ * read here once, so that a node whose state says nothing sensible does not start.
+ *
+ * @throws {StorageCorruptedError} naming the row when one cannot be read.
+ */
+export async function loadState(machine: Machine, disk: StateReader): Promise<void> {
+  const record = readValue(disk, MACHINE_KEY, decodeMachineRecord);
+  if (record !== undefined) machine.restoreClock(record.machineTime);
+  checkMembers(disk);
+  machine.restoreLastId(await lastId(disk));
+  for await (const page of disk.scan(runsWithStatus("running"))) {
+    for (const row of page) {
+      const { workflowId, runNumber } = readRow(disk, row, ({ key }) => parseStatusKey(key));
+      // A copy: a part of a text keeps the whole of it in memory.
+      const name = { workflowId: Buffer.from(workflowId).toString(), runNumber };
+      restoreRun(machine, name, disk);
+    }
+  }
+  await restoreOperations(machine, disk);
+  await restoreQueues(machine, disk);
+  machine.restoreFailed(await countFailed(disk));
+}
+
+/** What is set of queues, and when their runs have begun. */
+async function restoreQueues({ queues }: Machine, disk: StateReader): Promise<void> {
+  for await (const page of disk.scan(allQueues())) {
+    for (const row of page) readRow(disk, row, (given) => restoreQueue(queues, given));
+  }
+  for await (const page of disk.scan(allQueueStarts())) {
+    for (const row of page) readRow(disk, row, (given) => restoreStarts(queues, given));
+  }
+}
+
+/** Runs that have failed, and that nobody has started again. */
+async function countFailed(disk: StateReader): Promise<number> {
+  let count = 0;
+  for await (const page of disk.scan(runsWithStatus("failed"))) {
+    for (const row of page) {
+      const { workflowId, runNumber } = readRow(disk, row, ({ key }) => parseStatusKey(key));
+      const newest = readValue(disk, headKey(workflowId), decodeHead)?.runNumber;
+      if (newest === runNumber) count += 1;
+    }
+  }
+  return count;
+}
+
+/** In order of creation as far as keys tell it: timers that are due together fire in this order. */
+async function restoreOperations(machine: Machine, disk: StateReader): Promise<void> {
+  let ofRun: LoadedOperation[] = [];
+  const restore = (): void => {
+    if (ofRun.length > 1) {
+      ofRun.sort((one, other) => compareOperationKeys(one.operation.key, other.operation.key));
+    }
+    for (const { run, operation } of ofRun) machine.restoreOperation(run, operation);
+    ofRun = [];
+  };
+  for await (const page of disk.scan(allOperations())) {
+    for (const row of page) {
+      const loaded = readRow(disk, row, loadedOperation);
+      if (ofRun[0] !== undefined && !isSameRun(ofRun[0].run, loaded.run)) restore();
+      ofRun.push(loaded);
+    }
+  }
+  restore();
+}
+
+function isSameRun(one: RunName, other: RunName): boolean {
+  return one.workflowId === other.workflowId && one.runNumber === other.runNumber;
+}
+
+/** The last workflow id of which there is anything. */
+async function lastId(disk: StateReader): Promise<string> {
+  let last = "";
+  for (const range of [allHeads(), allRequests()]) {
+    for await (const page of disk.scan(range, { reverse: true, limit: 1 })) {
+      for (const row of page) {
+        const workflowId = readRow(disk, row, ({ key }) => workflowIdOf(key));
+        if (compareUtf8(workflowId, last) > 0) last = workflowId;
+      }
+    }
+  }
+  return last;
+}
+
+function checkMembers(disk: StateReader): void {
+  const { members } = readMembers(disk);
+  for (const { nodeId } of members) readPublished(nodeId, disk);
+}
+
+function restoreRun(machine: Machine, name: RunName, disk: StateReader): void {
+  const { workflowId, runNumber } = name;
+  const record = readValue(disk, runKey(name), decodeRunRecord);
+  invariant(record !== undefined, () => `run ${runNumber} of ${workflowId} has no record`);
+  // A run that sleeps has had no event since.
+  const key = historyKey(name, lastSeq(name, { from: record.parkedThrough ?? 0, disk }));
+  const value = disk.get(key);
+  invariant(value !== undefined, () => `run ${runNumber} of ${workflowId} has no history`);
+  const loaded = readRow(disk, { key, value }, (last) => loadedRun(name, { record, last }));
+  machine.restoreRun(loaded);
+}
+
+/** The newest seq of a history, of which seq `from` is there: by steps that double, then by halves. */
+function lastSeq(run: RunName, { from, disk }: { from: number; disk: StateReader }): number {
+  const has = (seq: number): boolean => disk.get(historyKey(run, seq)) !== undefined;
+  let present = from;
+  let absent = from + 1;
+  for (let step = 1; has(absent); step *= 2) {
+    present = absent;
+    absent += step * 2;
+  }
+  while (absent - present > 1) {
+    const middle = Math.floor((present + absent) / 2);
+    if (has(middle)) present = middle;
+    else absent = middle;
+  }
+  return present;
+}

@@ -1,0 +1,190 @@
+/**
+ * RunLook tells which runs somebody should look at, and why: it puts together what the state knows (failed runs, steps that fail again and
+ * again) and what this node does (runs that are blocked, definitions that nobody has). One is made for each answer.
+ *
+ * Caveat: a run that is blocked on another node only is not known here.
+ */
+import type { LookCounts, LookReason } from "../../api/description.ts";
+import type { ActiveRun } from "../../machine/effects.ts";
+import type { Machine, RunView } from "../../machine/machine.ts";
+import type { Command, Failure } from "../../model/command.ts";
+import { SCHEDULE_RUN_PREFIX } from "../../model/names.ts";
+import { isPublished } from "../../model/published.ts";
+import type { ListingScan } from "../../model/run-listing.ts";
+import { statusKey } from "../../model/state-keys.ts";
+import type { StateRow } from "../../model/state-reader.ts";
+import { compareUtf8 } from "../../util/utf8-order.ts";
+import type { RunInsight } from "../cache/run-status.ts";
+
+/** What a look needs. */
+export interface RunLookOptions {
+  readonly machine: Machine;
+  readonly insight: RunInsight;
+  /** The last event's command of a run that has ended. */
+  readonly lastCommand: (run: RunView) => Command;
+}
+
+const NO_VALUE = new Uint8Array(0);
+
+/** One look at the runs of a group. */
+export class RunLook {
+  readonly #options: RunLookOptions;
+  /** Definitions in use that no node has registered, as `definitionOf` writes them. */
+  readonly #missing: ReadonlySet<string>;
+  /** Runs that block a schedule, with its id. */
+  readonly #blocking = new Map<ActiveRun, string>();
+
+  constructor(options: RunLookOptions) {
+    this.#options = options;
+    this.#missing = missingDefinitions(options);
+    for (const [schedule, workflowId] of options.machine.troubled.blockedSchedules) {
+      const run = options.machine.activeRun(workflowId);
+      const scheduleId = schedule.workflowId.slice(SCHEDULE_RUN_PREFIX.length);
+      if (run !== undefined) this.#blocking.set(run, scheduleId);
+    }
+  }
+
+  /** Why somebody should look at a run; null when nothing is wrong. */
+  reasonOf(run: RunView): LookReason | null {
+    const { machine } = this.#options;
+    if (run.status === "failed") return machine.isNewest(run) ? "failed" : null;
+    const active = machine.activeRun(run.workflowId);
+    return active?.runNumber === run.runNumber ? this.#reasonOfActive(active) : null;
+  }
+
+  #reasonOfActive(active: ActiveRun): LookReason | null {
+    const { machine, insight } = this.#options;
+    if (this.#missing.has(definitionOf(active))) return "definition";
+    if (insight.waitingFor(active) === "blocked") return "blocked";
+    if (machine.troubled.exhausted.has(active)) return "paused";
+    if (machine.troubled.retrying.has(active)) return "retrying";
+    return this.#blocking.has(active) ? "schedule" : null;
+  }
+
+  /** Runs whose only reason is that they block a schedule. */
+  #onlyBlocking(): ActiveRun[] {
+    return [...this.#blocking.keys()].filter((run) => this.#reasonOfActive(run) === "schedule");
+  }
+
+  /** The error behind the reason, in words. */
+  rootCauseOf(run: RunView, reason: LookReason | null): string | null {
+    if (reason === null) return null;
+    if (reason === "definition" || reason === "blocked") {
+      const standstill = this.#options.insight.standstill(run);
+      return standstill === null ? null : `${standstill.name}: ${standstill.message}`;
+    }
+    if (reason === "retrying" || reason === "paused") return textOf(this.#newestFailure(run));
+    if (reason === "schedule") {
+      const active = this.#options.machine.activeRun(run.workflowId);
+      const scheduleId = JSON.stringify(active && this.#blocking.get(active));
+      return `Schedule ${scheduleId} skips its times until this run ends`;
+    }
+    const last = this.#options.lastCommand(run);
+    return last.type === "RunFail" ? textOf(last.failure) : null;
+  }
+
+  /** How many runs there are for each reason. */
+  counts(): LookCounts {
+    const { machine, insight } = this.#options;
+    const { failed, exhausted, retrying } = machine.troubled;
+    const schedule = this.#onlyBlocking().length;
+    const counts = { failed, definition: 0, blocked: 0, paused: 0, retrying: 0, schedule };
+    counts.paused = exhausted.size;
+    counts.retrying = retrying.size;
+    // A run counts for the first of its reasons.
+    const countFor = (reason: "definition" | "blocked", run: ActiveRun): void => {
+      if (reason === "blocked") counts.blocked += 1;
+      if (exhausted.has(run)) counts.paused -= 1;
+      else if (retrying.has(run)) counts.retrying -= 1;
+    };
+    for (const run of insight.blockedRuns()) countFor("blocked", run);
+    if (this.#missing.size > 0) {
+      for (const used of machine.workflowsInUse()) {
+        if (this.#missing.has(`${used.version} ${used.name}`)) counts.definition += used.runs;
+      }
+      for (const run of [...exhausted, ...retrying]) {
+        if (this.#missing.has(definitionOf(run))) countFor("definition", run);
+      }
+    }
+    const all = Object.values(counts).reduce((sum, count) => sum + count, 0);
+    return { all, ...counts };
+  }
+
+  /**
+   * The rows that a scan of running runs would find of those that need a look. Null when the scan has to be made: there is no list of the
+   * runs that nobody has a definition for.
+   */
+  rowsOf({ status, range, limit }: ListingScan): readonly StateRow[] | null {
+    if (status !== "running" || this.#missing.size > 0) return null;
+    // As many as are asked for, last key first.
+    const keys: string[] = [];
+    for (const run of this.#active()) {
+      const key = statusKey(run, { status, startedAt: run.startedAt });
+      if (compareUtf8(key, range.gte) < 0 || compareUtf8(key, range.lt) >= 0) continue;
+      const last = keys.at(-1);
+      if (keys.length === limit && last !== undefined && compareUtf8(key, last) < 0) continue;
+      keys.splice(placeIn(keys, key), 0, key);
+      if (keys.length > limit) keys.pop();
+    }
+    return keys.map((key) => ({ key, value: NO_VALUE }));
+  }
+
+  /** Active runs that need a look, each once. */
+  *#active(): Iterable<ActiveRun> {
+    const { machine, insight } = this.#options;
+    const { exhausted, retrying } = machine.troubled;
+    yield* exhausted;
+    yield* retrying;
+    yield* this.#onlyBlocking();
+    for (const run of insight.blockedRuns()) {
+      if (!exhausted.has(run) && !retrying.has(run)) yield run;
+    }
+  }
+
+  /** Of the operation that has failed most often. */
+  #newestFailure(run: RunView): Failure | null {
+    const { machine } = this.#options;
+    let worst: { readonly key: string; readonly attempt: number } | null = null;
+    for (const operation of machine.pendingOperations(run)) {
+      if (operation.attempt > (worst?.attempt ?? 0)) worst = operation;
+    }
+    return worst === null ? null : (machine.operation(run, worst.key)?.lastFailure ?? null);
+  }
+}
+
+function missingDefinitions({ machine, insight }: RunLookOptions): ReadonlySet<string> {
+  const lacking = [...machine.workflowsInUse()].filter((used) => !insight.isRegistered(used));
+  // Most nodes have all that is in use, and need not ask what the others have.
+  if (lacking.length === 0) return new Set();
+  const { members } = machine.members();
+  const published = members.map(({ nodeId }) => machine.published(nodeId)?.workflows ?? []);
+  return new Set(
+    lacking
+      .filter((wanted) => !published.some((workflows) => isPublished(workflows, wanted)))
+      .map(({ name, version }) => `${version} ${name}`),
+  );
+}
+
+function definitionOf({ workflowName, workflowVersion }: ActiveRun): string {
+  return `${workflowVersion} ${workflowName}`;
+}
+
+/** Where a key belongs among others, of which the last comes first. */
+function placeIn(keys: readonly string[], key: string): number {
+  let from = 0;
+  let to = keys.length;
+  while (from < to) {
+    const middle = (from + to) >> 1;
+    if (compareUtf8(keys[middle] ?? "", key) > 0) from = middle + 1;
+    else to = middle;
+  }
+  return from;
+}
+
+/** What was thrown first: the others only say where it came through. */
+function textOf(failure: Failure | null): string | null {
+  if (failure === null) return null;
+  let root = failure;
+  while (root.cause !== null) root = root.cause;
+  return `${root.name}: ${root.message}`;
+}

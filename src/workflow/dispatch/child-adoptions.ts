@@ -1,0 +1,114 @@
+/**
+ * ChildAdoptions is the leader's side of machine/adoption.ts: it proposes a ChildAdopt for each placeholder of a fork, with what the
+ * replayed function knows of the child.
+ *
+ * Invariant: no operation of a fork is driven while it has a placeholder. So a signal reaches the restarted child, not the one that is
+ * still cleaning up, and the fork's end closes all its children.
+ */
+import { hasUnadopted, isUnadopted } from "../../machine/adoption.ts";
+import type { ChildAdopt, Command, RunStart } from "../../model/command.ts";
+import type { RunExecutor } from "../execution/executor.ts";
+import type { CopiedChild, SendHost } from "../execution/operation.ts";
+import type { ActiveRunSource } from "./dispatcher.ts";
+import type { RunEndsHost } from "./run-ends.ts";
+import type { RunSlot } from "./run-slot.ts";
+import { refOf } from "./task.ts";
+
+/** The driver, as adoptions use it. */
+export interface AdoptionHost extends RunEndsHost {
+  readonly sends: SendHost;
+}
+
+/** Adopts children for the forks of one group. */
+export class ChildAdoptions {
+  readonly #host: AdoptionHost;
+  readonly #runs: ActiveRunSource;
+  readonly #resolved: (slot: RunSlot) => void;
+  /** Forks whose adoptions have been started in this term. */
+  #started = new WeakSet<RunSlot>();
+  /** Adoptions to propose again when the active run of a workflow id has ended. */
+  readonly #waiting = new Map<string, (() => void)[]>();
+
+  /** `resolved` is called when a placeholder of a fork is gone. */
+  constructor(host: AdoptionHost, runs: ActiveRunSource, resolved: (slot: RunSlot) => void) {
+    this.#host = host;
+    this.#runs = runs;
+    this.#resolved = resolved;
+  }
+
+  /** Starts the adoptions of a replayed run, once per term. Returns false if it has no placeholder. */
+  maybeAdopt(slot: RunSlot, executor: RunExecutor): boolean {
+    if (!hasUnadopted(slot.run)) return false;
+    if (this.#started.has(slot)) return true;
+    this.#started.add(slot);
+    for (const { key } of [...slot.run.pendingOperations()].filter(isUnadopted)) {
+      void this.#adopt(slot, executor, key);
+    }
+    return true;
+  }
+
+  /** The active run of a workflow id has ended. */
+  runEnded(workflowId: string): void {
+    const waiting = this.#waiting.get(workflowId);
+    if (waiting === undefined) return;
+    this.#waiting.delete(workflowId);
+    for (const proposeAgain of waiting) proposeAgain();
+  }
+
+  /** The term is over. */
+  end(): void {
+    this.#started = new WeakSet();
+    this.#waiting.clear();
+  }
+
+  async #adopt(slot: RunSlot, { operations }: RunExecutor, key: string): Promise<void> {
+    const operation = operations.get(key);
+    if (operation?.work.type !== "child" || operation.work.copied === null) {
+      // A cancelled scope has given up the child: only the placeholder is removed.
+      this.#propose(slot, { type: "TimerCancelled", ...refOf(slot), key });
+      return;
+    }
+    const { child: policy, copied } = operation.work;
+    const { term } = this.#host;
+    const isCancelled = operation.scope.cancelledBy !== null;
+    const restart = isCancelled ? null : await this.#restartOf(slot, key, copied);
+    if (this.#host.term !== term) return;
+    const child = { workflowId: copied.workflowId, runNumber: copied.runNumber, policy };
+    this.#propose(slot, { type: "ChildAdopt", ...refOf(slot), key, child, restart });
+  }
+
+  /** Null if the start cannot be made, for instance because no node has the child's workflow. */
+  async #restartOf({ run }: RunSlot, key: string, copied: CopiedChild): Promise<RunStart | null> {
+    try {
+      const call = await copied.prepare({ run, key, host: this.#host.sends });
+      return call.type === "RunStart" ? call : null;
+    } catch (error) {
+      const { workflowId, runNumber } = run;
+      const fields = { workflowId, runNumber, key, err: error };
+      this.#host.logger.warn(fields, "the fork cannot restart this child if it has been ended");
+      return null;
+    }
+  }
+
+  #propose(slot: RunSlot, command: Command): void {
+    this.#host.proposeOwn(slot, command, {
+      proposalSettled: (outcome) => {
+        if (outcome.type !== "committed") return;
+        const { result } = outcome;
+        const mustWait = result.type === "ignored" && result.reason === "notReached";
+        if (mustWait && command.type === "ChildAdopt") this.#proposeAfterEnd(slot, command);
+        else this.#resolved(slot);
+      },
+    });
+  }
+
+  #proposeAfterEnd(slot: RunSlot, command: ChildAdopt): void {
+    const { workflowId } = command.child;
+    const proposeAgain = (): void => {
+      this.#propose(slot, command);
+    };
+    // A later command of the same batch may have ended it.
+    if (this.#runs.activeRun(workflowId) === undefined) proposeAgain();
+    else this.#waiting.set(workflowId, [...(this.#waiting.get(workflowId) ?? []), proposeAgain]);
+  }
+}

@@ -1,0 +1,326 @@
+/**
+ * RunEnds ends runs as their leader: it proposes how a function has ended once that has seen everything.
+ *
+ * Invariant: a signal that was accepted is not lost. When one has come behind what the function had seen, the state does not end the run:
+ * the function sees it, its handlers do their work, and the end is proposed again.
+ */
+
+import { createHash } from "node:crypto";
+import { withValidated } from "../../api/standard-schema.ts";
+import { PayloadTooLargeError } from "../../errors/index.ts";
+import type { ActiveRun } from "../../machine/effects.ts";
+import { type Command, ID_BYTES, PLACE_KEY, type RunStart } from "../../model/command.ts";
+import { NESTED_START_LEVEL } from "../../model/command-levels.ts";
+import { failureOf } from "../../model/failure.ts";
+import type { HistoryLimits } from "../../model/limits.ts";
+import { isPromiseKey } from "../../model/operation-key.ts";
+import { decodePayload, encodeChecked } from "../../model/payload-codec.ts";
+import { REPLAY_RULES, REPLAY_RULES_LEVEL } from "../../model/replay-rules.ts";
+import { decodeRunEvent } from "../../model/run-record.ts";
+import { historyKey } from "../../model/state-keys.ts";
+import type { StateReader } from "../../model/state-reader.ts";
+import { readValue } from "../../model/state-rows.ts";
+import { invariant } from "../../util/assert.ts";
+import type { Logger } from "../../util/logger.ts";
+import type { RunExecutor } from "../execution/executor.ts";
+import { isAwaited, isHeard } from "../execution/hearing.ts";
+import type { Registry } from "../execution/registry.ts";
+import type {
+  ContinuedEnding,
+  FunctionEnd,
+  FunctionEnding,
+  RunEndingCommand,
+} from "../execution/run-ending.ts";
+import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
+import type { RunSlot } from "./run-slot.ts";
+import { refOf } from "./task.ts";
+
+/** What it needs of the driver. */
+export interface RunEndsHost {
+  readonly term: number | null;
+  readonly logger: Logger;
+  /** The level of commands that all members know. */
+  readonly knownLevel: number;
+  proposeOwn(slot: RunSlot, command: Command, owner: ProposalOwner): void;
+}
+
+/** Ends the runs of one group. */
+export class RunEnds {
+  readonly #host: RunEndsHost;
+  readonly #nextStarts: NextStarts;
+
+  constructor(host: RunEndsHost, options: NextStartsOptions) {
+    this.#host = host;
+    this.#nextStarts = new NextStarts(options);
+  }
+
+  /** True when the run is about to end: nothing that its function has left behind is driven any more. */
+  maybeEnd(slot: RunSlot, executor: RunExecutor): boolean {
+    // A paused run ends when it goes on.
+    if (slot.isPaused) return executor.ending !== null;
+    const ending = executor.ending ?? this.#endingInVain(slot, executor);
+    if (ending === null) {
+      const { call, continuation } = executor;
+      // The next run takes what still comes.
+      if (call.isCalledLate && continuation.next === null) this.#close(slot, executor);
+      return false;
+    }
+    const { term } = this.#host;
+    if (executor.lead.endingProposedIn === term) return true;
+    executor.lead.endingProposedIn = term;
+    if (ending.type === "RunContinueAsNew") void this.#continue(slot, executor, ending);
+    else this.#propose(slot, executor, ending);
+    return true;
+  }
+
+  #propose(slot: RunSlot, executor: RunExecutor, ending: RunEndingCommand): void {
+    const knowsAllSeen = this.#host.knownLevel >= REPLAY_RULES_LEVEL;
+    const allSeen = ending.allSeen === true && knowsAllSeen;
+    const { consumedThrough } = executor;
+    const command: RunEndingCommand = { ...ending, consumedThrough, allSeen };
+    const leftovers = leftoversOf(executor);
+    this.#host.proposeOwn(slot, command, {
+      proposalSettled: (outcome) => {
+        if (outcome.type !== "committed") return;
+        if (isNotReached(outcome)) this.#again(slot, executor);
+        else warnOfLeftovers(slot.run, leftovers, this.#host.logger);
+      },
+    });
+  }
+
+  /** What comes while the command is on its way goes on with the next run. */
+  async #continue(slot: RunSlot, executor: RunExecutor, ending: ContinuedEnding): Promise<void> {
+    const { term } = this.#host;
+    const { workflowId, runId } = ending;
+    try {
+      const made = this.#nextStarts.of(slot, ending, this.#host.knownLevel);
+      const start = made instanceof Promise ? await made : made;
+      // It may have taken long.
+      if (this.#host.term !== term || slot.executor !== executor) return;
+      const { consumedThrough, continuation } = executor;
+      const seen = { consumedThrough, kept: continuation.kept() };
+      const command = { type: "RunContinueAsNew", workflowId, runId, ...seen, start } as const;
+      const leftovers = { ...leftoversOf(executor), signals: [] };
+      this.#host.proposeOwn(slot, command, {
+        proposalSettled: ({ type }) => {
+          if (type !== "committed") return;
+          warnOfLeftovers(slot.run, leftovers, this.#host.logger);
+          warnOfLostEnd(slot.run, ending.lost, this.#host.logger);
+        },
+      });
+    } catch (error) {
+      if (this.#host.term !== term || slot.executor !== executor) return;
+      const { consumedThrough } = executor;
+      const failure = failureOf(error);
+      const command = { type: "RunFail", workflowId, runId, failure, consumedThrough } as const;
+      this.#propose(slot, executor, { ...command, allSeen: true });
+    }
+  }
+
+  /** Something had come that the function had not seen. It may have seen it by now. */
+  #again(slot: RunSlot, executor: RunExecutor): void {
+    executor.lead.endingProposedIn = null;
+    this.#lookAgain(slot, executor);
+  }
+
+  /** Unless a turn is coming, behind which this is looked at anyway. */
+  #lookAgain(slot: RunSlot, executor: RunExecutor): void {
+    if (slot.executor !== executor || !executor.lead.isLive) return;
+    if (executor.state === "idle" && executor.consumedThrough === slot.run.lastSeq) {
+      this.maybeEnd(slot, executor);
+    }
+  }
+
+  /** Signals that go on coming keep no run alive whose function has returned. */
+  #close(slot: RunSlot, executor: RunExecutor): void {
+    const { term, knownLevel } = this.#host;
+    if (slot.run.is("closing") || slot.closingIn === term || knownLevel < REPLAY_RULES_LEVEL) {
+      return;
+    }
+    slot.closingIn = term;
+    this.#host.proposeOwn(
+      slot,
+      { type: "RunClosing", ...refOf(slot) },
+      {
+        proposalSettled: ({ type }) => {
+          if (type === "committed") this.#lookAgain(slot, executor);
+        },
+      },
+    );
+  }
+
+  /** How a run ends whose function has, while handlers wait for nothing but signals, of which none comes any more. */
+  #endingInVain(slot: RunSlot, executor: RunExecutor): FunctionEnding | null {
+    if (!slot.run.is("closing") || executor.consumedThrough < slot.run.lastSeq) return null;
+    return waitsForSignalsOnly(executor) ? executor.call.endWithoutHandlers() : null;
+  }
+}
+
+/** True when handlers are at work, and all there is to wait for is a signal, or what only signals can change. */
+function waitsForSignalsOnly({ state, signals, operations }: RunExecutor): boolean {
+  if (state !== "idle" || signals.running === 0 || operations.awaitable === 0) return false;
+  for (const { key, work, promise } of operations.pending()) {
+    // What has lost a race is waited for by nobody.
+    if (work.type !== "wait" && isHeard(promise)) return false;
+    // It is settled until the run ends.
+    if (isPromiseKey(key) && isAwaited(promise)) return false;
+  }
+  return true;
+}
+
+function isNotReached(outcome: ProposalOutcome & { readonly type: "committed" }): boolean {
+  const { result } = outcome;
+  return result.type === "ignored" && result.reason === "notReached";
+}
+
+// NextStarts makes the start of the run that another one continues as. What the function did not say is as it was at the start before; what
+// a definition's schema makes of the input is made here, once, by the leader.
+
+/** What it needs. */
+interface NextStartsOptions {
+  readonly state: StateReader;
+  readonly registry: Pick<Registry, "get">;
+  readonly historyLimits: HistoryLimits;
+  readonly payloadBytesMax: number;
+}
+
+/** Starts of runs that others continue as. */
+class NextStarts {
+  readonly #options: NextStartsOptions;
+
+  constructor(options: NextStartsOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * The start of the next run. A promise only for an asynchronous schema.
+   *
+   * @throws {ValidationError} when the input does not fit the schema of the next run's definition, if that is registered here.
+   * @throws {PayloadTooLargeError} when the input is too large together with the attributes and the memo.
+   */
+  of(
+    { run, runId }: RunSlot,
+    ending: ContinuedEnding,
+    knownLevel: number,
+  ): RunStart | Promise<RunStart> {
+    const { registry, payloadBytesMax: limitBytes, historyLimits } = this.#options;
+    const { workflowId, workflowName } = run;
+    const { workflowVersion, input: given } = ending;
+    const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime, formerPlace } =
+      this.#startOf(run);
+    const place = run.pending(PLACE_KEY)?.place ?? formerPlace;
+    const nextId = idAfter(runId);
+    const start = (input: Uint8Array): RunStart => {
+      const actualBytes = input.length + (attributes?.length ?? 0) + (memo?.length ?? 0);
+      if (actualBytes > limitBytes) {
+        const field = "ctx.continueAsNew: input, attributes and memo";
+        throw new PayloadTooLargeError({ field, limitBytes, actualBytes });
+      }
+      return {
+        type: "RunStart",
+        workflowId,
+        runId: nextId,
+        requestId: nextId,
+        workflowName,
+        workflowVersion,
+        input,
+        ifRunning: "useExisting",
+        ifClosed: "useExisting",
+        rules: REPLAY_RULES,
+        ...historyLimits,
+        runTimeoutMs,
+        attributes,
+        memo,
+        retentionMs,
+        scheduledTime,
+        formerPlace: knownLevel >= NESTED_START_LEVEL ? place : undefined,
+        // A forked run knows the parent of the run that it is of, which does not wait for it.
+        parent: run.is("hasParent") ? parent : undefined,
+      };
+    };
+    const schema = registry.get(workflowName, workflowVersion)?.input;
+    if (schema === undefined) return start(given);
+    const field = "ctx.continueAsNew: input";
+    return withValidated({ schema, field }, decodePayload(given, field), (value) =>
+      start(encodeChecked(value, { field, limitBytes }).payload),
+    );
+  }
+
+  #startOf(run: RunSlot["run"]): RunStart {
+    const { state } = this.#options;
+    const at = { group: 0, index: 0 };
+    const event = readValue(state, historyKey(run, 0), (row) => decodeRunEvent(0, row, at));
+    const command = event?.command;
+    invariant(command?.type === "RunStart", () => `${run.workflowId} begins with no start`);
+    return command;
+  }
+}
+
+/** Follows from the id of the run before: whoever leads proposes the same. */
+function idAfter(runId: Uint8Array): Uint8Array {
+  const hash = createHash("sha256").update(runId).update("continue as new").digest();
+  return new Uint8Array(hash.subarray(0, ID_BYTES));
+}
+
+// What a run leaves behind when its function returns: said, because it is rarely meant.
+
+/** What is left of a run. */
+interface Leftovers {
+  /** Keys of operations that nobody has awaited. */
+  readonly abandoned: readonly string[];
+  /** Keys of what handlers wait for in vain. */
+  readonly waiting: readonly string[];
+  /** Names of signals that nobody has taken. */
+  readonly signals: readonly string[];
+}
+
+/** What a run would leave behind if it ended now. */
+function leftoversOf(executor: RunExecutor): Leftovers {
+  const abandoned: string[] = [];
+  const waiting: string[] = [];
+  const areWaiting = executor.signals.running > 0;
+  for (const { key, work } of executor.pending()) {
+    // Waits and timers that lost a race are nothing to warn of.
+    if (work.type === "step" || work.type === "assign" || work.type === "send") abandoned.push(key);
+    else if (areWaiting && work.type === "wait") waiting.push(key);
+  }
+  const untaken = executor.signals.untaken().map(({ name }) => name);
+  return { abandoned, waiting, signals: [...untaken, ...executor.continuation.names()] };
+}
+
+/** Warns of what a function came to that went on behind `ctx.continueAsNew`. */
+function warnOfLostEnd(
+  { workflowId, runNumber }: ActiveRun,
+  lost: FunctionEnd | null,
+  logger: Logger,
+): void {
+  if (lost === null) return;
+  const err = lost.type === "threw" ? lost.error : undefined;
+  logger.warn(
+    { workflowId, runNumber, err },
+    `the function ${lost.type === "threw" ? "threw something else" : "returned"} behind ctx.continueAsNew(); the run continues as new, and that is lost`,
+  );
+}
+
+/** Warns of what a run has left behind. */
+function warnOfLeftovers(
+  { workflowId, runNumber }: ActiveRun,
+  { abandoned, waiting, signals }: Leftovers,
+  logger: Logger,
+): void {
+  if (abandoned.length > 0) {
+    logger.warn(
+      { workflowId, runNumber, keys: abandoned },
+      "the function returned before these operations; they are abandoned",
+    );
+  }
+  if (waiting.length > 0) {
+    logger.warn(
+      { workflowId, runNumber, keys: waiting },
+      "the run ended without its handlers, which waited for signals that cannot come any more",
+    );
+  }
+  if (signals.length > 0) {
+    logger.warn({ workflowId, runNumber, signals }, "the run ended without taking these signals");
+  }
+}

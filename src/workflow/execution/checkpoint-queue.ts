@@ -1,0 +1,277 @@
+/**
+ * The checkpoint queue of a run: history events that are applied and not yet consumed by the local function.
+ *
+ * Invariant: what it gives out is contiguous by seq, from the first event on; asserted at both ends.
+ */
+
+import { CancelledError } from "../../errors/index.ts";
+import {
+  type Cancel,
+  type Command,
+  type Signal,
+  START_KEY,
+  TIMEOUT_KEY,
+  type Update,
+} from "../../model/command.ts";
+import type { RunEvent } from "../../model/history-event.ts";
+import { invariant, unreachable } from "../../util/assert.ts";
+import type { RunExecutor } from "./executor.ts";
+import type { FunctionCall } from "./function-call.ts";
+import { isPatchKey } from "./patches.ts";
+import type { RunInspector } from "./run-inspector.ts";
+import { giveMessage } from "./waits.ts";
+
+/** Consumed slots are cut off when there are this many, so that taking costs no copy of the rest. */
+const CUT_AT = 1024;
+
+/** FIFO by seq. */
+export class EventQueue {
+  #events: RunEvent[] = [];
+  #head = 0;
+  /** Seq of the next event to take. */
+  #nextSeq = 0;
+
+  /** Events waiting. */
+  get length(): number {
+    return this.#events.length - this.#head;
+  }
+
+  /** Seq of the event taken last, -1 before the first. */
+  get consumedThrough(): number {
+    return this.#nextSeq - 1;
+  }
+
+  /** Whether an event of a type waits. */
+  has(type: RunEvent["command"]["type"]): boolean {
+    return this.#events.some(({ command }, at) => at >= this.#head && command.type === type);
+  }
+
+  /** Appends the next event. @throws {InvariantError} when there is a gap or a repetition. */
+  append(event: RunEvent): void {
+    const expected = this.#nextSeq + this.length;
+    invariant(event.seq === expected, () => `history event ${event.seq}, expected ${expected}`);
+    this.#events.push(event);
+  }
+
+  /** The next event, left where it is. */
+  peek(): RunEvent | undefined {
+    return this.#events[this.#head];
+  }
+
+  /** Takes the event that `peek` showed. */
+  take(): RunEvent {
+    const event = this.#events[this.#head];
+    invariant(event !== undefined, "took from an empty checkpoint queue");
+    invariant(event.seq === this.#nextSeq, () => `event ${event.seq}, expected ${this.#nextSeq}`);
+    this.#nextSeq += 1;
+    this.#head += 1;
+    if (this.#head === this.#events.length) {
+      this.#events = [];
+      this.#head = 0;
+    } else if (this.#head === CUT_AT) {
+      this.#events.splice(0, CUT_AT);
+      this.#head = 0;
+    }
+    return event;
+  }
+
+  /** Drops what waits; nothing more is taken from this queue. */
+  clear(): void {
+    this.#events = [];
+    this.#head = 0;
+  }
+}
+
+// Delivery is what one event of the history does to a run: it starts the function, settles the operation whose key it bears, goes to a
+// mailbox or handler, or has no effect.
+
+/** Events that settle the operation whose key they bear, or tell of it. */
+type KeyedCommand = Extract<
+  Command,
+  {
+    readonly type:
+      | "Checkpoint"
+      | "UpdateCompleted"
+      | "AttributesSet"
+      | "PromiseSettled"
+      | "TimerFired"
+      | "StepAttemptFailed"
+      | "Sent"
+      | "ChildEnded";
+  }
+>;
+
+/** Delivers the events of one run, each in a turn of its own. */
+export class Delivery {
+  readonly #executor: RunExecutor;
+  readonly #call: FunctionCall;
+  readonly #inspector: RunInspector;
+  /** Seq of the last event that came from outside. */
+  #lastSent = -1;
+
+  constructor(executor: RunExecutor, parts: { call: FunctionCall; inspector: RunInspector }) {
+    this.#executor = executor;
+    this.#call = parts.call;
+    this.#inspector = parts.inspector;
+  }
+
+  /** Delivers the head of the queue, unless it has to wait for its key. */
+  deliver(event: RunEvent): void {
+    const { command } = event;
+    switch (command.type) {
+      case "RunStart":
+        this.#executor.consume(event);
+        this.#orBlock(() => {
+          this.#call.started(command);
+        });
+        return;
+      case "Checkpoint":
+      case "UpdateCompleted":
+      case "AttributesSet":
+      case "PromiseSettled":
+      case "TimerFired":
+      case "StepAttemptFailed":
+      case "Sent":
+      case "ChildEnded":
+        this.#keyed(event, command);
+        return;
+      case "Signal":
+      case "Update":
+      case "Cancel":
+        this.#executor.consume(event);
+        this.#sent(event.seq, command);
+        return;
+      case "Admit":
+        this.#admitted(event);
+        return;
+      case "RunComplete":
+      case "RunFail":
+      case "RunContinueAsNew":
+      case "Terminate":
+        // The engine closes the executor when a run ends; an end that is read from the history is not delivered.
+        this.#executor.consume(event);
+        this.#executor.close(command.type);
+        return;
+      case "Pause":
+        this.#executor.consume(event);
+        this.#executor.isPaused = true;
+        return;
+      case "Resume":
+        this.#executor.consume(event);
+        this.#executor.resumed();
+        return;
+      case "StepAttemptStarted":
+      case "StepPlaced":
+      case "StepHeartbeat":
+      case "TimerSet":
+      case "TimerCancelled":
+      case "RunParked":
+      case "RunClosing":
+      case "StreamWrite":
+      case "RunFork":
+      case "Send":
+      case "ChildAdopt":
+      case "Deliver":
+      case "QueueSet":
+      case "Retire":
+      case "MemberJoin":
+      case "MemberLeave":
+      case "MemberPublish":
+        // No events of a history.
+        this.#executor.consume(event);
+        return;
+      default:
+        unreachable(command);
+    }
+  }
+
+  #admitted(event: RunEvent): void {
+    this.#executor.consume(event);
+    this.#executor.admitted();
+    this.#orBlock(() => {
+      this.#call.call();
+    });
+  }
+
+  #keyed(event: RunEvent, command: KeyedCommand): void {
+    const { key } = command;
+    const { operations } = this.#executor;
+    const pending = operations.get(key);
+    if (pending === undefined) {
+      this.#settledOrUnknown(event, command);
+      return;
+    }
+    if (!this.#inspector.fits(pending, event)) return;
+    this.#executor.consume(event);
+    if (command.type === "StepAttemptFailed") {
+      pending.attemptFailed(command);
+      return;
+    }
+    operations.take(key);
+    if (command.type === "TimerFired") {
+      pending.settleTimer();
+      return;
+    }
+    if (command.type === "AttributesSet") {
+      pending.resolve(undefined);
+      return;
+    }
+    if (command.type === "Sent" || command.type === "ChildEnded") {
+      this.#orBlock(() => {
+        pending.answer(command);
+      });
+      return;
+    }
+    this.#inspector.verifyAssignment(pending, command.outcome);
+    this.#orBlock(() => {
+      pending.settle(command.outcome);
+    });
+  }
+
+  #settledOrUnknown(event: RunEvent, command: KeyedCommand): void {
+    const { key } = command;
+    const { operations, patches } = this.#executor;
+    if (key === START_KEY) {
+      this.#executor.consume(event);
+      this.#orBlock(() => {
+        this.#call.call();
+      });
+      return;
+    }
+    // Of an operation that is settled: a wait's timer after the signal, a second checkpoint of a key.
+    if (key === TIMEOUT_KEY || operations.isCreated(key)) {
+      this.#executor.consume(event);
+    } else if (command.type === "Checkpoint" && isPatchKey(key)) {
+      this.#executor.consume(event);
+      this.#orBlock(() => {
+        patches.learn(key, command.outcome);
+      });
+    } else if (!patches.takeOldBranch()) this.#executor.waitForKey(event, key);
+  }
+
+  /** What came from outside is for this run, or for the one that it continues as. */
+  #sent(seq: number, command: Signal | Update | Cancel): void {
+    const { continuation } = this.#executor;
+    const place = { seq, behind: this.#lastSent };
+    this.#lastSent = seq;
+    if (command.type === "Cancel") {
+      if (!continuation.setAsideCancel(place)) this.#cancel(command.reason);
+    } else if (!continuation.setAside(command, place)) giveMessage(this.#executor, command, place);
+  }
+
+  #cancel(reason: string): void {
+    const error = new CancelledError({ what: "The run", reason });
+    const { operations } = this.#executor;
+    operations.cancel(operations.root, error);
+    this.#call.cancelled(error);
+  }
+
+  /** Committed bytes that this node cannot read: a newer codec, say. Another version of us may go on. */
+  #orBlock(decode: () => void): void {
+    try {
+      decode();
+    } catch (error) {
+      this.#executor.block(error instanceof Error ? error : new Error(String(error)));
+    }
+  }
+}

@@ -1,0 +1,68 @@
+import { expect, test } from "vitest";
+import { Contact } from "../../src/replica/leader-lease.ts";
+
+function make(): { contact: Contact; clock: { ms: number } } {
+  const clock = { ms: 1000 };
+  const timing = { tickMs: 15, electionTicks: 8, electionTicksMax: 128 };
+  const contact = new Contact({ ...timing, clock: { now: () => clock.ms } });
+  return { contact, clock };
+}
+
+test("there is none before anybody has answered", () => {
+  expect(make().contact.leftMs).toBe(-Infinity);
+});
+
+test("it lasts an election timeout from when the question was asked, or as long as was said", () => {
+  const { contact, clock } = make();
+  contact.answered(900, 0);
+  expect(contact.leftMs).toBe(20);
+  contact.answered(950, 80);
+  clock.ms = 1100;
+  expect(contact.leftMs).toBe(950 + 80 * 15 - 1100);
+});
+
+test("what was said is not shortened by an answer that says less", () => {
+  const { contact } = make();
+  contact.answered(900, 80);
+  contact.answered(950, 8);
+  expect(contact.leftMs).toBe(900 + 80 * 15 - 1000);
+});
+
+test("once elected it lasts an election timeout", () => {
+  const { contact } = make();
+  contact.elected();
+  expect(contact.leftMs).toBe(120);
+});
+
+test("in doubt it lasts an election timeout, until a question is answered that was asked since", () => {
+  const { contact, clock } = make();
+  contact.answered(980, 80);
+  contact.doubt();
+  expect(contact.leftMs).toBe(100);
+  contact.answered(1000, 80);
+  expect(contact.leftMs).toBe(120);
+  clock.ms = 1200;
+  expect(contact.leftMs).toBe(-80);
+  contact.answered(1001, 80);
+  expect(contact.leftMs).toBe(1001 + 80 * 15 - 1200);
+});
+
+test("while it hands over, and for the longest patience after that, it lasts an election timeout", () => {
+  const { contact, clock } = make();
+  contact.answered(980, 80);
+  contact.handingOver();
+  expect(contact.leftMs).toBe(100);
+  clock.ms = 1000 + 128 * 15;
+  contact.answered(clock.ms, 80);
+  expect(contact.leftMs).toBe(120);
+  contact.answered(clock.ms + 1, 80);
+  expect(contact.leftMs).toBe(1 + 80 * 15);
+});
+
+test("once elected again it counts on what is said", () => {
+  const { contact } = make();
+  contact.handingOver();
+  contact.elected();
+  contact.answered(1000, 80);
+  expect(contact.leftMs).toBe(80 * 15);
+});

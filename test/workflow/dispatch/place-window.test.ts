@@ -1,0 +1,36 @@
+// Goal: a node gets as many steps at a time as it gets to. Method: the window is told what the node says; times are given.
+import { expect, test } from "vitest";
+import { PlaceWindow } from "../../../src/workflow/dispatch/remote-worker.ts";
+
+/** How many the node is given when it has none. */
+function room(window: PlaceWindow, now: number): number {
+  let count = 0;
+  while (count < 1000 && window.hasRoom(count, now)) count += 1;
+  return count;
+}
+
+test("a node that begins what it gets has no bound", () => {
+  const window = new PlaceWindow();
+  window.served();
+  expect(room(window, 0)).toBe(1000);
+});
+
+test("one that is late gets half as much each time, and more with each that it begins", () => {
+  const window = new PlaceWindow();
+  // All that it had are refused together.
+  for (let count = 40; count > 30; count -= 1) window.late(count, 0);
+  expect(room(window, 1)).toBe(20);
+  window.late(20, 150);
+  expect(room(window, 151)).toBe(10);
+  window.served();
+  window.served();
+  expect(room(window, 152)).toBe(12);
+});
+
+test("one that cannot begin a single step gets none for a moment, then one", () => {
+  const window = new PlaceWindow();
+  window.late(1, 1000);
+  expect(window.isPaused(1001)).toBe(true);
+  expect(room(window, 1249)).toBe(0);
+  expect(room(window, 1250)).toBe(1);
+});

@@ -1,0 +1,81 @@
+// Goal: who waits for a step goes in a fair order, and nobody for ever. Method: steps of a few runs, let go as long as there is room.
+import * as fc from "fast-check";
+import { describe, expect, test } from "vitest";
+import type { RunSlot } from "../../../src/workflow/dispatch/run-slot.ts";
+import type { Drive } from "../../../src/workflow/dispatch/task.ts";
+import { StepLines, StepSeat } from "../../../src/workflow/dispatch/workers.ts";
+
+class Waiting {
+  readonly lines = new StepLines();
+  readonly #slots = new Map<string, RunSlot>();
+  readonly #names = new Map<StepSeat, string>();
+
+  add(run: string, priority = 0, label = "any"): void {
+    const slot = this.#slots.get(run) ?? ({} as RunSlot);
+    this.#slots.set(run, slot);
+    const runOn = label === "any" ? "any" : { label };
+    const number = this.#names.size + 1;
+    const seat = new StepSeat({ slot } as Drive, { runOn, queues: [], priority }, number);
+    this.#names.set(seat, `${run}${number}`);
+    this.lines.add(seat);
+  }
+
+  /** Names of those that go when there is room for so many. */
+  go(room: number, isOpen: (seat: StepSeat) => boolean = () => true): string[] {
+    let left = room;
+    const gone = this.lines.go((seat) => {
+      if (left === 0 || !isOpen(seat)) return false;
+      left -= 1;
+      return true;
+    });
+    return [...gone].map((seat) => this.#names.get(seat) ?? "");
+  }
+}
+
+describe("steps that wait", () => {
+  test("take turns by run, in the order of their calls", () => {
+    const waiting = new Waiting();
+    for (let count = 0; count < 4; count += 1) waiting.add("a");
+    waiting.add("b");
+    waiting.add("c");
+    expect(waiting.go(6)).toEqual(["a1", "b5", "c6", "a2", "a3", "a4"]);
+    expect(waiting.lines.isEmpty).toBe(true);
+  });
+
+  test("go by priority first, but for every tenth, which has waited longest", () => {
+    const waiting = new Waiting();
+    waiting.add("low");
+    for (let count = 0; count < 12; count += 1) waiting.add("high", 1);
+    const order = waiting.go(12);
+    expect(order.indexOf("low1")).toBe(9);
+  });
+
+  test("are not held up by those that wait for something else", () => {
+    const waiting = new Waiting();
+    waiting.add("a", 5, "gpu");
+    waiting.add("b");
+    expect(waiting.go(2, ({ runOn }) => runOn === "any")).toEqual(["b2"]);
+    expect(waiting.go(1)).toEqual(["a1"]);
+  });
+
+  test("all go, each once, whatever comes and goes (SEED=9)", () => {
+    const step = fc.tuple(fc.constantFrom("a", "b", "c"), fc.nat(3), fc.constantFrom("any", "gpu"));
+    const property = fc.property(fc.array(fc.oneof(step, fc.nat(4))), (script) => {
+      const waiting = new Waiting();
+      const gone: string[] = [];
+      let added = 0;
+      for (const part of script) {
+        if (typeof part === "number") gone.push(...waiting.go(part));
+        else {
+          waiting.add(...part);
+          added += 1;
+        }
+      }
+      gone.push(...waiting.go(Infinity));
+      expect(new Set(gone).size).toBe(added);
+      expect(gone).toHaveLength(added);
+      expect(waiting.lines.isEmpty).toBe(true);
+    });
+    fc.assert(property, { seed: 9, numRuns: 300 });
+  });
+});
