@@ -22,7 +22,7 @@ const BETWEEN_MS = { from: 100, to: 500 };
 /** A tenth of a processor: once a process has used 10 ms, it stands still until the period is over. */
 const PERIOD_MS = 100;
 const QUOTA_MS = 10;
-const LOOK_MS = 2;
+const CHECK_INTERVAL_MS = 2;
 /** Unit of the times in /proc, on all Linux systems. */
 const CLOCK_TICK_MS = 10;
 
@@ -85,7 +85,7 @@ function quota(node: Disturbed): Calm {
       node.stop();
       isStopped = true;
     }
-  }, LOOK_MS);
+  }, CHECK_INTERVAL_MS);
   return () => {
     clearInterval(timer);
     node.goOn();

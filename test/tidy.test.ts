@@ -227,7 +227,7 @@ describe("sizes", () => {
 });
 
 describe("words", () => {
-  test("every exported symbol has a doc comment", () => {
+  test("every exported symbol has a doc comment, unless its name says it all", () => {
     const bare = findings(sources, (file) => {
       const found: string[] = [];
       for (const statement of file.statements) {
@@ -237,6 +237,8 @@ describe("words", () => {
             .getModifiers(statement)
             ?.some((modifier) => modifier.kind === ts.SyntaxKind.ExportKeyword) === true;
         if (!isExported || ts.getJSDocCommentsAndTags(statement).length > 0) continue;
+        const name = ts.isInterfaceDeclaration(statement) ? statement.name.text : "";
+        if (/(Options|Dependencies|Parts)$/.test(name)) continue;
         // The further signatures of an overloaded function stand below the first one's comment.
         if (ts.isFunctionDeclaration(statement) && isOverload(file, statement)) continue;
         found.push(`line ${line(file, statement)}: ${statement.getText().slice(0, 60)}`);

@@ -11,7 +11,7 @@ import type { RunFilter, RunSummary } from "./description.ts";
 import { listRequest } from "./list-request.ts";
 import { describeValue, optionsObject } from "./options.ts";
 import type { WorkflowRun } from "./run.ts";
-import { type HandleFrame, RunHandle } from "./run-handle.ts";
+import { type HandleDependencies, RunHandle } from "./run-handle.ts";
 import type { ListAnswer } from "./service.ts";
 import { checkedSignal } from "./start-request.ts";
 
@@ -57,7 +57,7 @@ export interface BulkResult {
 /** What it works with. */
 export interface BulkCalls {
   readonly list: (query: RunQuery) => Promise<ListAnswer>;
-  readonly frame: HandleFrame;
+  readonly frame: HandleDependencies;
 }
 
 const CONTINUED = "continuedAsNew";

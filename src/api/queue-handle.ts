@@ -69,7 +69,7 @@ export interface WorkflowQueue {
 }
 
 /** What a handle stands on. */
-export interface QueueFrame {
+export interface QueueDependencies {
   readonly service: WorkflowService;
   readonly callTimeoutMs: number;
 }
@@ -77,10 +77,10 @@ export interface QueueFrame {
 /** The handle of `getQueue`. */
 export class QueueHandle implements WorkflowQueue {
   readonly name: string;
-  readonly #frame: QueueFrame;
+  readonly #frame: QueueDependencies;
 
   /** @throws {InvalidArgumentError} when `name` is no name. */
-  constructor(frame: QueueFrame, name: string) {
+  constructor(frame: QueueDependencies, name: string) {
     assertWellFormed(name, "getQueue: name");
     this.#frame = frame;
     this.name = name;

@@ -41,7 +41,7 @@ import { callBounds, checkedSignal } from "./start-request.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
 
 /** What all handles of a client share. */
-export interface HandleFrame {
+export interface HandleDependencies {
   readonly service: WorkflowService;
   readonly callTimeoutMs: number;
   readonly payloadBytesMax: number;
@@ -73,10 +73,10 @@ export class RunHandle {
   readonly workflowId: string;
   readonly runNumber: number | null;
   readonly started: boolean;
-  readonly #frame: HandleFrame;
+  readonly #frame: HandleDependencies;
   readonly #target: HandleTarget;
 
-  constructor(frame: HandleFrame, target: HandleTarget) {
+  constructor(frame: HandleDependencies, target: HandleTarget) {
     this.#frame = frame;
     this.#target = { ...target, workflowName: target.workflow?.name };
     this.workflowId = target.workflowId;

@@ -19,7 +19,7 @@ import { Publisher } from "./publishing.ts";
 import { Repeating } from "./repeating.ts";
 
 /** What they stand on. */
-interface DutiesOptions {
+interface ClusterJobsOptions {
   readonly self: KnownNode;
   readonly incarnation: number;
   readonly replicaId: number;
@@ -40,18 +40,18 @@ interface DutiesOptions {
 }
 
 /** What all know is looked at this often, in ms: the configuration changes without a word. */
-const LOOK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 
 /** The duties of one node. */
-export class Duties {
-  readonly #options: DutiesOptions;
+export class ClusterJobs {
+  readonly #options: ClusterJobsOptions;
   readonly #membership: Membership;
   readonly #publisher: Publisher;
   readonly #watch: DefinitionWatch;
   readonly #levels: Repeating;
   readonly #silent: SilentNodes;
 
-  constructor(options: DutiesOptions) {
+  constructor(options: ClusterJobsOptions) {
     this.#options = options;
     const { nodeId } = options.self;
     const { workflows, scheduler } = options;
@@ -64,7 +64,7 @@ export class Duties {
     });
     this.#levels = new Repeating({
       scheduler,
-      everyMs: LOOK_MS,
+      everyMs: CHECK_INTERVAL_MS,
       work: () => this.membersChanged(),
     });
     this.#silent = new SilentNodes({
@@ -150,7 +150,11 @@ class SilentNodes {
   constructor(options: SilentNodesOptions) {
     const { scheduler } = options;
     this.#options = options;
-    this.#looking = new Repeating({ scheduler, everyMs: LOOK_MS, work: () => this.#look() });
+    this.#looking = new Repeating({
+      scheduler,
+      everyMs: CHECK_INTERVAL_MS,
+      work: () => this.#look(),
+    });
   }
 
   start(): void {

@@ -18,11 +18,11 @@ import type { CandidateSource } from "./discovery/discoveries.ts";
 import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "./form.ts";
 import { type AddressBook, reasonOf } from "./gossip.ts";
 import {
+  type BootstrapRequest,
   decodeHelloAnswer,
   decodeJoinAnswer,
   encodeHello,
   encodeJoin,
-  type FoundingWish,
   type HelloAnswer,
   type JoinAnswer,
   type KnownNode,
@@ -30,7 +30,7 @@ import {
 } from "./messages.ts";
 
 /** What an empty node has to go by. */
-interface FormationOptions {
+interface BootstrapOptions {
   readonly store: NodeStore;
   readonly transport: Transport;
   readonly self: KnownNode;
@@ -43,7 +43,7 @@ interface FormationOptions {
   /** Addresses that are heard of while the node looks; null without discovery. */
   readonly candidates: CandidateSource | null;
   /** How this node founds a cluster with nodes that it does not know beforehand; null when it does not. */
-  readonly founding: Founding | null;
+  readonly founding: BootstrapRounds | null;
   /** Highest level of commands that this node knows. */
   readonly commandLevel: number;
   readonly book: AddressBook;
@@ -70,31 +70,31 @@ const JOIN_MS = 5000;
  * @throws {JoinRefusedError} when the cluster does not take this node.
  * @throws the abort signal's reason.
  */
-export async function findCluster(options: FormationOptions): Promise<void> {
+export async function findCluster(options: BootstrapOptions): Promise<void> {
   const { scheduler, logger, join, initialNodes } = options;
-  const formation = new Formation(options);
+  const bootstrap = new Bootstrap(options);
   let warnAt = scheduler.now() + WARN_AFTER_MS;
-  while (!(await formation.attempt())) {
+  while (!(await bootstrap.attempt())) {
     await pause(options);
     options.onRetry?.();
     if (scheduler.now() < warnAt) continue;
     warnAt = scheduler.now() + WARN_AGAIN_MS;
     const discovered = options.candidates?.addresses() ?? [];
     const asked = [...join, ...initialNodes.map(({ address }) => address), ...discovered];
-    const answers = Object.fromEntries(formation.answers);
+    const answers = Object.fromEntries(bootstrap.answers);
     const text = "the node still waits for its cluster";
     logger.warn({ asked, founds: join.length === 0, answers }, text);
   }
 }
 
-class Formation {
+class Bootstrap {
   /** What came of asking each address last, in words. */
   readonly answers: Map<string, string> = new Map();
-  readonly #options: FormationOptions;
+  readonly #options: BootstrapOptions;
   #incarnation: number;
   #leaderAddress = "";
 
-  constructor(options: FormationOptions) {
+  constructor(options: BootstrapOptions) {
     this.#options = options;
     this.#incarnation = options.incarnation;
   }
@@ -142,7 +142,7 @@ class Formation {
     return [...all].filter((address) => address !== self.address);
   }
 
-  async #hello(address: string, founding: FoundingWish): Promise<HelloAnswer | null> {
+  async #hello(address: string, founding: BootstrapRequest): Promise<HelloAnswer | null> {
     const { transport, self, book, logger, abortSignal } = this.#options;
     try {
       const payload = encodeHello({ self, incarnation: 0, founding });
@@ -231,7 +231,7 @@ async function createReplica(store: NodeStore, replicaId: number): Promise<void>
   await store.createGroup({ group: ONLY_GROUP, replicaId, confState });
 }
 
-function pause({ scheduler, abortSignal }: FormationOptions): Promise<void> {
+function pause({ scheduler, abortSignal }: BootstrapOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
       scheduler.clearTimeout(timer);
@@ -250,27 +250,27 @@ function pause({ scheduler, abortSignal }: FormationOptions): Promise<void> {
 // the smallest id of all empty nodes in sight, and the words of as many as are expected, its own among them (see word.ts).
 
 /** What a Founding needs. */
-interface FoundingOptions {
+interface BootstrapRoundsOptions {
   readonly nodeId: string;
   /** Number of nodes that start together. */
   readonly expect: number;
-  readonly word: Word;
+  readonly word: BootstrapVote;
   readonly scheduler: Scheduler;
 }
 
 /** One node's way to found a cluster. */
-export class Founding {
-  readonly #options: FoundingOptions;
+export class BootstrapRounds {
+  readonly #options: BootstrapRoundsOptions;
   #isFirst = false;
   #isAsking = false;
   #askedAt = 0;
 
-  constructor(options: FoundingOptions) {
+  constructor(options: BootstrapRoundsOptions) {
     this.#options = options;
   }
 
   /** Begins a round of hellos; returns what they say. The first round only looks who is there. */
-  begin(): FoundingWish {
+  begin(): BootstrapRequest {
     const { nodeId, word, scheduler } = this.#options;
     const hadAsked = this.#isAsking;
     this.#isAsking = this.#isFirst && word.giveTo(nodeId);
@@ -290,7 +290,7 @@ export class Founding {
     const founders = [...others].filter(([, answer]) => answer.word !== "none");
     this.#isFirst = founders.every(([id]) => nodeId < id);
     const given = founders.filter(([, answer]) => answer.word === "given");
-    const isFresh = scheduler.now() - this.#askedAt < WORD_MS / 2;
+    const isFresh = scheduler.now() - this.#askedAt < VOTE_MS / 2;
     const hasEnough = given.length + 1 >= expect;
     return this.#isAsking && this.#isFirst && hasEnough && isFresh && word.spend();
   }
@@ -300,13 +300,13 @@ export class Founding {
 // Nodes that come up together see different ones, and each of two could be the smallest of its own view. So a founder needs the
 // words of n nodes, and each node gives its word to one founder only.
 //
-// Invariant: once a word is given, nobody else gets it until it is given back, or its holder has not asked for {@link WORD_MS}.
+// Invariant: once a word is given, nobody else gets it until it is given back, or its holder has not asked for {@link VOTE_MS}.
 
 /** How long a word holds after its holder has asked for it, in ms. A founder uses no word that is older than half of it. */
-export const WORD_MS = 10_000;
+export const VOTE_MS = 10_000;
 
 /** The word of one empty node. */
-export class Word {
+export class BootstrapVote {
   readonly #nodeId: string;
   readonly #scheduler: Scheduler;
   #holder: string | null = null;
@@ -321,7 +321,7 @@ export class Word {
   /** Whether `nodeId` has the word now. This node's own claim gives way to one with a smaller id. */
   giveTo(nodeId: string): boolean {
     const now = this.#scheduler.now();
-    const isFree = this.#holder === null || now - this.#askedAt >= WORD_MS;
+    const isFree = this.#holder === null || now - this.#askedAt >= VOTE_MS;
     const givesWay = this.#holder === this.#nodeId && nodeId < this.#nodeId;
     if (this.#isSpent || !(isFree || givesWay || this.#holder === nodeId)) return false;
     this.#holder = nodeId;

@@ -14,7 +14,7 @@ import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { PublishingGroup } from "./publishing.ts";
 import { Repeating } from "./repeating.ts";
-import { canLead, handOver } from "./transfer.ts";
+import { canLead, transferToVoter } from "./transfer.ts";
 
 /** What it asks of the group. */
 export interface WatchedGroup extends PublishingGroup {
@@ -39,11 +39,11 @@ export interface DefinitionWatchOptions {
 }
 
 /** A leader looks this often, in ms. */
-const LOOK_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 /** Only what has been lacking for so long is lacking, in ms: it may be registered in a moment. */
 const LACKING_MS = 5000;
 /** Machine time between two hand-overs for the sake of definitions, in ms. */
-const BETWEEN_HAND_OVERS_MS = 60_000;
+const BETWEEN_TRANSFERS_MS = 60_000;
 /** Time that steps in flight get to end before leadership goes, in ms. */
 const DRAIN_MS = 10_000;
 
@@ -68,7 +68,11 @@ export class DefinitionWatch {
   constructor(options: DefinitionWatchOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#looking = new Repeating({ scheduler, everyMs: LOOK_MS, work: () => this.#look() });
+    this.#looking = new Repeating({
+      scheduler,
+      everyMs: CHECK_INTERVAL_MS,
+      work: () => this.#look(),
+    });
   }
 
   start(): void {
@@ -98,9 +102,9 @@ export class DefinitionWatch {
       this.#warn(lacking);
       return;
     }
-    if (group.machineTimeNow() - this.#lastHandOver() < BETWEEN_HAND_OVERS_MS) return;
+    if (group.machineTimeNow() - this.#lastTransfer() < BETWEEN_TRANSFERS_MS) return;
     this.#isBusy = true;
-    this.#handOver(successor, own)
+    this.#transferToVoter(successor, own)
       .catch((error: unknown) => {
         logger.error({ err: error }, "leadership was not handed over");
       })
@@ -149,7 +153,7 @@ export class DefinitionWatch {
     return member === undefined ? undefined : group.published(member.nodeId);
   }
 
-  #lastHandOver(): number {
+  #lastTransfer(): number {
     const { group } = this.#options;
     const times = group.members().members.map(({ nodeId }) => {
       return group.published(nodeId)?.handedOverAt ?? 0;
@@ -158,7 +162,10 @@ export class DefinitionWatch {
     return Math.max(...times) || -Infinity;
   }
 
-  async #handOver(successor: number, workflows: readonly PublishedWorkflow[]): Promise<void> {
+  async #transferToVoter(
+    successor: number,
+    workflows: readonly PublishedWorkflow[],
+  ): Promise<void> {
     const { group, replica, scheduler, logger, nodeId, incarnation } = this.#options;
     logger.info({ successor }, "leadership goes to a node that has the definitions of more runs");
     const command = { type: "MemberPublish", nodeId, incarnation, workflows } as const;
@@ -166,7 +173,7 @@ export class DefinitionWatch {
     if (remembered?.outcome !== "published" || this.#isStopped) return;
     await group.drain(DRAIN_MS);
     if (this.#isStopped) return;
-    await handOver({ replica, scheduler, successor });
+    await transferToVoter({ replica, scheduler, successor });
     // Whoever closes or leaves meanwhile has drained, too.
     group.goOn();
   }

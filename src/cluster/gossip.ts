@@ -20,7 +20,7 @@ export interface SelfStatement extends KnownNode {
 }
 
 /** What it stands on. */
-interface GreeterOptions {
+interface GossipOptions {
   readonly transport: Transport;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
@@ -37,8 +37,8 @@ interface GreeterOptions {
 const ROUND_MS = 1000;
 
 /** Hellos of one node. */
-export class Greeter {
-  readonly #options: GreeterOptions;
+export class Gossip {
+  readonly #options: GossipOptions;
   readonly #up = new Set<string>();
   readonly #asking = new Set<string>();
   /** Nodes that may be connected here and still go by an old address of this one. */
@@ -51,7 +51,7 @@ export class Greeter {
   /** Called when somebody says that this node was removed. */
   onRemoved: () => void = () => {};
 
-  constructor(options: GreeterOptions) {
+  constructor(options: GossipOptions) {
     this.#options = options;
     this.#missing = new MissingMembers(options);
     // Each hello under way has one; how many there are is bounded by the address book.
@@ -166,8 +166,8 @@ export class Greeter {
       for (const known of answer.known) this.#correct(known);
       // Not when it was told what holds no more by now.
       if (said === self.saidAt) this.#untold.delete(answer.self.nodeId);
-      const ownWord = book.heard(answer.self, answer.incarnation) ? [answer.self] : [];
-      const news = [...ownWord, ...answer.known.filter((node) => book.heard(node))];
+      const ownVote = book.heard(answer.self, answer.incarnation) ? [answer.self] : [];
+      const news = [...ownVote, ...answer.known.filter((node) => book.heard(node))];
       if (news.some(({ nodeId }) => nodeId !== self.nodeId)) this.onNews();
     } catch (error) {
       this.#missing.failed(address, error);
@@ -195,7 +195,7 @@ export class Greeter {
 // are forgotten that were heard of longest ago.
 
 /** Nodes that are known by hearsay alone, at most. */
-export const STRANGERS_MAX = 64;
+export const UNKNOWN_NODES_MAX = 64;
 /** Nobody says anything after this, in ms since 1970: no clock shows it. */
 export const SAID_AT_MAX = 8_640_000_000_000_000;
 /**
@@ -237,7 +237,7 @@ export class AddressBook {
   members(members: Iterable<Place>): void {
     const places = Array.from(members, ({ nodeId, address }) => [nodeId, address] as const);
     this.#members = new Map(places);
-    this.#forgetStrangers();
+    this.#forgetUnknownNodes();
   }
 
   /**
@@ -255,7 +255,7 @@ export class AddressBook {
     }
     const isNews = this.addressOf(nodeId) !== address;
     this.#put({ ...node, incarnation });
-    this.#forgetStrangers();
+    this.#forgetUnknownNodes();
     return isNews;
   }
 
@@ -318,11 +318,11 @@ export class AddressBook {
     this.#said.set(node.nodeId, node);
   }
 
-  #forgetStrangers(): void {
-    const strangers = [...this.#said.keys()].filter(
+  #forgetUnknownNodes(): void {
+    const unknownNodes = [...this.#said.keys()].filter(
       (nodeId) => !this.#members.has(nodeId) && !this.#configured.has(nodeId),
     );
-    for (const nodeId of strangers.slice(0, -STRANGERS_MAX)) this.#said.delete(nodeId);
+    for (const nodeId of unknownNodes.slice(0, -UNKNOWN_NODES_MAX)) this.#said.delete(nodeId);
   }
 }
 

@@ -34,7 +34,7 @@ export interface HostWatchOptions {
 }
 
 /** It looks this often, in ms, or more often: */
-const LOOK_MAX_MS = 250;
+const CHECK_INTERVAL_MAX_MS = 250;
 /** so many times in the time after which a host is silent. */
 const LOOKS_MIN = 4;
 /** A host that has been silent for so many looks more does not lead. */
@@ -42,7 +42,7 @@ const LOOKS_TO_TELL = 2;
 /** Not the first look that finds nobody is told: just then a new round of check-quorum, or a term, may have begun. */
 const LOOKS_IN_VAIN = 2;
 /** Between two hand-overs of which the first has not worked, in ms. */
-const BETWEEN_HAND_OVERS_MS = 1000;
+const BETWEEN_TRANSFERS_MS = 1000;
 
 /** Keeps leadership away from a silent host. */
 export class HostWatch {
@@ -63,7 +63,7 @@ export class HostWatch {
     const { scheduler, timeoutMs } = options;
     invariant(timeoutMs > 0, `Expected timeoutMs > 0, got ${timeoutMs}`);
     this.#options = options;
-    this.#everyMs = Math.min(LOOK_MAX_MS, timeoutMs / LOOKS_MIN);
+    this.#everyMs = Math.min(CHECK_INTERVAL_MAX_MS, timeoutMs / LOOKS_MIN);
     const everyMs = this.#everyMs;
     this.#looking = new Repeating({ scheduler, everyMs, work: () => this.#look() });
   }
@@ -110,7 +110,7 @@ export class HostWatch {
   #leadNoMore(silentMs: number): void {
     const { replica, scheduler, logger } = this.#options;
     const now = scheduler.now();
-    if (now - this.#handedOverAt < BETWEEN_HAND_OVERS_MS) return;
+    if (now - this.#handedOverAt < BETWEEN_TRANSFERS_MS) return;
     const status = replica.status();
     // One that is on its way has its time from the core.
     if (status === null || status.role !== "leader" || status.leadTransferee !== 0) return;

@@ -16,8 +16,8 @@ import { ONLY_GROUP } from "./form.ts";
 import type { MemberGroup } from "./membership.ts";
 import type { TransferRequest } from "./messages.ts";
 import { isConfigured } from "./peers.ts";
-import { pause, type RemovalSurroundings, removeMember } from "./removal.ts";
-import { handOver, type TransferSurroundings, transferLeadership } from "./transfer.ts";
+import { pause, type RemovalDependencies, removeMember } from "./removal.ts";
+import { type TransferDependencies, transferLeadership, transferToVoter } from "./transfer.ts";
 
 /** Time for a removal unless the caller says another one, in ms. */
 const REMOVE_MS = 10_000;
@@ -59,11 +59,11 @@ export function transferBounds(
 
 /** Changes of the members, and of who leads. */
 export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "transfer"> {
-  readonly #surroundings: LeavingSurroundings & TransferSurroundings;
+  readonly #dependencies: LeavingDependencies & TransferDependencies;
   #leaving: Promise<void> | null = null;
 
-  constructor(surroundings: LeavingSurroundings & TransferSurroundings) {
-    this.#surroundings = surroundings;
+  constructor(dependencies: LeavingDependencies & TransferDependencies) {
+    this.#dependencies = dependencies;
   }
 
   /** Whether this node is about to leave. */
@@ -72,12 +72,12 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
   }
 
   async remove(nodeId: string, options?: Pick<CallOptions, "callTimeout">): Promise<void> {
-    await removeMember(nodeId, removalTimeout(nodeId, options), this.#surroundings);
+    await removeMember(nodeId, removalTimeout(nodeId, options), this.#dependencies);
   }
 
   async transfer(options?: TransferOptions): Promise<string> {
     const { timeoutMs, ...request } = transferBounds(options);
-    return transferLeadership(request, timeoutMs, this.#surroundings);
+    return transferLeadership(request, timeoutMs, this.#dependencies);
   }
 
   /** Leaves the cluster; whoever calls closes the node then. */
@@ -89,7 +89,7 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
 
   async #leave(bounds: { drainMs: number; timeoutMs: number }): Promise<void> {
     try {
-      await leaveCluster(this.#surroundings, bounds);
+      await leaveCluster(this.#dependencies, bounds);
     } catch (error) {
       this.#leaving = null;
       throw error;
@@ -101,7 +101,7 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
 // without it, and at last the configuration is; until then its vote is needed, and it stays.
 
 /** What it stands on. */
-interface LeavingSurroundings extends RemovalSurroundings {
+interface LeavingDependencies extends RemovalDependencies {
   readonly nodeId: string;
   readonly replicaId: number;
   readonly group: MemberGroup & { drain(drainMs: number): Promise<void>; goOn(): void };
@@ -131,18 +131,18 @@ const ASK_MS = 50;
  * @throws {RuntimeClosedError} when it closes meanwhile.
  */
 async function leaveCluster(
-  surroundings: LeavingSurroundings,
+  dependencies: LeavingDependencies,
   { drainMs, timeoutMs }: LeavingBounds,
 ): Promise<void> {
-  const { group, replica, scheduler, nodeId, abortSignal } = surroundings;
+  const { group, replica, scheduler, nodeId, abortSignal } = dependencies;
   const { members } = group.members();
   if (members.every((member) => member.nodeId === nodeId)) throw new LastMemberError({ nodeId });
   await group.drain(drainMs);
   const deadline = scheduler.now() + timeoutMs;
   try {
-    await handOver({ replica, scheduler });
-    await removeItself(surroundings, deadline - scheduler.now());
-    await leftConfiguration(surroundings, deadline);
+    await transferToVoter({ replica, scheduler });
+    await removeItself(dependencies, deadline - scheduler.now());
+    await leftConfiguration(dependencies, deadline);
   } catch (error) {
     if (!abortSignal.aborted) group.goOn();
     throw error;
@@ -150,16 +150,16 @@ async function leaveCluster(
 }
 
 /** It is a member no more then: somebody else may have removed it, or a leave before this one that had no time for the rest. */
-async function removeItself(surroundings: LeavingSurroundings, timeoutMs: number): Promise<void> {
+async function removeItself(dependencies: LeavingDependencies, timeoutMs: number): Promise<void> {
   try {
-    await removeMember(surroundings.nodeId, timeoutMs, surroundings);
+    await removeMember(dependencies.nodeId, timeoutMs, dependencies);
   } catch (error) {
     if (!(error instanceof MemberNotFoundError)) throw error;
   }
 }
 
 async function leftConfiguration(
-  { replica, replicaId, scheduler, askOthers, isOut, abortSignal }: LeavingSurroundings,
+  { replica, replicaId, scheduler, askOthers, isOut, abortSignal }: LeavingDependencies,
   deadline: number,
 ): Promise<void> {
   for (;;) {

@@ -45,7 +45,7 @@ export interface MembershipOptions {
 }
 
 /** The leader looks at the members this often, in ms. */
-const LOOK_MS = 50;
+const CHECK_INTERVAL_MS = 50;
 /**
  * A learner has caught up when it has what was committed this many checks ago, which is a second.
  * Under load, a limit in entries alone is never met by a node that is slightly slower or farther
@@ -64,7 +64,11 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#looking = new Repeating({ scheduler, everyMs: LOOK_MS, work: () => this.#look() });
+    this.#looking = new Repeating({
+      scheduler,
+      everyMs: CHECK_INTERVAL_MS,
+      work: () => this.#look(),
+    });
   }
 
   start(): void {

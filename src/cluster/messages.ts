@@ -29,7 +29,7 @@ export interface KnownNode {
 }
 
 /** What a caller wants of the other node's {@link Word}. */
-export type FoundingWish = "nothing" | "asks" | "returns";
+export type BootstrapRequest = "nothing" | "asks" | "returns";
 
 /** The state of a node's connections to its peers, by node id. */
 export interface LinkReport {
@@ -47,7 +47,7 @@ export interface Hello {
   /** Of the caller's directory; 0 while it is empty. */
   readonly incarnation: number;
   /** Whether an empty caller asks for the word of the node that it calls, or gives it back. */
-  readonly founding: FoundingWish;
+  readonly founding: BootstrapRequest;
   /** Missing from older versions, and from a node that is still opening. */
   readonly links?: LinkReport | null;
 }
@@ -129,7 +129,7 @@ const TRANSFER_OUTCOMES: ReadonlyArray<TransferAnswer["outcome"]> = [
   "refused",
 ];
 const PUBLISH_OUTCOMES: readonly PublishAnswer[] = ["published", "again"];
-const FOUNDING: readonly FoundingWish[] = ["nothing", "asks", "returns"];
+const FOUNDING: readonly BootstrapRequest[] = ["nothing", "asks", "returns"];
 const WORDS: ReadonlyArray<HelloAnswer["word"]> = ["none", "kept", "given"];
 const JOIN_OUTCOMES: readonly JoinAnswer["outcome"][] = ["joined", "again", "refused"];
 const FORWARDED: readonly Forwarded["type"][] = [

@@ -38,7 +38,7 @@ export interface PublisherOptions {
 }
 
 /** A node looks this often whether the state says of it what is true, in ms. */
-const LOOK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 /** How long the leader may take to answer, in ms. */
 const ANSWER_MS = 5000;
 
@@ -53,7 +53,11 @@ export class Publisher {
   constructor(options: PublisherOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#looking = new Repeating({ scheduler, everyMs: LOOK_MS, work: () => this.#look() });
+    this.#looking = new Repeating({
+      scheduler,
+      everyMs: CHECK_INTERVAL_MS,
+      work: () => this.#look(),
+    });
   }
 
   /**

@@ -70,7 +70,7 @@ export interface PublishedGroup extends Pick<MemberGroup, "members"> {
 }
 
 /** What it stands on. */
-export interface ElsewhereOptions {
+export interface RemoteRegistryOptions {
   readonly nodeId: string;
   readonly group: PublishedGroup;
   readonly transport: Transport;
@@ -80,15 +80,15 @@ export interface ElsewhereOptions {
 }
 
 /** The definitions of other members. */
-export class Elsewhere implements RemoteDefinitions {
-  readonly #options: ElsewhereOptions;
+export class RemoteRegistry implements RemoteDefinitions {
+  readonly #options: RemoteRegistryOptions;
 
-  constructor(options: ElsewhereOptions) {
+  constructor(options: RemoteRegistryOptions) {
     this.#options = options;
   }
 
   versionsOf(name: string): readonly number[] {
-    return versionsElsewhere(name, this.#options);
+    return remoteVersions(name, this.#options);
   }
 
   async prepare(
@@ -133,7 +133,7 @@ export class Elsewhere implements RemoteDefinitions {
 }
 
 /** Versions of a workflow that other members than `nodeId` have published. */
-export function versionsElsewhere(
+export function remoteVersions(
   name: string,
   from: { readonly nodeId: string; readonly group: PublishedGroup },
 ): readonly number[] {

@@ -27,7 +27,7 @@ import {
 import { isConfigured } from "./peers.ts";
 
 /** What a removal stands on. */
-export interface RemovalSurroundings {
+export interface RemovalDependencies {
   readonly group: MemberGroup;
   readonly replica: Pick<Replica, "readIndex">;
   readonly transport: Transport;
@@ -71,9 +71,9 @@ export async function takeLeave(
 export async function removeMember(
   nodeId: string,
   timeoutMs: number,
-  surroundings: RemovalSurroundings,
+  dependencies: RemovalDependencies,
 ): Promise<void> {
-  const { scheduler, abortSignal } = surroundings;
+  const { scheduler, abortSignal } = dependencies;
   const deadline = scheduler.now() + timeoutMs;
   let mayHaveLeft = false;
   for (;;) {
@@ -82,7 +82,7 @@ export async function removeMember(
       const found = `did not say in time whether node ${JSON.stringify(nodeId)} is removed; it may be, call again`;
       throw new NoQuorumError({ group: ONLY_GROUP, found: mayHaveLeft ? found : undefined });
     }
-    const answer = await ask(nodeId, left, surroundings);
+    const answer = await ask(nodeId, left, dependencies);
     if (answer === "left") return;
     if (abortSignal.aborted) throw new RuntimeClosedError();
     if (answer === "last") throw new LastMemberError({ nodeId });
@@ -122,7 +122,7 @@ export function pause(
 async function ask(
   nodeId: string,
   timeoutMs: number,
-  { group, replica, scheduler, transport, leaderNodeId, abortSignal }: RemovalSurroundings,
+  { group, replica, scheduler, transport, leaderNodeId, abortSignal }: RemovalDependencies,
 ): Promise<LeaveAnswer> {
   /** What was asked, or false when the call's time is over. */
   const inTime = async (asked: Promise<boolean>): Promise<boolean> => {

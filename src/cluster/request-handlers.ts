@@ -7,7 +7,7 @@ import type { NodeStore } from "../storage/node-store.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import type { Word } from "./bootstrap.ts";
+import type { BootstrapVote } from "./bootstrap.ts";
 import type { Catalog, ClusterGroup } from "./cluster-group.ts";
 import type { MembershipPolicy } from "./cluster-node.ts";
 import type { AddressBook } from "./gossip.ts";
@@ -38,7 +38,7 @@ import { hasLeft, hearsMajority, takeLeave } from "./removal.ts";
 import { takeTransfer } from "./transfer.ts";
 
 /** What it stands on. */
-interface ReceptionOptions {
+interface RequestHandlersOptions {
   readonly self: KnownNode;
   readonly store: Pick<NodeStore, "groups" | "identity">;
   readonly transport: Transport;
@@ -57,17 +57,17 @@ interface ReceptionOptions {
   /** "" when nobody is known to lead. */
   readonly leaderAddress: () => string;
   /** Null when this node has no part in founding a cluster with others that it does not know yet. */
-  readonly word: Word | null;
-  readonly namesakes: Namesakes;
+  readonly word: BootstrapVote | null;
+  readonly duplicateIdCheck: DuplicateIdCheck;
   /** Somebody is somewhere else now. */
   readonly onNews: () => void;
 }
 
 /** The answers of one node. */
-export class Reception {
-  readonly #options: ReceptionOptions;
+export class RequestHandlers {
+  readonly #options: RequestHandlersOptions;
 
-  constructor(options: ReceptionOptions) {
+  constructor(options: RequestHandlersOptions) {
     this.#options = options;
   }
 
@@ -85,14 +85,14 @@ export class Reception {
       const identity = store.groups.length > 0 ? store.identity : null;
       const { clusterId, incarnation } = identity ?? { clusterId: "", incarnation: 0 };
       const removed = hasLeft(caller, members(), configuration());
-      const word = this.#wordFor(caller);
+      const word = this.#voteFor(caller);
       const answer = { clusterId, incarnation, self, known: book.all(), removed, word };
       return Promise.resolve(encodeHelloAnswer({ ...answer, links: links.report() }));
     });
   }
 
   /** Whether the caller has this node's word now. */
-  #wordFor({ founding, self }: Hello): HelloAnswer["word"] {
+  #voteFor({ founding, self }: Hello): HelloAnswer["word"] {
     const { word, store } = this.#options;
     if (word === null || store.groups.length > 0) return "none";
     if (founding === "returns") word.giveBack(self.nodeId);
@@ -133,7 +133,7 @@ export class Reception {
   }
 
   async #join(payload: Uint8Array, group: ClusterGroup): Promise<Uint8Array> {
-    const { policy, listed, logger, book, self, leaderAddress, namesakes } = this.#options;
+    const { policy, listed, logger, book, self, leaderAddress, duplicateIdCheck } = this.#options;
     const { clusterId } = this.#identity();
     const request = decodeJoin(payload);
     const answer = await takeJoin(request, {
@@ -143,7 +143,7 @@ export class Reception {
       clusterId,
       leaderAddress: leaderAddress(),
       known: () => [...book.all(), self],
-      namesakes,
+      duplicateIdCheck,
     });
     logger.info({ nodeId: request.nodeId, outcome: answer.outcome }, "a node asked to join");
     return encodeJoinAnswer(answer);
@@ -153,7 +153,7 @@ export class Reception {
 // Joining, on the side of those who are asked: the leader takes a node in, or says why not.
 
 /** What the answer depends on. */
-interface JoinSurroundings {
+interface JoinDependencies {
   readonly group: MemberGroup;
   readonly policy: MembershipPolicy;
   /** Nodes that the configuration of this node lists. */
@@ -162,15 +162,15 @@ interface JoinSurroundings {
   /** "" when it is not known. */
   readonly leaderAddress: string;
   readonly known: () => readonly KnownNode[];
-  readonly namesakes: Pick<Namesakes, "of">;
+  readonly duplicateIdCheck: Pick<DuplicateIdCheck, "of">;
 }
 
 /** Takes a node in, or says why not. */
 export async function takeJoin(
   request: JoinRequest,
-  surroundings: JoinSurroundings,
+  dependencies: JoinDependencies,
 ): Promise<JoinAnswer> {
-  const { group, policy, listed, clusterId, leaderAddress, known, namesakes } = surroundings;
+  const { group, policy, listed, clusterId, leaderAddress, known, duplicateIdCheck } = dependencies;
   const { nodeId } = request;
   if (policy !== "open" && !listed.includes(nodeId)) {
     return refused(`policy ${JSON.stringify(policy)} lists other nodes`);
@@ -178,7 +178,7 @@ export async function takeJoin(
   const { members } = group.members();
   // The founder is named first.
   if (!group.leads || members.length === 0) return { outcome: "again", leaderAddress };
-  const living = namesakes.of(request, group.members());
+  const living = duplicateIdCheck.of(request, group.members());
   if (living === "unsure") return { outcome: "again", leaderAddress: "" };
   if (living !== null) {
     return refused(`a living node at ${living.address} has this id; give each node one of its own`);
@@ -242,7 +242,7 @@ function placeOf({ nodeId, address }: Member, places: ReadonlyMap<string, KnownN
 // may come out a little later than its next life asks to join: so long the answer waits.
 
 /** What it stands on. */
-interface NamesakesOptions {
+interface DuplicateIdCheckOptions {
   readonly scheduler: Pick<Scheduler, "now">;
   /** Whether a member can be reached where it was. */
   readonly isAlive: (nodeId: string) => boolean;
@@ -254,11 +254,11 @@ const DEAD_WITHIN_MS = 15_000;
 const FORGOTTEN_AFTER_MS = 5000;
 
 /** Those who asked while a member of their name was alive. */
-export class Namesakes {
-  readonly #options: NamesakesOptions;
+export class DuplicateIdCheck {
+  readonly #options: DuplicateIdCheckOptions;
   readonly #asked = new Map<string, { incarnation: number; since: number; last: number }>();
 
-  constructor(options: NamesakesOptions) {
+  constructor(options: DuplicateIdCheckOptions) {
     this.#options = options;
   }
 

@@ -29,7 +29,7 @@ interface TransferParts {
 }
 
 /** What a transfer stands on, on whatever node. */
-export interface TransferSurroundings extends TransferParts {
+export interface TransferDependencies extends TransferParts {
   readonly transport: Transport;
   /** The node that leads, when it is another one and known. */
   readonly leaderNodeId: () => string | null;
@@ -69,7 +69,7 @@ export async function takeTransfer(
   }
   await group.drain(drainMs);
   try {
-    await handOver({ replica, scheduler, successor });
+    await transferToVoter({ replica, scheduler, successor });
   } finally {
     group.goOn();
   }
@@ -94,14 +94,14 @@ export async function takeTransfer(
 export async function transferLeadership(
   request: TransferRequest,
   timeoutMs: number,
-  surroundings: TransferSurroundings,
+  dependencies: TransferDependencies,
 ): Promise<string> {
-  const { scheduler, abortSignal, group, leaderNodeId } = surroundings;
+  const { scheduler, abortSignal, group, leaderNodeId } = dependencies;
   const { nodeId, drainMs } = request;
   const deadline = scheduler.now() + drainMs + timeoutMs;
   let first: string | null = null;
   for (;;) {
-    const leader = group.leads ? surroundings.nodeId : leaderNodeId();
+    const leader = group.leads ? dependencies.nodeId : leaderNodeId();
     first ??= leader;
     // Its answer was lost, or it has died: leadership has moved all the same.
     if (nodeId === "" && leader !== null && leader !== first) return leader;
@@ -110,7 +110,7 @@ export async function transferLeadership(
       const found = "did not hand its leadership over in time";
       throw new NoQuorumError({ group: ONLY_GROUP, found });
     }
-    const answer = await ask(request, leftMs, surroundings);
+    const answer = await ask(request, leftMs, dependencies);
     if (answer.outcome === "leads") return answer.nodeId;
     if (abortSignal.aborted) throw new RuntimeClosedError();
     if (answer.outcome === "notFound") throw new MemberNotFoundError({ nodeId });
@@ -125,10 +125,10 @@ export async function transferLeadership(
 async function ask(
   request: TransferRequest,
   timeoutMs: number,
-  surroundings: TransferSurroundings,
+  dependencies: TransferDependencies,
 ): Promise<TransferAnswer> {
-  const { group, transport, leaderNodeId, abortSignal } = surroundings;
-  if (group.leads) return takeTransfer(request, surroundings);
+  const { group, transport, leaderNodeId, abortSignal } = dependencies;
+  if (group.leads) return takeTransfer(request, dependencies);
   const leader = leaderNodeId();
   if (leader === null) return { outcome: "again" };
   try {
@@ -152,9 +152,9 @@ function whyNot(replicaId: number, status: Status): string | null {
 // Handing leadership over: to whom, and how long that may take.
 
 /** A transfer that takes longer has failed: the others elect somebody, in ms. */
-const HAND_OVER_MS = 250;
+const LEADER_TRANSFER_MS = 250;
 /** It is looked at this often, in ms. */
-const LOOK_MS = 5;
+const CHECK_INTERVAL_MS = 5;
 /** Who is behind by no more entries than this has caught up. */
 const CAUGHT_UP_ENTRIES = 256;
 
@@ -203,7 +203,7 @@ function silence({ hostSilent }: ProgressStatus): number {
  * Hands leadership over when this replica has it, to the one that is furthest unless another one is named. Resolves when another one
  * leads, or when that takes too long.
  */
-export async function handOver(parts: {
+export async function transferToVoter(parts: {
   readonly replica: Pick<Replica, "status" | "steer">;
   readonly scheduler: Scheduler;
   readonly successor?: number | undefined;
@@ -217,14 +217,14 @@ export async function handOver(parts: {
   replica.steer((node) => {
     node.transferLeader(successor);
   });
-  const deadline = scheduler.now() + HAND_OVER_MS;
+  const deadline = scheduler.now() + LEADER_TRANSFER_MS;
   const isOver = (): boolean => {
     const now = replica.status();
     return now === null || (now.role !== "leader" && now.leader !== 0);
   };
   while (!isOver() && scheduler.now() < deadline) {
     await new Promise<void>((resolve) => {
-      scheduler.setTimeout(resolve, LOOK_MS);
+      scheduler.setTimeout(resolve, CHECK_INTERVAL_MS);
     });
   }
 }

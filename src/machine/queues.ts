@@ -80,7 +80,7 @@ export class StartTimes {
   }
 
   /** How many more may begin now under a rate; below 0 when the rate was higher before. */
-  roomAt(now: number, { limit, perMs }: QueueRate): number {
+  capacityAt(now: number, { limit, perMs }: QueueRate): number {
     const begin = this.#firstWhere((at) => (this.#times[at] ?? 0) > now - perMs);
     const before = begin === this.#first ? this.#forgotten : (this.#sums[begin - 1] ?? 0);
     return limit - (this.#all - before);
@@ -127,7 +127,7 @@ export interface QueueView extends PlaceCounts {
   /** Runs of a key. */
   countsOf(key: string): PlaceCounts;
   /** When runs have begun, as far back as the rates need it; those of one key, or all. */
-  startsOf(key: string | null): Pick<StartTimes, "roomAt" | "nextAt">;
+  startsOf(key: string | null): Pick<StartTimes, "capacityAt" | "nextAt">;
 }
 
 /** A row under `queueStarts/`. */

@@ -151,7 +151,7 @@ export interface ReplicatedLog {
    */
   propose(proposal: Proposal): void;
   /** True while a proposal of this source would be taken, as far as load goes. */
-  hasRoom(source: ProposalSource): boolean;
+  hasCapacity(source: ProposalSource): boolean;
   /** Bytes proposed and not yet committed or dropped. */
   readonly inFlightBytes: number;
   /**
@@ -163,8 +163,8 @@ export interface ReplicatedLog {
    * While this node leads: whether a majority is known to have followed it within the last election timeout. Asked
    * before every side effect.
    */
-  hasContact(): boolean;
-  /** For how much longer, in ms, {@link hasContact} holds; below 0 when it does not, Infinity for a node that is alone. */
+  hasLease(): boolean;
+  /** For how much longer, in ms, {@link hasLease} holds; below 0 when it does not, Infinity for a node that is alone. */
   readonly contactLeftMs: number;
   /**
    * Says that everything through `appliedIndex` has been applied: the next batches may come. Of an earlier generation it is ignored: a

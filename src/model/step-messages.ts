@@ -115,7 +115,7 @@ const GONE: readonly Gone[] = ["givenBack", "unknown"];
  * What is given away may begin for so long at most, in ms: an election timeout. A leader may count on its majority for longer, but only
  * as long as no connection breaks, and it cannot take back what it has said to a node.
  */
-export const CONTACT_MS_MAX = 120;
+export const LEASE_MS_MAX = 120;
 
 /** The bytes of assignments. */
 export function encodeStepAssignments(assignments: StepAssignments): Uint8Array {

@@ -25,7 +25,7 @@ interface Lessons {
 const NO_LESSONS: Lessons = { ticks: 0, roundTicks: Infinity };
 
 /** The patience of one peer, in its own ticks: what it sleeps through itself does not count. */
-export class Patience {
+export class AdaptiveTimeout {
   readonly #min: number;
   readonly #max: number;
   #leader: PeerId = NO_PEER;

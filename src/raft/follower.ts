@@ -42,7 +42,7 @@ export function stepFollower(peer: Peer, message: Message): StepResult {
 
 /** Takes an append, heartbeat or snapshot message of the leader of this term. */
 export function followLeader(peer: Peer, message: Message): void {
-  if (message.waitTicks > 0) peer.patience.answered(message.waitTicks);
+  if (message.waitTicks > 0) peer.adaptiveTimeout.answered(message.waitTicks);
   peer.heardFrom(message.from);
   switch (message.type) {
     case "append":

@@ -105,13 +105,13 @@ export class RawNode {
   }
 
   /** Ticks for which this peer bears the silence of a leader now. */
-  get patienceTicks(): number {
-    return this.#peer.patience.ticks;
+  get adaptiveTimeoutTicks(): number {
+    return this.#peer.adaptiveTimeout.ticks;
   }
 
   /** Ticks after which everybody has heard of one that stands for election, as far as is known; 0 when it is not. */
   get campaignTicks(): number {
-    return this.#peer.patience.campaignTicks;
+    return this.#peer.adaptiveTimeout.campaignTicks;
   }
 
   /** Takes one tick of the host's clock. */
@@ -214,7 +214,7 @@ export class RawNode {
     this.#guarded(() => {
       if (this.#peer.role !== "leader") return;
       this.#peer.roundTicks = ticks;
-      this.#peer.patience.answered(ticks);
+      this.#peer.adaptiveTimeout.answered(ticks);
     });
   }
 

@@ -23,22 +23,22 @@ export function earlyCommands(commands: number): number {
 }
 
 /** What crowds stand on. */
-export interface CrowdsOptions {
+export interface FlushBatchesOptions {
   readonly now: () => number;
   /** Tells how long this thread waits for processors; null where the system does not. @defaultValue it is taken not to wait */
   readonly openRunQueue?: (() => RunQueue | null) | undefined;
 }
 
 /** The two crowds of a host: how many commands each has. */
-export class Crowds {
-  readonly #options: CrowdsOptions;
+export class FlushBatches {
+  readonly #options: FlushBatchesOptions;
   /** Undefined as long as there was no crowd. */
   #contention: Contention | null | undefined;
   #isOne = false;
   #early = EARLY_COMMANDS_MIN;
   #flushed = 0;
 
-  constructor(options: CrowdsOptions) {
+  constructor(options: FlushBatchesOptions) {
     this.#options = options;
   }
 

@@ -8,7 +8,7 @@
 import type { Scheduler } from "../util/scheduler.ts";
 
 /** What Contact needs. */
-export interface ContactOptions {
+export interface LeaderLeaseOptions {
   readonly clock: Pick<Scheduler, "now">;
   readonly tickMs: number;
   /** The least patience of a peer, in ticks. */
@@ -18,8 +18,8 @@ export interface ContactOptions {
 }
 
 /** The contact of one replica with the majority of its group. */
-export class Contact {
-  readonly #options: ContactOptions;
+export class LeaderLease {
+  readonly #options: LeaderLeaseOptions;
   readonly #leastMs: number;
   /** Beginning of the newest answered round, in ms. */
   #askedAt = -Infinity;
@@ -27,7 +27,7 @@ export class Contact {
   /** Rounds that began until then, in ms, give an election timeout and no more. */
   #doubtedAt = -Infinity;
 
-  constructor(options: ContactOptions) {
+  constructor(options: LeaderLeaseOptions) {
     this.#options = options;
     this.#leastMs = options.tickMs * options.electionTicks;
   }

@@ -19,7 +19,7 @@ import { type Logger, silentLogger } from "../util/logger.ts";
 import { type Random, SeededRandom } from "../util/random.ts";
 import { type Scheduler, systemScheduler, type TimerHandle } from "../util/scheduler.ts";
 import { TaskGroup } from "../util/task-group.ts";
-import { Crowds, type CrowdsOptions } from "./flush-batches.ts";
+import { FlushBatches, type FlushBatchesOptions } from "./flush-batches.ts";
 import type { HostFigures } from "./host-figures.ts";
 import {
   checkLimits,
@@ -29,7 +29,7 @@ import {
   type Timing,
   type TimingOptions,
 } from "./options.ts";
-import { Mail } from "./outgoing-messages.ts";
+import { OutgoingMessages } from "./outgoing-messages.ts";
 import { Replica } from "./replica.ts";
 import type { ReplicaHost, SendSnapshot } from "./replica-host.ts";
 import { Saver } from "./saves.ts";
@@ -56,7 +56,7 @@ export interface LogHostOptions {
   /** Proposals come gathered already, so a flush need not wait for more of them. @defaultValue false */
   readonly isGathered?: boolean | undefined;
   /** Tells how long this thread waits for processors. @defaultValue it is taken not to wait */
-  readonly openRunQueue?: CrowdsOptions["openRunQueue"];
+  readonly openRunQueue?: FlushBatchesOptions["openRunQueue"];
   /** Told once when the node cannot go on: a failed write, a broken invariant, a sink that threw. */
   readonly onFatal?: ((error: unknown) => void) | undefined;
 }
@@ -82,13 +82,13 @@ export class LogHost implements ReplicaHost<Replica> {
   readonly #options: LogHostOptions;
   readonly #replicas = new Map<number, Replica>();
   #dirty = new Set<Replica>();
-  readonly #mail: Mail;
+  readonly #outgoing: OutgoingMessages;
   #pending: TimerHandle | null = null;
   #flight: Promise<void> | null = null;
   /** A flush under way switches to a snapshot. */
   #isSwitching = false;
   #isEarlyAsked = false;
-  readonly #crowds: Crowds;
+  readonly #flushBatches: FlushBatches;
   readonly #saver: Saver;
   readonly #ticker: Ticker;
   readonly #flushes = new Distribution(FLUSH_SECONDS);
@@ -106,8 +106,8 @@ export class LogHost implements ReplicaHost<Replica> {
     this.#store = options.store;
     this.#scheduler = options.scheduler ?? systemScheduler;
     this.#logger = options.logger ?? silentLogger;
-    this.#mail = new Mail({ ...options, scheduler: this.#scheduler });
-    this.#crowds = new Crowds({
+    this.#outgoing = new OutgoingMessages({ ...options, scheduler: this.#scheduler });
+    this.#flushBatches = new FlushBatches({
       now: () => this.#scheduler.now(),
       openRunQueue: options.openRunQueue,
     });
@@ -198,7 +198,7 @@ export class LogHost implements ReplicaHost<Replica> {
   proposed(replica: Replica): void {
     this.schedule(replica);
     if (this.#flight !== null || this.#isEarlyAsked) return;
-    if (!this.#crowds.isEnough(replica.waitingCommands) && this.#options.isGathered !== true)
+    if (!this.#flushBatches.isEnough(replica.waitingCommands) && this.#options.isGathered !== true)
       return;
     this.#isEarlyAsked = true;
     // After the microtasks that are due: what is proposed side by side goes into one flush.
@@ -210,7 +210,7 @@ export class LogHost implements ReplicaHost<Replica> {
   }
 
   send(group: number, messages: readonly Message[]): void {
-    if (!this.#isClosed) this.#mail.add(group, messages);
+    if (!this.#isClosed) this.#outgoing.add(group, messages);
   }
 
   /** Stops the node: it cannot go on. */
@@ -243,7 +243,7 @@ export class LogHost implements ReplicaHost<Replica> {
     if (this.#isClosed) return;
     try {
       work();
-      this.#mail.leave();
+      this.#outgoing.leave();
       this.#options.onWorked?.();
     } catch (error) {
       this.fail(error);
@@ -288,7 +288,7 @@ export class LogHost implements ReplicaHost<Replica> {
     // It comes back when the save has landed.
     if (this.#saver.isBehind || (isSwitching && this.#saver.saving !== null)) return;
     this.#isSwitching = isSwitching;
-    this.#crowds.flushed(this.#waitingCommands());
+    this.#flushBatches.flushed(this.#waitingCommands());
     const parts: GroupFlush[] = [];
     const works: { replica: Replica; work: FlushWork }[] = [];
     for (const replica of this.#replicas.values()) {
@@ -299,7 +299,7 @@ export class LogHost implements ReplicaHost<Replica> {
     }
     if (parts.length === 0) return;
     // The way over the network and another disk is longer than the one to this disk.
-    this.#mail.leave();
+    this.#outgoing.leave();
     const began = this.#scheduler.now();
     this.#flight = this.#store.flush(parts).then(
       () => {
@@ -321,10 +321,10 @@ export class LogHost implements ReplicaHost<Replica> {
       // What was proposed meanwhile goes to the disk before the hosts are told of what came from it.
       for (const { replica } of works) replica.advance({ isFlushing: false });
       const isUrgent = this.#some((replica) => replica.isUrgent);
-      const isHeld = !isUrgent && this.#crowds.holdsBack(this.#waitingCommands());
+      const isHeld = !isUrgent && this.#flushBatches.holdsBack(this.#waitingCommands());
       if (!isHeld) this.#maybeFlush();
       // Others wait for these.
-      this.#mail.leave();
+      this.#outgoing.leave();
       this.#passes();
       if (isHeld) this.#askBehindTurns();
       for (const replica of this.#replicas.values()) {
@@ -382,10 +382,10 @@ export class LogHost implements ReplicaHost<Replica> {
 
   #stop(): void {
     this.#isClosed = true;
-    this.#mail.stop();
+    this.#outgoing.stop();
     this.#ticker.stop();
     this.#saver.stop();
-    this.#crowds.close();
+    this.#flushBatches.close();
     if (this.#pending !== null) this.#scheduler.clearImmediate(this.#pending);
     this.#pending = null;
     this.#dirty.clear();

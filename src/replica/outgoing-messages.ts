@@ -15,7 +15,7 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 const HOLD_MS = 1;
 
 /** Where mail goes. */
-export interface MailOptions {
+export interface OutgoingMessagesOptions {
   readonly scheduler: Scheduler;
   /** Undefined: there is nobody to send to. */
   readonly send?: ((group: number, messages: readonly Message[]) => void) | undefined;
@@ -24,13 +24,13 @@ export interface MailOptions {
 }
 
 /** Messages of all groups on their way out. */
-export class Mail {
-  readonly #options: MailOptions;
+export class OutgoingMessages {
+  readonly #options: OutgoingMessagesOptions;
   #waiting = new Map<number, Message[]>();
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
-  constructor(options: MailOptions) {
+  constructor(options: OutgoingMessagesOptions) {
     this.#options = options;
   }
 

@@ -9,7 +9,7 @@ import { NoQuorumError } from "../errors/index.ts";
 import type { RawNode } from "../raft/raw-node.ts";
 import type { ReadState } from "../raft/types.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import { Contact } from "./leader-lease.ts";
+import { LeaderLease } from "./leader-lease.ts";
 import type { Timing } from "./options.ts";
 
 interface ReadWaiter {
@@ -52,7 +52,7 @@ const PATIENCES = 4;
 /** Reads of one group on one node. */
 export class ReadWaiters {
   /** What the answers say of the majority. */
-  readonly contact: Contact;
+  readonly lease: LeaderLease;
   readonly #options: ReadWaitersOptions;
   #nextRound: number;
   #ticks = 0;
@@ -65,7 +65,7 @@ export class ReadWaiters {
 
   constructor(options: ReadWaitersOptions) {
     this.#options = options;
-    this.contact = new Contact({ ...options.timing, clock: options.clock });
+    this.lease = new LeaderLease({ ...options.timing, clock: options.clock });
     this.#nextRound = Math.max(1, Math.floor(options.clock.wallMs()) * ROUNDS_PER_MS);
   }
 
@@ -115,7 +115,7 @@ export class ReadWaiters {
     const round = this.#take(state.context);
     if (round === undefined) return;
     const { clock, timing } = this.#options;
-    this.contact.answered(round.askedAt, state.promisedTicks);
+    this.lease.answered(round.askedAt, state.promisedTicks);
     const tookMs = clock.now() - round.askedAt;
     if (round.isPrompt) node.roundTook(Math.ceil(tookMs / timing.tickMs));
     for (const waiter of round.waiters) {
@@ -137,7 +137,7 @@ export class ReadWaiters {
   tick(ticks: number, node: RawNode, { isAlone }: { readonly isAlone: boolean }): void {
     this.#ticks += ticks;
     if (!isAlone) this.#ticksInCompany += ticks;
-    const begunBy = this.#ticksInCompany - PATIENCES * node.patienceTicks;
+    const begunBy = this.#ticksInCompany - PATIENCES * node.adaptiveTimeoutTicks;
     this.#unasked = this.#giveUp(this.#unasked, begunBy);
     for (const [id, round] of this.#rounds) {
       if (round.waiters.length === 0) continue;
@@ -145,7 +145,7 @@ export class ReadWaiters {
       this.#rounds.set(id, { ...round, waiters });
       this.#askLateOnes(waiters);
     }
-    if (node.isHandingOver) this.contact.handingOver();
+    if (node.isHandingOver) this.lease.handingOver();
     if (isAlone || !node.hasCommittedOwn) return;
     this.#ticksSinceRound += ticks;
     if (this.#ticksSinceRound >= this.#options.timing.heartbeatTicks) this.#wantsProbe = true;

@@ -132,12 +132,12 @@ export class Replica implements ReplicatedLog {
     if (proposal.term !== this.#leadership.term || this.#leadership.term === 0) {
       return this.#drop([proposal.ticket], this.#leadership.term === 0 ? "notLeader" : "staleTerm");
     }
-    if (!this.hasRoom(proposal.source)) return this.#drop([proposal.ticket], "overloaded");
+    if (!this.hasCapacity(proposal.source)) return this.#drop([proposal.ticket], "overloaded");
     this.#proposals.push(proposal);
     this.#options.host.proposed(this);
   }
 
-  hasRoom(source: ProposalSource): boolean {
+  hasCapacity(source: ProposalSource): boolean {
     if (source === "engine") return true;
     const limit = this.#options.limits.inFlightBytesMax * OUTSIDE_SHARE;
     return this.#proposals.inFlightBytes < limit;
@@ -157,7 +157,7 @@ export class Replica implements ReplicatedLog {
     this.#options.host.schedule(this);
   }
 
-  hasContact(): boolean {
+  hasLease(): boolean {
     return this.contactLeftMs >= 0;
   }
 
@@ -172,9 +172,9 @@ export class Replica implements ReplicatedLog {
   }
 
   // ------------------------------------------------------------------ the host's side
-  /** For how much longer, in ms, {@link hasContact} holds; below 0 when it does not. */
+  /** For how much longer, in ms, {@link hasLease} holds; below 0 when it does not. */
   get contactLeftMs(): number {
-    return this.#confs.isAlone ? Infinity : this.#reads.contact.leftMs;
+    return this.#confs.isAlone ? Infinity : this.#reads.lease.leftMs;
   }
 
   /** Commands that wait for a flush. */
@@ -282,13 +282,13 @@ export class Replica implements ReplicatedLog {
     if (node === null) return null;
     this.#options.host.schedule(this);
     const result = act(node);
-    if (node.isHandingOver) this.#reads.contact.handingOver();
+    if (node.isHandingOver) this.#reads.lease.handingOver();
     return result;
   }
 
   /** A connection broke, and others may take this node for dead: see {@link Contact}. */
-  doubtContact(): void {
-    this.#reads.contact.doubt();
+  doubtLease(): void {
+    this.#reads.lease.doubt();
     this.#options.host.schedule(this);
   }
 
@@ -390,7 +390,7 @@ export class Replica implements ReplicatedLog {
       this.#drop(this.#proposals.termEnded(), "notLeader");
     }
     if (won !== null) {
-      this.#reads.contact.elected();
+      this.#reads.lease.elected();
       this.#outbox.push({ type: "becameLeader", ...won });
     }
     if (leader === null) return;

@@ -78,7 +78,7 @@ export class Snapshots<R> {
    */
   maySend(newestConfIndex: number): boolean {
     const { store, host } = this.#options;
-    if (!this.#sender.hasRoom) return false;
+    if (!this.#sender.hasCapacity) return false;
     if (store.appliedIndex >= newestConfIndex) return true;
     host.forceSave();
     return false;
@@ -236,7 +236,7 @@ class SnapshotSender<R> {
   }
 
   /** Whether another one may begin. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const { host, limits } = this.#options;
     return host.sendSnapshot !== null && host.sendingSnapshots < limits.snapshotsMax;
   }
@@ -246,7 +246,7 @@ class SnapshotSender<R> {
     const { store, limits, random, host, logger } = this.#options;
     const { to, snapshot: asked } = message;
     invariant(asked !== null, "a snapshot message without a snapshot");
-    if (this.#transfers.has(to) || !this.hasRoom) {
+    if (this.#transfers.has(to) || !this.hasCapacity) {
       this.#report({ to, ok: false });
       return;
     }

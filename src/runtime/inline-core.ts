@@ -12,7 +12,7 @@ import { NodeCore, type NodeCoreOptions } from "./node-core.ts";
  */
 export function openInlineCore(options: NodeCoreOptions): Promise<NodeCore> {
   const scheduler = options.housekeeping ?? options.scheduler;
-  return NodeCore.open(options, (surroundings) =>
-    NodeHost.open({ ...options, ...surroundings, scheduler }),
+  return NodeCore.open(options, (dependencies) =>
+    NodeHost.open({ ...options, ...dependencies, scheduler }),
   );
 }

@@ -17,7 +17,7 @@ import { scheduleWorkflow } from "../schedules/schedule.ts";
 import type { IdSource } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import type { AskCalls } from "../workflow/calls/query-calls.ts";
+import type { QueryCalls } from "../workflow/calls/query-calls.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
 import type { RunGuard } from "../workflow/execution/run-guard.ts";
@@ -377,7 +377,7 @@ export class NodeCore {
     host.closing();
     if (group !== null) {
       if (drainMs > 0 && this.#failure === null) await group.drain(drainMs);
-      if (this.#failure === null) await host.handOver();
+      if (this.#failure === null) await host.transferToVoter();
       this.#isStopped = true;
       await group.stop(this.#closed());
     }
@@ -397,7 +397,7 @@ const ANSWER_MS = 1000;
 /** Asks all members at the same time. */
 async function clusterStats(
   info: ClusterInfo,
-  asks: Pick<AskCalls, "statsOf">,
+  asks: Pick<QueryCalls, "statsOf">,
 ): Promise<ClusterStats> {
   const told = await Promise.all(
     info.members.map(async (member) => {

@@ -76,10 +76,10 @@ async function openThreaded(options: DiscoveringParts): Promise<NodeCore> {
     await directory.close();
     throw error;
   }
-  return NodeCore.open({ ...options, guard }, (surroundings) =>
+  return NodeCore.open({ ...options, guard }, (dependencies) =>
     ThreadHost.open({
       ...options,
-      ...surroundings,
+      ...dependencies,
       directory,
       seed: randomSeed(),
       turns: guard.turns,

@@ -35,7 +35,7 @@ import type {
   WorkflowRun,
 } from "../api/run.ts";
 import type { CountOptions, RunCounts } from "../api/run-filter.ts";
-import { type HandleFrame, RunHandle, type UpdateHandle } from "../api/run-handle.ts";
+import { type HandleDependencies, RunHandle, type UpdateHandle } from "../api/run-handle.ts";
 import type { Schedule, ScheduleOf, ScheduleOptions, SchedulePage } from "../api/schedule.ts";
 import type { CallBounds, ListAnswer, SignalRequest, WorkflowService } from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
@@ -117,7 +117,7 @@ export class RunClient implements WorkflowClient {
     const prepared =
       found.type === "here"
         ? { workflow: found.workflow, input, bounds }
-        : await preparedElsewhere(found, input, { bounds, payloadBytesMax });
+        : await preparedRemotely(found, input, { bounds, payloadBytesMax });
     const request = await startRequest(prepared.workflow, prepared.input, {
       choices,
       signal,
@@ -239,7 +239,7 @@ export class RunClient implements WorkflowClient {
     if (found.type === "here") return { workflow: found.workflow, input };
     const { callTimeoutMs: timeoutMs, payloadBytesMax } = this.#options;
     const bounds = { timeoutMs, abortSignal: undefined };
-    return preparedElsewhere(found, input, { bounds, payloadBytesMax });
+    return preparedRemotely(found, input, { bounds, payloadBytesMax });
   }
 
   async listRuns(filter?: RunFilter, page?: PageOptions): Promise<RunPage> {
@@ -316,7 +316,7 @@ export class RunClient implements WorkflowClient {
   #firstSignal(
     given: GivenSignal,
     workflow: WorkflowVersion,
-    frame: HandleFrame,
+    frame: HandleDependencies,
   ): SignalRequest | Promise<SignalRequest> {
     const request = signalRequest(given, {
       call: "startWorkflow.signal",
@@ -339,7 +339,7 @@ export class RunClient implements WorkflowClient {
     return this.#called.outer;
   }
 
-  #frame(): HandleFrame {
+  #frame(): HandleDependencies {
     const { registry, callTimeoutMs, payloadBytesMax } = this.#options;
     return {
       service: this.#service(),
@@ -409,7 +409,7 @@ function startable(
 }
 
 /** The input as the schema has it that is registered elsewhere. */
-async function preparedElsewhere(
+async function preparedRemotely(
   { workflow, at }: Startable & { type: "elsewhere" },
   input: unknown,
   { bounds, payloadBytesMax: limitBytes }: { bounds: CallBounds; payloadBytesMax: number },
@@ -445,7 +445,7 @@ async function inputAgain(
   const { workflow, input } =
     found.type === "here"
       ? { workflow: found.workflow, input: given }
-      : await preparedElsewhere(found, given, { bounds, payloadBytesMax: limitBytes });
+      : await preparedRemotely(found, given, { bounds, payloadBytesMax: limitBytes });
   const field = "fork.input";
   return withValidated({ schema: workflow.input, field }, input, (value) => {
     return encodeChecked(value, { field, limitBytes }).payload;

@@ -7,7 +7,7 @@ import { SCHEDULE_WORKFLOW } from "../model/names.ts";
 import { ALL_RUNS, type CountBy } from "../model/run-tally.ts";
 import { isRoundedInteger } from "../util/json-text.ts";
 import { standingOf } from "../view/standing.ts";
-import type { RunGlance } from "../workflow/calls/run-reader.ts";
+import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer } from "./answers.ts";
 import type { RunShapes } from "./histories.ts";
 import type { ServedNode } from "./served-node.ts";
@@ -112,7 +112,7 @@ function groupingOf(by: string | undefined): CountBy {
 }
 
 /** The row of a run at the time `now`. */
-export function runRow(node: ServedNode, glance: RunGlance, now: number): RunRow {
+export function runRow(node: ServedNode, glance: RunStatusSummary, now: number): RunRow {
   const { group: _group, leaderNodeId: _leader, ...summary } = glance;
   const worstFirst = glance.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
   return {

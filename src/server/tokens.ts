@@ -28,7 +28,7 @@ export interface KnownToken {
 }
 
 /** Time between two looks for a changed file, in ms. */
-const LOOK_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** How long a cookie holds, in ms. */
 export const SESSION_MS: number = 12 * 3_600_000;
 const TOKEN_BYTES = 32;
@@ -110,7 +110,7 @@ export class Tokens {
   }
 
   async #look(): Promise<void> {
-    if (Date.now() - this.#lookedAt < LOOK_MS) return;
+    if (Date.now() - this.#lookedAt < CHECK_INTERVAL_MS) return;
     this.#lookedAt = Date.now();
     try {
       if ((await this.#versionNow()) !== this.#version) await this.#read();

@@ -26,7 +26,7 @@ import {
   LevelStore,
   type LevelStoreOptions,
 } from "./table/level-store.ts";
-import { WitnessOnDisk } from "./watermark-file.ts";
+import { WatermarkOnDisk } from "./watermark-file.ts";
 
 /** Options for opening a data directory. */
 export interface LevelBackendOptions
@@ -42,7 +42,7 @@ export class LevelBackend implements StorageBackend {
   readonly location: string;
   readonly keyValue: KeyValueStore;
   readonly journal: JournalOnDisk;
-  readonly witness: WitnessOnDisk;
+  readonly witness: WatermarkOnDisk;
   readonly peers: HintFile;
   readonly #giveBack: () => Promise<void>;
   #closing: Promise<void> | null = null;
@@ -59,7 +59,7 @@ export class LevelBackend implements StorageBackend {
     this.keyValue = parts.store;
     const { busyPoll, writesItself } = parts.options;
     this.journal = new JournalOnDisk({ directory: directory.journalPath, busyPoll, writesItself });
-    this.witness = new WitnessOnDisk(directory);
+    this.witness = new WatermarkOnDisk(directory);
     this.peers = hintOnDisk(directory.peersPath);
     this.#giveBack = parts.giveBack;
   }
@@ -169,7 +169,7 @@ async function openDatabase(
 /** Checks the files. A missing database beside a witness is damage. */
 async function check(directory: DataPaths): Promise<LevelState> {
   const state = await checkLevelDirectory(directory.databasePath);
-  if (state === "missing" && (await new WitnessOnDisk(directory).read()) !== undefined) {
+  if (state === "missing" && (await new WatermarkOnDisk(directory).read()) !== undefined) {
     throw new LevelDamage("the database is missing beside the file WITNESS");
   }
   return state;

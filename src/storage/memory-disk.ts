@@ -18,7 +18,7 @@ import type {
   KeyValueSnapshot,
   KeyValueStore,
   StorageBackend,
-  WitnessFile,
+  WatermarkFile,
   WriteBatch,
 } from "./table/key-value-store.ts";
 
@@ -185,7 +185,7 @@ export class MemoryDisk {
     return {
       table: this.#table,
       journal: this.#journal,
-      readWitness: () => this.#witness,
+      readWatermark: () => this.#witness,
       writeTable: ({ keys, values, seal = (_, value) => value }) => {
         const copy: WriteBatch = {
           keys: [...keys],
@@ -198,7 +198,7 @@ export class MemoryDisk {
           allOrNothing(() => this.#table.apply(copy)),
         );
       },
-      writeWitness: (bytes) => {
+      writeWatermark: (bytes) => {
         const copy = new Uint8Array(bytes);
         const replace = (): void => {
           this.#witness = copy;
@@ -283,9 +283,9 @@ export class MemoryDisk {
 interface DiskActions {
   readonly table: MemoryTable;
   readonly journal: MemoryJournalFiles;
-  readWitness(): Uint8Array | undefined;
+  readWatermark(): Uint8Array | undefined;
   writeTable(batch: WriteBatch): Promise<void>;
-  writeWitness(bytes: Uint8Array): Promise<void>;
+  writeWatermark(bytes: Uint8Array): Promise<void>;
   writeJournal(change: DiskChange): Promise<void>;
   makeJournalFile(change: DiskChange): Promise<void>;
   readPeers(): Uint8Array | undefined;
@@ -298,7 +298,7 @@ class DiskProcess implements StorageBackend {
   readonly location: string;
   readonly keyValue: KeyValueStore;
   readonly journal: JournalFiles;
-  readonly witness: WitnessFile;
+  readonly witness: WatermarkFile;
   readonly peers: HintFile;
   readonly #actions: DiskActions;
   readonly #journal: MemoryJournal;
@@ -327,9 +327,9 @@ class DiskProcess implements StorageBackend {
     this.witness = {
       read: async () => {
         this.#living();
-        return actions.readWitness();
+        return actions.readWatermark();
       },
-      write: (bytes) => this.#writeWitness(bytes),
+      write: (bytes) => this.#writeWatermark(bytes),
     };
     this.peers = {
       read: async () => actions.readPeers(),
@@ -372,9 +372,9 @@ class DiskProcess implements StorageBackend {
     }
   }
 
-  async #writeWitness(bytes: Uint8Array): Promise<void> {
+  async #writeWatermark(bytes: Uint8Array): Promise<void> {
     this.#living();
-    await this.#actions.writeWitness(bytes);
+    await this.#actions.writeWatermark(bytes);
   }
 
   #snapshot(): KeyValueSnapshot {

@@ -18,7 +18,7 @@ import {
   type WitnessRecord,
 } from "./journal/records.ts";
 import type { KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
-import { readWitness } from "./watermark-file.ts";
+import { readWatermark } from "./watermark-file.ts";
 
 /** Number of save records that are kept. A missing one shows that LevelDB has lost a batch. */
 export const SAVE_RECORDS_KEPT = 1024;
@@ -31,7 +31,7 @@ export interface FoundNode {
   /** The journal; null when the crash came before it was made. */
   readonly journal: LoadedJournal | null;
   /** Number of the flush that the WITNESS names; 0 when the crash came before it was made. */
-  readonly witnessNumber: number;
+  readonly watermarkNumber: number;
 }
 
 type Damaged = (found: string, cause?: unknown) => StorageCorruptedError;
@@ -47,7 +47,7 @@ export async function readNode(
 ): Promise<FoundNode | null> {
   const damaged: Damaged = (found, cause) =>
     new StorageCorruptedError({ dataDir: backend.location, found, cause });
-  const witness = await readWitness(backend);
+  const witness = await readWatermark(backend);
   const value = store.get(NODE_KEY);
   if (value === undefined) {
     if (witness !== undefined) {
@@ -65,7 +65,7 @@ export async function readNode(
   const saveNumber = await readNewestSave(store, damaged);
   const isReadable = record.identity.formatVersion === STORAGE_FORMAT_VERSION;
   const journal = isReadable ? await readJournal(backend, damaged) : null;
-  const found = { record, saveNumber, journal, witnessNumber: witness?.flushNumber ?? 0 };
+  const found = { record, saveNumber, journal, watermarkNumber: witness?.flushNumber ?? 0 };
   if (isReadable) checkTogether(found, witness ?? null, damaged);
   return found;
 }

@@ -36,7 +36,7 @@ import {
   type JournalFlush,
   type JournalOptions,
 } from "./journal/journal.ts";
-import type { EntryPlace, GroupStanding, JournalPart } from "./journal/journal-record.ts";
+import type { EntryPosition, GroupStanding, JournalPart } from "./journal/journal-record.ts";
 import type { LoadedJournal } from "./journal/loader.ts";
 import {
   encodeGroupRecord,
@@ -48,7 +48,7 @@ import {
 import { type FoundNode, readNode, SAVE_RECORDS_KEPT } from "./node-loader.ts";
 import { CheckedStore } from "./table/checked-store.ts";
 import type { HintFile, KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
-import { WitnessKeeper } from "./watermark-file.ts";
+import { WatermarkKeeper } from "./watermark-file.ts";
 
 /** Entry behind which every log starts: index and term of an entry that was never written. */
 const LOG_ORIGIN = { index: 1, term: 1 } as const;
@@ -205,7 +205,7 @@ export class NodeStore {
       const places = await this.#append(written);
       for (let at = 0; at < parts.length; at += 1) {
         const store = stores[at] as GroupStore;
-        store.completeFlush(written[at] as JournalPart, places[at] as readonly EntryPlace[]);
+        store.completeFlush(written[at] as JournalPart, places[at] as readonly EntryPosition[]);
       }
       if (switches.length > 0) this.#release();
     });
@@ -237,8 +237,8 @@ export class NodeStore {
   }
 
   /** Brings the file WITNESS up to the newest durable flush at once. */
-  checkpointWitness(): Promise<void> {
-    return this.#writes.checkpointWitness();
+  checkpointWatermark(): Promise<void> {
+    return this.#writes.checkpointWatermark();
   }
 
   /** The file with the addresses of the members. */
@@ -294,7 +294,7 @@ export class NodeStore {
     }
     // A file that begins with this flush goes on where the one before it ends.
     if (unknown.length > 0) await this.#append(unknown, () => standingsIn(journal));
-    await this.#writes.witnessed(identity, found.witnessNumber);
+    await this.#writes.witnessed(identity, found.watermarkNumber);
     this.#release();
   }
 
@@ -335,11 +335,11 @@ export class NodeStore {
     parts: readonly JournalPart[],
     standings = (): GroupStanding[] =>
       Array.from(this.#groups.values(), ({ standing }) => standing),
-  ): Promise<readonly (readonly EntryPlace[])[]> {
+  ): Promise<readonly (readonly EntryPosition[])[]> {
     return this.#writes.append({ parts, standings });
   }
 
-  readonly #readEntry = (place: EntryPlace): Uint8Array => this.#writes.readEntry(place);
+  readonly #readEntry = (place: EntryPosition): Uint8Array => this.#writes.readEntry(place);
 
   #addGroups(groups: readonly GroupStore[]): void {
     for (const group of groups) this.#groups.set(group.group, group);
@@ -376,7 +376,7 @@ class NodeWrites {
   readonly #running: Record<Kind, Promise<void> | null> = { flush: null, save: null };
   #journal: Journal | null = null;
   #saveNumber = 0;
-  #keeper: WitnessKeeper | null = null;
+  #keeper: WatermarkKeeper | null = null;
   #failure: StorageFailedError | null = null;
   #closing: Promise<void> | null = null;
 
@@ -424,15 +424,15 @@ class NodeWrites {
   }
 
   /**
-   * Brings the WITNESS, which names flush `witnessNumber`, up to the newest one, and keeps it up to
+   * Brings the WITNESS, which names flush `watermarkNumber`, up to the newest one, and keeps it up to
    * date.
    */
-  async witnessed(identity: NodeIdentity, witnessNumber: number): Promise<void> {
-    const keeper = new WitnessKeeper({
+  async witnessed(identity: NodeIdentity, watermarkNumber: number): Promise<void> {
+    const keeper = new WatermarkKeeper({
       file: this.#backend.witness,
       identity,
-      flushNumber: witnessNumber,
-      intervalMs: this.#settings.witnessIntervalMs,
+      flushNumber: watermarkNumber,
+      intervalMs: this.#settings.watermarkIntervalMs,
       scheduler: this.#settings.scheduler,
       onFailure: (cause) => this.#fail("writing the file WITNESS", cause),
     });
@@ -442,7 +442,7 @@ class NodeWrites {
   }
 
   /** Appends a flush. Must run inside of {@link exclusively}. */
-  async append(flush: Omit<JournalFlush, "saved">): Promise<readonly (readonly EntryPlace[])[]> {
+  async append(flush: Omit<JournalFlush, "saved">): Promise<readonly (readonly EntryPosition[])[]> {
     const journal = this.#journal;
     invariant(journal !== null, "a flush needs a node store with an identity");
     const places = await this.#guarded("a flush", () =>
@@ -458,7 +458,7 @@ class NodeWrites {
   }
 
   /** Reads the data of an entry without checking them. */
-  readEntry(place: EntryPlace): Uint8Array {
+  readEntry(place: EntryPosition): Uint8Array {
     invariant(this.#journal !== null, "entries are read from a journal");
     return this.#journal.read(place);
   }
@@ -498,7 +498,7 @@ class NodeWrites {
   }
 
   /** Brings the file WITNESS up to the newest flush at once. */
-  async checkpointWitness(): Promise<void> {
+  async checkpointWatermark(): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     await this.#guarded("writing the file WITNESS", async () => this.#keeper?.checkpoint());
   }
@@ -518,7 +518,7 @@ class NodeWrites {
     await Promise.all([this.#running.flush, this.#running.save]);
     try {
       // Without this nobody would notice when a closed journal loses its newest flushes.
-      if (this.#failure === null) await this.checkpointWitness();
+      if (this.#failure === null) await this.checkpointWatermark();
     } finally {
       await this.#keeper?.stop();
       try {
@@ -565,7 +565,7 @@ export interface NodeStoreOptions {
   /** Largest size of a file of the journal, in bytes. @defaultValue 16 MiB */
   readonly journalFileBytes?: number | undefined;
   /** Shortest time between two writes of the file WITNESS, in ms. @defaultValue 100 */
-  readonly witnessIntervalMs?: number | undefined;
+  readonly watermarkIntervalMs?: number | undefined;
   /** Clock and timers. @defaultValue those of the system */
   readonly scheduler?: Scheduler | undefined;
 }
@@ -574,7 +574,7 @@ export interface NodeStoreOptions {
 interface StorageSettings extends TrailingLimits {
   readonly entryCacheBytes: number;
   readonly journalFileBytes: number;
-  readonly witnessIntervalMs: number;
+  readonly watermarkIntervalMs: number;
   readonly scheduler: Scheduler;
 }
 
@@ -586,7 +586,7 @@ function settingsOf(options: NodeStoreOptions): StorageSettings {
     catchUpBytes: options.catchUpBytes ?? 256 * 1024 * 1024,
     entryCacheBytes: options.entryCacheBytes ?? 16 * 1024 * 1024,
     journalFileBytes: options.journalFileBytes ?? JOURNAL_FILE_BYTES,
-    witnessIntervalMs: options.witnessIntervalMs ?? 100,
+    watermarkIntervalMs: options.watermarkIntervalMs ?? 100,
     scheduler: options.scheduler ?? systemScheduler,
   };
   for (const field of [
@@ -595,7 +595,7 @@ function settingsOf(options: NodeStoreOptions): StorageSettings {
     "catchUpBytes",
     "entryCacheBytes",
     "journalFileBytes",
-    "witnessIntervalMs",
+    "watermarkIntervalMs",
   ] as const) {
     const value = settings[field];
     if (!Number.isSafeInteger(value) || value < 0) {

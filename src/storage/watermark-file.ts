@@ -1,5 +1,5 @@
 /**
- * WitnessKeeper keeps the file WITNESS beside the database up to date. The file has the identity of
+ * WatermarkKeeper keeps the file WITNESS beside the database up to date. The file has the identity of
  * the node and the number of a durable flush. So a journal that has lost its newest flushes is
  * found out when it opens.
  *
@@ -17,21 +17,21 @@ import { seal, unseal } from "./base/checksum.ts";
 import type { DataPaths } from "./base/data-dir.ts";
 import { bytesOf, SYNCED_FLAGS, syncDirectory, WRITES_ARE_SYNCED } from "./base/durable-files.ts";
 import {
-  decodeWitness,
-  encodeWitness,
+  decodeWatermark,
+  encodeWatermark,
   type NodeIdentity,
   type WitnessRecord,
 } from "./journal/records.ts";
-import type { StorageBackend, WitnessFile } from "./table/key-value-store.ts";
+import type { StorageBackend, WatermarkFile } from "./table/key-value-store.ts";
 
 /** Name in the checksum of the file, in place of a key. */
-const WITNESS_KEY = "WITNESS";
+const WATERMARK_KEY = "WITNESS";
 
 /**
  * Reads the witness; undefined when there is none. @throws {StorageCorruptedError} when it is
  * damaged.
  */
-export async function readWitness(backend: StorageBackend): Promise<WitnessRecord | undefined> {
+export async function readWatermark(backend: StorageBackend): Promise<WitnessRecord | undefined> {
   const sealed = await backend.witness.read();
   if (sealed === undefined) return undefined;
   const record = witnessOf(sealed);
@@ -44,18 +44,18 @@ export async function readWitness(backend: StorageBackend): Promise<WitnessRecor
 
 /** Decodes the content of the file; undefined when it is damaged. */
 export function witnessOf(sealed: Uint8Array): WitnessRecord | undefined {
-  const value = unseal(WITNESS_KEY, sealed);
+  const value = unseal(WATERMARK_KEY, sealed);
   try {
-    return value && decodeWitness(value);
+    return value && decodeWatermark(value);
   } catch (cause) {
     if (cause instanceof MalformedBytesError) return undefined;
     throw cause;
   }
 }
 
-/** What WitnessKeeper needs. */
-interface WitnessKeeperOptions {
-  readonly file: WitnessFile;
+/** What WatermarkKeeper needs. */
+interface WatermarkKeeperOptions {
+  readonly file: WatermarkFile;
   readonly identity: NodeIdentity;
   /** Number of the flush that the file names now; 0 when there is no file. */
   readonly flushNumber: number;
@@ -66,8 +66,8 @@ interface WitnessKeeperOptions {
 }
 
 /** Writes the witness, at most once in `intervalMs`. */
-export class WitnessKeeper {
-  readonly #file: WitnessFile;
+export class WatermarkKeeper {
+  readonly #file: WatermarkFile;
   readonly #identity: NodeIdentity;
   readonly #intervalMs: number;
   readonly #scheduler: Scheduler;
@@ -79,7 +79,7 @@ export class WitnessKeeper {
   #writing: Promise<void> | null = null;
   #isStopped = false;
 
-  constructor(options: WitnessKeeperOptions) {
+  constructor(options: WatermarkKeeperOptions) {
     this.#file = options.file;
     this.#identity = options.identity;
     this.#intervalMs = options.intervalMs;
@@ -143,7 +143,7 @@ export class WitnessKeeper {
     const flushNumber = this.#durable;
     const record = { identity: this.#identity, flushNumber };
     this.#lastWriteMs = this.#scheduler.now();
-    const writing = this.#file.write(seal(WITNESS_KEY, encodeWitness(record))).then(
+    const writing = this.#file.write(seal(WATERMARK_KEY, encodeWatermark(record))).then(
       () => {
         this.#writing = null;
         this.#written = flushNumber;
@@ -161,7 +161,7 @@ export class WitnessKeeper {
   }
 }
 
-// WitnessOnDisk keeps the file WITNESS. It has two slots that are written in turn, each in one
+// WatermarkOnDisk keeps the file WITNESS. It has two slots that are written in turn, each in one
 // write that changes nothing but bytes. (A new file that is renamed takes a file system ten times
 // as long, and flushes in progress wait for it.)
 //
@@ -186,7 +186,7 @@ const CHECKSUM_AT = 12;
 const CONTENT_AT = 16;
 
 /** The file of one data directory. One write at a time. */
-export class WitnessOnDisk implements WitnessFile {
+export class WatermarkOnDisk implements WatermarkFile {
   readonly #directory: DataPaths;
   #file: FileHandle | null = null;
   #written = 0;
@@ -198,7 +198,7 @@ export class WitnessOnDisk implements WitnessFile {
 
   async read(): Promise<Uint8Array | undefined> {
     try {
-      const bytes = await bytesOf(this.#directory.witnessPath);
+      const bytes = await bytesOf(this.#directory.watermarkPath);
       return bytes && newestContent(bytes);
     } catch (cause) {
       throw new StorageFailedError({ operation: "reading the file WITNESS", cause });
@@ -225,13 +225,13 @@ export class WitnessOnDisk implements WitnessFile {
 
   /** Replaces the file of an earlier process. */
   async #make(first: Uint8Array): Promise<FileHandle> {
-    const { path, witnessPath } = this.#directory;
+    const { path, watermarkPath } = this.#directory;
     const bytes = new Uint8Array(FILE_BYTES);
     bytes.set(first);
-    await writeFile(`${witnessPath}.new`, bytes, { flush: true });
-    await rename(`${witnessPath}.new`, witnessPath);
+    await writeFile(`${watermarkPath}.new`, bytes, { flush: true });
+    await rename(`${watermarkPath}.new`, watermarkPath);
     await syncDirectory(path);
-    return open(witnessPath, SYNCED_FLAGS);
+    return open(watermarkPath, SYNCED_FLAGS);
   }
 }
 

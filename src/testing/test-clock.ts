@@ -119,7 +119,7 @@ export class TestClock {
   #face({ isHousekeeping, isOfTest }: Pick<TestTimer, "isHousekeeping" | "isOfTest">): Scheduler {
     return {
       // This clock never jumps while its timers stand still, so nobody has to look at it early.
-      clockLookMs: Infinity,
+      clockCheckMs: Infinity,
       now: () => this.#now,
       wallMs: () => this.wallMs,
       setTimeout: (callback, delayMs) => {

@@ -28,30 +28,30 @@ import { malformed } from "../model/wire.ts";
  * Life of a node that does not name it: of an older version, or on a stream where it does not
  * matter.
  */
-export const UNKNOWN_LIFE = "";
+export const UNKNOWN_BOOT_ID = "";
 
-const LIFE_BYTES = 16;
+const BOOT_ID_BYTES = 16;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** True when both lives are known and differ. */
-export function isOtherLife(one: string, other: string): boolean {
-  return one !== UNKNOWN_LIFE && other !== UNKNOWN_LIFE && one !== other;
+export function isOtherBootId(one: string, other: string): boolean {
+  return one !== UNKNOWN_BOOT_ID && other !== UNKNOWN_BOOT_ID && one !== other;
 }
 
 /** Returns a life as hexadecimal digits. */
-export function lifeOf(id: Uint8Array): string {
+export function bootIdOf(id: Uint8Array): string {
   return Buffer.from(id.buffer, id.byteOffset, id.byteLength).toString("hex");
 }
 
 /** Returns the bytes of a life; none when it is unknown. */
-export function lifeToWire(life: string): Uint8Array {
-  return life === UNKNOWN_LIFE ? NO_BYTES : Buffer.from(life, "hex");
+export function bootIdToWire(life: string): Uint8Array {
+  return life === UNKNOWN_BOOT_ID ? NO_BYTES : Buffer.from(life, "hex");
 }
 
 /** Decodes a life. @throws {MalformedBytesError} when it is neither empty nor 16 bytes long. */
-export function lifeFromWire(id: Uint8Array, field: string): string {
-  if (id.length === 0) return UNKNOWN_LIFE;
-  return id.length === LIFE_BYTES
-    ? lifeOf(id)
-    : malformed(field, `none or ${LIFE_BYTES} bytes`, `${id.length} bytes`);
+export function bootIdFromWire(id: Uint8Array, field: string): string {
+  if (id.length === 0) return UNKNOWN_BOOT_ID;
+  return id.length === BOOT_ID_BYTES
+    ? bootIdOf(id)
+    : malformed(field, `none or ${BOOT_ID_BYTES} bytes`, `${id.length} bytes`);
 }

@@ -144,7 +144,7 @@ class ReloadableCredentials extends ServerCredentials {
   }
 }
 
-// MortalCredentials wraps channel credentials so that a closed channel never connects again.
+// ClosableCredentials wraps channel credentials so that a closed channel never connects again.
 //
 // A channel of @grpc/grpc-js that is closed while it waits to redial connects all the same when its
 // back-off is over, and goes on until it succeeds. That connection belongs to nobody, and stays
@@ -154,7 +154,7 @@ class ReloadableCredentials extends ServerCredentials {
 type Create = ChannelCredentials["_createSecureConnector"];
 
 /** Credentials for one channel. */
-export class MortalCredentials extends ChannelCredentials {
+export class ClosableCredentials extends ChannelCredentials {
   readonly #inner: ChannelCredentials;
 
   constructor(inner: ChannelCredentials) {

@@ -14,7 +14,7 @@ import { type Logger, silentLogger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import { type Scheduler, systemScheduler, type TimerHandle } from "../util/scheduler.ts";
 import { formatAddress } from "./address.ts";
-import { GrpcCredentials, MortalCredentials } from "./grpc-credentials.ts";
+import { ClosableCredentials, GrpcCredentials } from "./grpc-credentials.ts";
 import { targetOf } from "./grpc-resolver.ts";
 import {
   checkSettings,
@@ -151,7 +151,7 @@ export class GrpcWire implements Wire {
   connect(address: string): WireConnection {
     const { scheduler, settings } = this.#options;
     const { credentials, options } = this.#credentials.channel(address);
-    const client = new Client(targetOf(address), new MortalCredentials(credentials), {
+    const client = new Client(targetOf(address), new ClosableCredentials(credentials), {
       ...this.#commonOptions(),
       ...options,
       "grpc.use_local_subchannel_pool": 1,

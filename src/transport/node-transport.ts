@@ -14,7 +14,7 @@ import { type Random, SeededRandom } from "../util/random.ts";
 import { type Scheduler, systemScheduler, type TimerHandle } from "../util/scheduler.ts";
 import { Acceptor, type Opener } from "./acceptor.ts";
 import { parseAddress } from "./address.ts";
-import { lifeOf } from "./boot-id.ts";
+import { bootIdOf } from "./boot-id.ts";
 import { CallClient, type CallDestination, CallServer } from "./calls.ts";
 import { TransportCommon } from "./common.ts";
 import { CallerMismatchError, LocalIdentity } from "./identity.ts";
@@ -81,7 +81,7 @@ export class NodeTransport implements Transport {
   /** @throws {InvalidArgumentError} naming the option that is out of range. */
   constructor(options: NodeTransportOptions) {
     const { nodeId, wire, scheduler, random, logger = silentLogger } = options;
-    const life = lifeOf(options.life ?? new SeededIds(random).id16());
+    const life = bootIdOf(options.life ?? new SeededIds(random).id16());
     const identity = new LocalIdentity(nodeId, life);
     const settings = checkSettings(options.settings);
     this.nodeId = nodeId;

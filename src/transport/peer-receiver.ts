@@ -8,7 +8,7 @@
 import { malformed } from "../model/wire.ts";
 import { invariant } from "../util/assert.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
-import { isOtherLife, UNKNOWN_LIFE } from "./boot-id.ts";
+import { isOtherBootId, UNKNOWN_BOOT_ID } from "./boot-id.ts";
 import type { TransportCommon } from "./common.ts";
 import { decodeFrame, decodeRoute, encodeRoute, hasRoute } from "./frame-codec.ts";
 import { answererDifference, nameDifference } from "./identity.ts";
@@ -67,7 +67,7 @@ export class PeerReceiver {
    */
   outlived(life: string): void {
     const dial = this.#dial;
-    if (dial !== null && isOtherLife(dial.life, life)) this.#lost(dial, "the peer started anew");
+    if (dial !== null && isOtherBootId(dial.life, life)) this.#lost(dial, "the peer started anew");
   }
 
   /** Dials now, because the peer was heard of. */
@@ -110,7 +110,7 @@ export class PeerReceiver {
     const answerTimer = scheduler.setTimeout(() => {
       this.#lost(dial, `no answer within ${settings.dialTimeoutMs} ms`);
     }, settings.dialTimeoutMs);
-    const unknown = { route: null, openedAt: 0, name: NO_NAME, life: UNKNOWN_LIFE };
+    const unknown = { route: null, openedAt: 0, name: NO_NAME, life: UNKNOWN_BOOT_ID };
     const dial: Dial = { connection, answerTimer, ...unknown };
     this.#dial = dial;
     stream.write(

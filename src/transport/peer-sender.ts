@@ -8,7 +8,7 @@
 
 import type { MessageType } from "../raft/types.ts";
 import type { Opener } from "./acceptor.ts";
-import { isOtherLife } from "./boot-id.ts";
+import { isOtherBootId } from "./boot-id.ts";
 import type { TransportCommon } from "./common.ts";
 import { encodeFrame, encodeRoute, FRAME_OVERHEAD_BYTES, messageBytesMax } from "./frame-codec.ts";
 import { LONE_FRAME_BYTES_MAX } from "./options.ts";
@@ -67,7 +67,7 @@ export class PeerSender {
   openWith(stream: WireStream, { from: name, life }: Opener): void {
     const before = this.#open;
     before?.stream.cancel();
-    if (before !== null && isOtherLife(before.life, life)) this.closed(before.stream);
+    if (before !== null && isOtherBootId(before.life, life)) this.closed(before.stream);
     const route = encodeRoute({ from: this.#common.identity.name, to: name });
     this.#open = { stream, name, life, route, unsentBytes: 0 };
   }

@@ -8,7 +8,7 @@
 import { raftwork } from "../gen/raftwork.js";
 import { nameProblem } from "../model/names.ts";
 import { bytes, decodeWith, malformed, text, uint32, uint64 } from "../model/wire.ts";
-import { lifeFromWire, lifeToWire, UNKNOWN_LIFE } from "./boot-id.ts";
+import { bootIdFromWire, bootIdToWire, UNKNOWN_BOOT_ID } from "./boot-id.ts";
 import type { NodeName } from "./transport.ts";
 
 /** First word of an Answer. The position in {@link ANSWER_STATUSES} is its number on the wire. */
@@ -110,7 +110,7 @@ export const OPENING_OVERHEAD_BYTES = 8192;
 export function encodeOpening(
   opening: Omit<Opening, "life"> & Partial<Pick<Opening, "life">>,
 ): Uint8Array {
-  const life = lifeToWire(opening.life ?? UNKNOWN_LIFE);
+  const life = bootIdToWire(opening.life ?? UNKNOWN_BOOT_ID);
   return raftwork.Opening.encode({ ...opening, life }).finish();
 }
 
@@ -122,7 +122,7 @@ export function decodeOpening(message: Uint8Array): Opening {
     to: nodeName(found.to, "opening.to"),
     method: text(found.method, "opening.method"),
     payload: own(bytes(found.payload, "opening.payload")),
-    life: lifeFromWire(bytes(found.life, "opening.life"), "opening.life"),
+    life: bootIdFromWire(bytes(found.life, "opening.life"), "opening.life"),
   };
 }
 
@@ -137,7 +137,7 @@ export function encodeAnswer(
     field: cut(answer.field),
     expected: cut(answer.expected),
     found: cut(answer.found),
-    life: lifeToWire(answer.life ?? UNKNOWN_LIFE),
+    life: bootIdToWire(answer.life ?? UNKNOWN_BOOT_ID),
   }).finish();
 }
 
@@ -153,7 +153,7 @@ export function decodeAnswer(message: Uint8Array): Answer {
     field: cut(text(found.field, "answer.field")),
     expected: cut(text(found.expected, "answer.expected")),
     found: cut(text(found.found, "answer.found")),
-    life: lifeFromWire(bytes(found.life, "answer.life"), "answer.life"),
+    life: bootIdFromWire(bytes(found.life, "answer.life"), "answer.life"),
   };
 }
 

@@ -7,7 +7,7 @@ import { malformed } from "../model/wire.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
 import { TaskGroup } from "../util/task-group.ts";
-import { isOtherLife, UNKNOWN_LIFE } from "./boot-id.ts";
+import { isOtherBootId, UNKNOWN_BOOT_ID } from "./boot-id.ts";
 import type { TransportCommon } from "./common.ts";
 import { answererDifference } from "./identity.ts";
 import {
@@ -138,7 +138,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
   /** Number of streams that broke since the last part came in, although the sender had answered. */
   #fruitless = 0;
   /** Life of the sender, since it has answered. */
-  #life = UNKNOWN_LIFE;
+  #life = UNKNOWN_BOOT_ID;
   #failure: SnapshotTransferError | null = null;
   /** The last word. It is said on every new stream until the sender has heard it. */
   #lastWord: SnapshotProgress | null = null;
@@ -211,7 +211,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
 
   /** Notes the present life of the sender. In another life it knows nothing of this snapshot. */
   outlived(life: string): void {
-    if (isOtherLife(this.#life, life)) this.close(new Error("the sender started anew"));
+    if (isOtherBootId(this.#life, life)) this.close(new Error("the sender started anew"));
   }
 
   /** Ends everything at once. */

@@ -11,7 +11,7 @@ import { FrameTooLargeError, RuntimeClosedError, SnapshotTransferError } from ".
 import { SeededIds } from "../util/ids.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
 import type { Opener } from "./acceptor.ts";
-import { isOtherLife, UNKNOWN_LIFE } from "./boot-id.ts";
+import { isOtherBootId, UNKNOWN_BOOT_ID } from "./boot-id.ts";
 import type { TransportCommon } from "./common.ts";
 import {
   decodeProgress,
@@ -119,7 +119,7 @@ export class SnapshotSender {
    */
   accept({ from, life }: Opener, want: SnapshotWant, stream: WireStream): WireHandler {
     const transfer = this.#transfers.get(Buffer.from(want.transferId).toString("hex"));
-    const { name, life: ownLife } = this.#common.identity;
+    const { name, life: ownBootId } = this.#common.identity;
     if (
       transfer === undefined ||
       transfer.nodeId !== from.nodeId ||
@@ -134,7 +134,7 @@ export class SnapshotSender {
     transfer.life = life;
     transfer.windowBytes = Math.min(want.windowBytes, this.#common.settings.snapshotWindowBytes);
     this.#disarm(transfer);
-    stream.write(encodeAnswer({ status: "done", name, life: ownLife }));
+    stream.write(encodeAnswer({ status: "done", name, life: ownBootId }));
     this.#takenThrough(transfer, want.have);
     transfer.cursor = want.have;
     this.#write(transfer);
@@ -156,7 +156,7 @@ export class SnapshotSender {
   /** Notes the present life of a node. Snapshots to another life of it are given up. */
   outlived(nodeId: string, life: string): void {
     const isOf = (transfer: Transfer): boolean =>
-      transfer.nodeId === nodeId && isOtherLife(transfer.life, life);
+      transfer.nodeId === nodeId && isOtherBootId(transfer.life, life);
     this.#failEach("the receiver started anew", isOf);
   }
 
@@ -186,7 +186,7 @@ export class SnapshotSender {
     const transfer: Transfer = {
       id,
       nodeId,
-      life: UNKNOWN_LIFE,
+      life: UNKNOWN_BOOT_ID,
       hash: createHash("sha256"),
       kept: [],
       keptFrom: 0,

@@ -17,7 +17,7 @@ export interface Scheduler {
    * still while a machine is suspended, and the wall clock does not. Undefined where time is
    * virtual: an hour of it must not cost thousands of looks.
    */
-  readonly clockLookMs?: number | undefined;
+  readonly clockCheckMs?: number | undefined;
   /** Monotonic time in ms, with fractions. Only differences mean something. */
   now(): number;
   /** Wall clock in ms since 1970. It may jump. */
@@ -50,7 +50,7 @@ interface SystemTimer {
 }
 
 class SystemScheduler implements Scheduler {
-  readonly clockLookMs: number = 1000;
+  readonly clockCheckMs: number = 1000;
 
   now(): number {
     return monotonicMs();

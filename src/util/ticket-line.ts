@@ -1,5 +1,5 @@
 /**
- * TicketLine stores entries under consecutive numbers, for entries that are taken out nearly in
+ * TicketQueue stores entries under consecutive numbers, for entries that are taken out nearly in
  * that order. It is a list with a window. A map would hash, and would grow tables for entries that
  * are long gone.
  *
@@ -14,7 +14,7 @@
 const DROPPED_MIN = 256;
 
 /** Entries by ticket number. */
-export class TicketLine<T> {
+export class TicketQueue<T> {
   /** Entries from ticket `#first` on; null for a taken one. */
   #entries: (T | null)[] = [];
   /** Ticket of the first element of the list. */

@@ -12,15 +12,15 @@ import type { StepReports } from "../model/step-messages.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { AppliedEffects } from "./cache/applied-effects.ts";
-import { ResidentRuns, RunSlots } from "./cache/cached-runs.ts";
+import { CachedRuns, RunSlots } from "./cache/cached-runs.ts";
 import type { EngineListener, EngineOptions, EngineSettings } from "./cache/engine-options.ts";
 import { isParked } from "./cache/eviction.ts";
-import { type Asked, askRun, RunInsight } from "./cache/run-status.ts";
-import { Driver } from "./dispatch/dispatcher.ts";
+import { type Asked, askRun, RunStatusReader } from "./cache/run-status.ts";
+import { Dispatcher } from "./dispatch/dispatcher.ts";
 import type { RunSlot } from "./dispatch/run-slot.ts";
-import type { StepSurroundings } from "./dispatch/step-link.ts";
+import type { StepDependencies } from "./dispatch/step-link.ts";
 import { StepTurn } from "./dispatch/step-turn.ts";
-import type { PlaceSettings } from "./dispatch/workers.ts";
+import type { WorkerSettings } from "./dispatch/workers.ts";
 import {
   type ExecutorHost,
   RunExecutor,
@@ -45,15 +45,15 @@ export class WorkflowEngine implements ExecutorHost {
   readonly assigned: AssignedSteps | null;
   readonly settings: EngineSettings;
   /** How runs stand on this node. */
-  readonly insight: RunInsight;
+  readonly runStatus: RunStatusReader;
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   readonly #userLogger: Logger;
   readonly #listener: EngineListener;
   readonly #guard: RunGuard;
   readonly #turns: TurnQueue;
-  readonly #driver: Driver;
-  readonly #residents: ResidentRuns;
+  readonly #dispatcher: Dispatcher;
+  readonly #residents: CachedRuns;
   readonly #slots: RunSlots;
   readonly #effects: AppliedEffects;
   readonly #stopWatching: () => void;
@@ -82,7 +82,7 @@ export class WorkflowEngine implements ExecutorHost {
     const { nodeId, steps = null } = options;
     const { stepConcurrency = Infinity, labels = [], placeSteps = "any" } = settings;
     const self = { nodeId, stepConcurrency, labels, placeSteps };
-    this.#driver = new Driver({
+    this.#dispatcher = new Dispatcher({
       ...options,
       self,
       steps,
@@ -100,16 +100,16 @@ export class WorkflowEngine implements ExecutorHost {
         this.#stepTurn(slot, work);
       },
     });
-    this.#residents = new ResidentRuns({
+    this.#residents = new CachedRuns({
       ...options,
       host: this,
-      driver: this.#driver,
+      dispatcher: this.#dispatcher,
       isActive: (slot) => this.#slots.get(slot.run) === slot,
       evicted: (slot) => {
         this.#slots.maybeSleep(slot);
       },
     });
-    this.insight = new RunInsight({
+    this.runStatus = new RunStatusReader({
       registry: options.registry,
       slots: this.#slots,
       residents: this.#residents,
@@ -119,7 +119,7 @@ export class WorkflowEngine implements ExecutorHost {
     this.#effects = new AppliedEffects({
       assigned: this.assigned,
       slots: this.#slots,
-      driver: this.#driver,
+      dispatcher: this.#dispatcher,
       residents: this.#residents,
       listener: options.listener,
       logger,
@@ -160,7 +160,7 @@ export class WorkflowEngine implements ExecutorHost {
 
   /** Whether functions of steps are under way here, or outcomes of theirs on their way to the log. */
   get isAtWork(): boolean {
-    return this.#driver.isAtWork;
+    return this.#dispatcher.isAtWork;
   }
 
   // ---- those who ask
@@ -190,8 +190,8 @@ export class WorkflowEngine implements ExecutorHost {
   awaitsStep(run: ActiveRun, key: string): boolean {
     // A node that stops has dropped its tasks, and the next leader may still wait for the step.
     if (this.#stopped) return true;
-    const drive = this.#slots.get(run)?.drives.get(key);
-    return drive === undefined ? run.pending(key) !== undefined : drive.hasEnded !== true;
+    const task = this.#slots.get(run)?.tasks.get(key);
+    return task === undefined ? run.pending(key) !== undefined : task.hasEnded !== true;
   }
 
   /** A definition was registered: its runs go on. */
@@ -211,37 +211,37 @@ export class WorkflowEngine implements ExecutorHost {
 
   /** The node of a replica is gone, or silent for too long. */
   nodeLost(replicaId: number): void {
-    this.#driver.places.lost(replicaId);
+    this.#dispatcher.places.lost(replicaId);
   }
 
   /** Takes what a node says of the steps that it was given. */
   reported(reports: StepReports): void {
-    this.#driver.places.reported(reports);
+    this.#dispatcher.places.reported(reports);
   }
 
   /** This node leads in `term`, and all before its first entry is applied. */
   leads(term: number): void {
     if (this.#stopped) return;
-    this.#driver.begin(term);
+    this.#dispatcher.begin(term);
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       slot.freshFrom = null;
       slot.oldThrough = slot.run.lastSeq;
       if (executor === null) continue;
-      executor.lead.driveFrom = slot.run.lastSeq;
+      executor.lead.dispatchFrom = slot.run.lastSeq;
       executor.lead.freshFrom = slot.run.lastSeq + 1;
       this.#stepTurn(slot, () => {
-        this.#driver.maybeGoLive(slot, executor);
+        this.#dispatcher.maybeGoLive(slot, executor);
       });
     }
   }
 
   /** This node leads no more. */
   leadsNoMore(): void {
-    this.#driver.end(this.#slots.values());
+    this.#dispatcher.end(this.#slots.values());
     for (const { executor } of this.#slots.values()) {
       if (executor === null) continue;
-      executor.lead.driveFrom = null;
+      executor.lead.dispatchFrom = null;
       executor.lead.isLive = false;
     }
   }
@@ -254,14 +254,14 @@ export class WorkflowEngine implements ExecutorHost {
       if (waits === 0) onDrained();
     };
     this.assigned?.drain(drained);
-    this.#driver.drain(this.#slots.values(), drained);
+    this.#dispatcher.drain(this.#slots.values(), drained);
   }
 
   /** Starts steps again after a drain. */
   goOn(): void {
     if (this.#stopped) return;
     this.assigned?.goOn();
-    this.#driver.goOn();
+    this.#dispatcher.goOn();
   }
 
   /** Stops: no turn begins, steps in flight are aborted with `reason`. Idempotent. */
@@ -271,7 +271,7 @@ export class WorkflowEngine implements ExecutorHost {
       this.#turns.stop();
       for (const timer of this.#delays) this.#scheduler.clearTimeout(timer);
       this.#delays.clear();
-      this.#driver.abort(this.#slots.values(), reason);
+      this.#dispatcher.abort(this.#slots.values(), reason);
       this.#stopWatching();
       await this.assigned?.stop(reason);
     }
@@ -290,8 +290,8 @@ export class WorkflowEngine implements ExecutorHost {
     // The functions of steps may take their time.
     this.#guard.turnEnded();
     this.#residents.active(slot);
-    this.#driver.calledKeys.length = 0;
-    this.#driver.turned(slot, executor, work);
+    this.#dispatcher.calledKeys.length = 0;
+    this.#dispatcher.turned(slot, executor, work);
     slot.goOnFromPause();
     this.assigned?.turned(slot, work);
     this.#residents.maybeReplay(slot, executor);
@@ -352,7 +352,7 @@ export class WorkflowEngine implements ExecutorHost {
 
   #assignedSteps(
     options: EngineOptions,
-    { self, steps }: { readonly self: PlaceSettings; readonly steps: StepSurroundings },
+    { self, steps }: { readonly self: WorkerSettings; readonly steps: StepDependencies },
   ): AssignedSteps {
     return new AssignedSteps({
       ...options,
@@ -374,12 +374,12 @@ export class WorkflowEngine implements ExecutorHost {
       inTurn: (slot, work) => {
         this.#stepTurn(slot, work);
       },
-      called: (key) => this.#driver.calledKeys.push(key),
+      called: (key) => this.#dispatcher.calledKeys.push(key),
     });
   }
 
   #stepTurn(slot: RunSlot, work: () => void): void {
-    const options = { driver: this.#driver, guard: this.#guard, work };
+    const options = { dispatcher: this.#dispatcher, guard: this.#guard, work };
     this.#turns.enqueue(new StepTurn(slot, options));
   }
 
@@ -393,7 +393,7 @@ export class WorkflowEngine implements ExecutorHost {
     if (!(current instanceof RunExecutor || current instanceof StepTurn)) return false;
     const message = "a rejection was unhandled at the end of a turn";
     // Behind the turn of a function come those of its steps that are called then.
-    const keys = this.#turns.isInTurn ? [] : [...this.#driver.calledKeys];
+    const keys = this.#turns.isInTurn ? [] : [...this.#dispatcher.calledKeys];
     const warning = { message, error: reason };
     this.warned(current, keys.length === 0 ? warning : { ...warning, keys });
     return true;

@@ -29,14 +29,14 @@ import type { Forwarded, LeaderLink } from "./calls/leader-link.ts";
 import { MissedEnds } from "./calls/missed-ends.ts";
 import { RunReader } from "./calls/run-reader.ts";
 import { RunWatchers } from "./calls/run-waits.ts";
-import { Chores } from "./dispatch/background-jobs.ts";
+import { BackgroundJobs } from "./dispatch/background-jobs.ts";
 import type { ActiveRunSource } from "./dispatch/dispatcher.ts";
 import { type ProposalOwner, Proposals } from "./dispatch/proposals.ts";
 import {
   linkWithItself,
+  type StepDependencies,
   type StepDoor,
   type StepLink,
-  type StepSurroundings,
 } from "./dispatch/step-link.ts";
 import { type EngineSettings, WorkflowEngine } from "./engine.ts";
 import { GroupTimes } from "./execution/group-times.ts";
@@ -120,7 +120,7 @@ export class WorkflowGroup {
   readonly #engine: WorkflowEngine;
   readonly #host: StateHost;
   readonly #proposals: Proposals;
-  readonly #chores: Chores;
+  readonly #backgroundJobs: BackgroundJobs;
   readonly #scheduler: Scheduler;
   readonly #log: ReplicatedLog;
   #opened: Promise<void> = Promise.resolve();
@@ -133,7 +133,7 @@ export class WorkflowGroup {
     engine: WorkflowEngine;
     host: StateHost;
     proposals: Proposals;
-    chores: Chores;
+    backgroundJobs: BackgroundJobs;
     scheduler: Scheduler;
     log: ReplicatedLog;
   }) {
@@ -144,9 +144,9 @@ export class WorkflowGroup {
     this.#engine = parts.engine;
     this.#host = parts.host;
     this.#proposals = parts.proposals;
-    this.#chores = parts.chores;
-    this.watchers.add(this.#chores.starts);
-    this.watchers.add(this.#chores.schedules);
+    this.#backgroundJobs = parts.backgroundJobs;
+    this.watchers.add(this.#backgroundJobs.starts);
+    this.watchers.add(this.#backgroundJobs.schedules);
     this.#scheduler = parts.scheduler;
     this.#log = parts.log;
   }
@@ -165,7 +165,7 @@ export class WorkflowGroup {
     const proposals = makeProposals(options, { machine, times });
     const watchers = new RunWatchers();
     const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, reader);
-    const heard = { ...listener, runEnded, ...heardInside(() => ({ chores, calls })) };
+    const heard = { ...listener, runEnded, ...heardInside(() => ({ backgroundJobs, calls })) };
     const told: EngineListener & Pick<GroupListener, "eventsMissed"> = watchers.before(heard);
     const engine: WorkflowEngine = new WorkflowEngine({
       ...options,
@@ -178,7 +178,7 @@ export class WorkflowGroup {
       streams: () => calls.streams,
       knowsWorkflow: (...wanted) => isRegistered(options, host.machine, wanted),
       listener: told,
-      steps: stepSurroundings(options, { host: () => host, door: () => group.steps }),
+      steps: stepDependencies(options, { host: () => host, door: () => group.steps }),
     });
     const host: StateHost = new StateHost({
       ...options,
@@ -186,7 +186,7 @@ export class WorkflowGroup {
       overlay,
       proposals,
       scheduler: options.housekeeping,
-      listener: stateListener(engine, () => ({ missed, calls, chores })),
+      listener: stateListener(engine, () => ({ missed, calls, backgroundJobs })),
       leaderKnown: (known) => {
         engine.assigned?.ledBy(known);
         listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
@@ -195,7 +195,7 @@ export class WorkflowGroup {
     const reader: RunReader = new RunReader({
       group: log.group,
       host,
-      insight: engine.insight,
+      runStatus: engine.runStatus,
       leaderNodeId: () => nodeIdOf(host.leaderReplicaId),
     });
     const missed: MissedEnds = new MissedEnds({ host, reader, listener: told });
@@ -211,19 +211,19 @@ export class WorkflowGroup {
       link: options.link ?? null,
     });
     watchers.add(calls);
-    const chores: Chores = new Chores({
+    const backgroundJobs: BackgroundJobs = new BackgroundJobs({
       ...options,
       state: overlay,
       machine: () => host.machine,
       proposals,
       machineTimeNow: () => log.machineTimeNow(),
-      term: () => host.drivingTerm,
+      term: () => host.dispatchTerm,
       onError: options.onFatal,
     });
     const seen = { calls, watchers, reader, times };
-    const parts = { ...seen, engine, host, proposals, chores, scheduler, log };
+    const parts = { ...seen, engine, host, proposals, backgroundJobs, scheduler, log };
     const group: WorkflowGroup = new WorkflowGroup(parts);
-    group.#opened = host.open().then(() => chores.start());
+    group.#opened = host.open().then(() => backgroundJobs.start());
     return group;
   }
 
@@ -277,12 +277,12 @@ export class WorkflowGroup {
   /** What the active runs wait for, as far as they are in memory: at most `max` of them. */
   waitingRuns(max: number): WaitingRun[] {
     const runs = [...this.#host.machine.activeRuns()].slice(0, max);
-    const { insight } = this.#engine;
+    const { runStatus } = this.#engine;
     return runs.map((run) => ({
       workflowId: run.workflowId,
-      waitingFor: insight.waitingFor(run),
-      standstill: insight.standstill(run),
-      keys: insight.pendingKeys(run),
+      waitingFor: runStatus.waitingFor(run),
+      standstill: runStatus.standstill(run),
+      keys: runStatus.pendingKeys(run),
     }));
   }
 
@@ -293,7 +293,7 @@ export class WorkflowGroup {
 
   /** Whether this node leads the group and has applied everything before its term. */
   get leads(): boolean {
-    return this.#host.drivingTerm !== null;
+    return this.#host.dispatchTerm !== null;
   }
 
   /** The replica that leads, as far as this node knows; 0 when it knows none. */
@@ -324,12 +324,12 @@ export class WorkflowGroup {
   /** All members know commands up to this level: no other ones are proposed. */
   knownToAll(commandLevel: number): void {
     this.#proposals.knownToAll(commandLevel);
-    this.#chores.schedules.check();
+    this.#backgroundJobs.schedules.check();
   }
 
   /** Proposes a change of the members; null when this node does not lead, or not for long enough. */
   proposeMember(command: MemberChange): Promise<MemberResult | null> {
-    const { drivingTerm: term } = this.#host;
+    const { dispatchTerm: term } = this.#host;
     if (term === null) return Promise.resolve(null);
     return new Promise((resolve) => {
       const owner: ProposalOwner = {
@@ -356,7 +356,7 @@ export class WorkflowGroup {
   /** A definition was added to the registry: its runs go on. */
   definitionAdded({ name, version }: Pick<AnyWorkflow, "name" | "version">): void {
     this.#engine.definitionAdded(name, version);
-    this.#chores.starts.definitionAdded();
+    this.#backgroundJobs.starts.definitionAdded();
   }
 
   /** Starts no step any more; resolves when those in flight are done and applied, at the latest after `drainMs`. */
@@ -379,7 +379,7 @@ export class WorkflowGroup {
   /** Stops everything: calls reject and steps in flight are aborted with `reason`. Idempotent. */
   async stop(reason: Error): Promise<void> {
     this.calls.close(reason);
-    const stopping = [this.#engine.stop(reason), this.#chores.close(), this.#host.close()];
+    const stopping = [this.#engine.stop(reason), this.#backgroundJobs.close(), this.#host.close()];
     this.#proposals.close();
     await Promise.all(stopping);
   }
@@ -393,21 +393,21 @@ function stateListener(
   others: () => {
     readonly missed: MissedEnds;
     readonly calls: GroupCalls;
-    readonly chores: Chores;
+    readonly backgroundJobs: BackgroundJobs;
   },
 ): StateListener {
   return {
     applied: (effects) => {
       engine.applied(effects);
-      others().chores.starts.look();
+      others().backgroundJobs.starts.look();
     },
     leads: (term) => {
       engine.leads(term);
-      others().chores.leads(term);
+      others().backgroundJobs.leads(term);
     },
     leadsNoMore: () => {
       engine.leadsNoMore();
-      others().chores.starts.end();
+      others().backgroundJobs.starts.end();
     },
     stateReplaced: () => {
       others().missed.replaced(engine.clear());
@@ -449,10 +449,10 @@ function activeRunsOf(host: () => StateHost): ActiveRunSource {
 }
 
 /** What steps on other nodes need; undefined when there are none. */
-function stepSurroundings(
+function stepDependencies(
   { stepLink, ids }: WorkflowGroupOptions,
   { host, door }: { readonly host: () => StateHost; readonly door: () => StepDoor },
-): StepSurroundings | undefined {
+): StepDependencies | undefined {
   if (stepLink === null || stepLink === undefined) return undefined;
   const isItself = (replicaId: number): boolean =>
     host().term !== null && host().leaderReplicaId === replicaId;
@@ -489,14 +489,17 @@ type HeardInside = Pick<EngineListener, "outboxGrew" | "queueChanged" | "streams
 
 /** Tells the parts of a group that do. */
 function heardInside(
-  parts: () => { readonly chores: Chores; readonly calls: Pick<GroupCalls, "streams"> },
+  parts: () => {
+    readonly backgroundJobs: BackgroundJobs;
+    readonly calls: Pick<GroupCalls, "streams">;
+  },
 ): HeardInside {
   return {
     outboxGrew: () => {
-      parts().chores.lookAtOutbox();
+      parts().backgroundJobs.checkOutbox();
     },
     queueChanged: (name) => {
-      parts().chores.starts.queueChanged(name);
+      parts().backgroundJobs.starts.queueChanged(name);
     },
     streamsGrew: (run, names) => {
       parts().calls.streams.grew(run, names);

@@ -68,9 +68,9 @@ test("a leader that loses a connection doubts what it was told before", () => {
   const scheduler = new VirtualScheduler();
   const failover = new Failover({ scheduler, tickMs: 15, nodeIdOf: () => "n1" });
   let doubts = 0;
-  const doubtContact = (): void => {
+  const doubtLease = (): void => {
     doubts += 1;
   };
-  failover.peerDown("n2", { steer: () => null, doubtContact });
+  failover.peerDown("n2", { steer: () => null, doubtLease });
   expect(doubts).toBe(1);
 });

@@ -1,7 +1,7 @@
 // Goal: nodes that find each other while they start found one cluster, whatever each of them sees first. Method: whole nodes on
 // virtual time; each hears of the others one after the other, in an order and at moments that the seed says.
 import { afterEach, expect, test } from "vitest";
-import { WORD_MS, Word } from "../../src/cluster/bootstrap.ts";
+import { BootstrapVote, VOTE_MS } from "../../src/cluster/bootstrap.ts";
 import { KnownCandidates } from "../../src/cluster/discovery/discoveries.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -86,10 +86,10 @@ slowTest("two of three found nothing, and a late one completes them", async () =
 
 test("a word is one founder's until it is given back or has been silent for long", async () => {
   const scheduler = new VirtualScheduler();
-  const word = new Word("n2", scheduler);
+  const word = new BootstrapVote("n2", scheduler);
   expect([word.giveTo("n3"), word.giveTo("n1"), word.spend()]).toEqual([true, false, false]);
   word.giveBack("n3");
   expect([word.giveTo("n2"), word.giveTo("n3"), word.giveTo("n1")]).toEqual([true, false, true]);
-  await scheduler.run({ untilMs: scheduler.now() + WORD_MS });
+  await scheduler.run({ untilMs: scheduler.now() + VOTE_MS });
   expect([word.spend(), word.giveTo("n1")]).toEqual([true, false]);
 });

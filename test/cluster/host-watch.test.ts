@@ -16,11 +16,11 @@ import { slowTest, some } from "../support/suite.ts";
 const IDS = [1, 2, 3];
 const TIMEOUT_MS = 2000;
 /** A watch looks so often. */
-const LOOK_MS = 250;
+const CHECK_INTERVAL_MS = 250;
 /** A silence is noticed and told to the others. */
-const TOLD_MS = TIMEOUT_MS + 2 * LOOK_MS;
+const TOLD_MS = TIMEOUT_MS + 2 * CHECK_INTERVAL_MS;
 /** Leadership is elsewhere. */
-const SOON_MS = TIMEOUT_MS + 4 * LOOK_MS;
+const SOON_MS = TIMEOUT_MS + 4 * CHECK_INTERVAL_MS;
 
 /** A host that says nothing when the test wants so, and its watch. */
 interface Host {
@@ -58,7 +58,7 @@ class Watched {
     const random = new SeededRandom(seed);
     for (const id of IDS) {
       // They look at different moments.
-      await watched.advance(random.next() * LOOK_MS);
+      await watched.advance(random.next() * CHECK_INTERVAL_MS);
       watched.#watch(id, options(id, watched.cluster.scheduler));
     }
     await watched.advance(200);
@@ -163,8 +163,8 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect(more).toEqual([]);
     const [successor] = others.filter((id) => at.leads(id));
     expect(line).toMatchObject({ level: "warn", fields: { successor } });
-    expect(line?.fields["silentForMs"]).toBeGreaterThan(TIMEOUT_MS + 2 * LOOK_MS);
-    expect(line?.fields["silentForMs"]).toBeLessThanOrEqual(TIMEOUT_MS + 3 * LOOK_MS);
+    expect(line?.fields["silentForMs"]).toBeGreaterThan(TIMEOUT_MS + 2 * CHECK_INTERVAL_MS);
+    expect(line?.fields["silentForMs"]).toBeLessThanOrEqual(TIMEOUT_MS + 3 * CHECK_INTERVAL_MS);
     await at.cluster.propose(10);
     await at.cluster.settle();
     // Nobody else has to say anything, and nobody gives leadership back.
@@ -183,7 +183,9 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     // A follower's silence is known and changes nothing.
     expect(at.leads(leader)).toBe(true);
     at.host(one).alive();
-    expect(await at.until(() => at.known(leader)[one] === false)).toBeLessThan(2 * LOOK_MS);
+    expect(await at.until(() => at.known(leader)[one] === false)).toBeLessThan(
+      2 * CHECK_INTERVAL_MS,
+    );
     expect(IDS.flatMap((id) => at.host(id).lines)).toEqual([]);
   });
 
@@ -218,7 +220,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
       { level: "warn", message: expect.stringContaining("leadership stays") },
     ]);
     at.host(other).alive();
-    expect(await at.until(() => at.leads(other))).toBeLessThan(3 * LOOK_MS);
+    expect(await at.until(() => at.leads(other))).toBeLessThan(3 * CHECK_INTERVAL_MS);
     await at.advance(5000);
     expect(at.leads(other)).toBe(true);
     expect(at.host(leader).handedOverAt).toHaveLength(1);
@@ -231,7 +233,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     for (const id of IDS) at.host(id).silent();
     await at.advance(SOON_MS + 5000);
     at.host(leader).alive();
-    await at.advance(2 * LOOK_MS);
+    await at.advance(2 * CHECK_INTERVAL_MS);
     expect(at.host(leader).lines).toHaveLength(1);
     at.host(leader).silent();
     await at.advance(SOON_MS + 5000);
@@ -256,7 +258,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     });
     await at.until(() => at.leads(one));
     // The first look may be before the other one has answered a heartbeat of the new leader.
-    expect(await at.until(() => at.leads(other))).toBeLessThan(3 * LOOK_MS);
+    expect(await at.until(() => at.leads(other))).toBeLessThan(3 * CHECK_INTERVAL_MS);
   });
 
   slowTest(
@@ -377,7 +379,7 @@ describe("the watch", () => {
     await at.advance(60_000);
     for (const id of IDS) paused.get(id)?.goOn();
     // The watch was faster than the host.
-    await at.advance(LOOK_MS / 2);
+    await at.advance(CHECK_INTERVAL_MS / 2);
     for (const id of IDS) at.host(id).alive();
     await at.advance(5000);
     expect(at.status(leader)).toMatchObject({ term: before, role: "leader" });
@@ -387,7 +389,7 @@ describe("the watch", () => {
     at.host(leader).silent();
     await at.advance(60_000);
     paused.get(leader)?.goOn();
-    expect(await at.until(() => !at.leads(leader))).toBeLessThan(2 * LOOK_MS);
+    expect(await at.until(() => !at.leads(leader))).toBeLessThan(2 * CHECK_INTERVAL_MS);
   });
 
   test("sees a silence also when its own thread is always late", async () => {
@@ -403,7 +405,9 @@ describe("the watch", () => {
     }));
     const [leader] = await at.roles();
     at.host(leader).silent();
-    expect(await at.until(() => !at.leads(leader))).toBeLessThan(TIMEOUT_MS + 9 * LOOK_MS);
+    expect(await at.until(() => !at.leads(leader))).toBeLessThan(
+      TIMEOUT_MS + 9 * CHECK_INTERVAL_MS,
+    );
   });
 
   test("tells a core of a silence that began before it was opened", async () => {
@@ -423,10 +427,12 @@ describe("the watch", () => {
       logger: silentLogger,
     });
     watch.start();
-    await at.advance(2 * LOOK_MS);
+    await at.advance(2 * CHECK_INTERVAL_MS);
     expect(at.known(leader)[one]).toBe(false);
     isOpen = true;
-    expect(await at.until(() => at.known(leader)[one] === true)).toBeLessThan(2 * LOOK_MS);
+    expect(await at.until(() => at.known(leader)[one] === true)).toBeLessThan(
+      2 * CHECK_INTERVAL_MS,
+    );
     watch.stop();
   });
 

@@ -9,7 +9,7 @@ import { SeededRandom } from "../../src/util/random.ts";
 import { ProposedCall } from "../../src/workflow/calls/proposed-call.ts";
 import { RunSlot } from "../../src/workflow/dispatch/run-slot.ts";
 import { StepRun } from "../../src/workflow/dispatch/step-run.ts";
-import { StepDrive } from "../../src/workflow/dispatch/step-task.ts";
+import { StepTask } from "../../src/workflow/dispatch/step-task.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
 import { TestCluster } from "../support/cluster.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
@@ -33,7 +33,7 @@ const KINDS = {
   ProposedCall,
   RunExecutor,
   RunSlot,
-  StepDrive,
+  StepTask,
   StepRun,
 };
 

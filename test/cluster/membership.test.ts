@@ -12,7 +12,7 @@ import { silentLogger } from "../../src/util/logger.ts";
 import { LEADER, leaderStatus, progressOf } from "./leader-status.ts";
 
 /** A look comes at least so often. */
-const LOOK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 
 /** What a look led to. */
 type Asked = ConfChange["changes"] | { readonly successor: number };
@@ -89,7 +89,7 @@ async function askedIn(situation: Situation): Promise<readonly Asked[]> {
     logger: silentLogger,
   });
   membership.start();
-  const untilMs = situation.load === undefined ? LOOK_MS : 3000;
+  const untilMs = situation.load === undefined ? CHECK_INTERVAL_MS : 3000;
   await scheduler.run({ untilMs, until: () => asked.length > 0 });
   membership.stop();
   return asked;

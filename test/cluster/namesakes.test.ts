@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { MemberGroup } from "../../src/cluster/membership.ts";
 import type { JoinAnswer } from "../../src/cluster/messages.ts";
-import { Namesakes, takeJoin } from "../../src/cluster/request-handlers.ts";
+import { DuplicateIdCheck, takeJoin } from "../../src/cluster/request-handlers.ts";
 import type { Member } from "../../src/model/members.ts";
 
 const CEDAR: Member = {
@@ -16,7 +16,7 @@ const CEDAR: Member = {
 
 let now: number;
 let isAlive: boolean;
-let namesakes: Namesakes;
+let duplicateIdCheck: DuplicateIdCheck;
 
 const group: MemberGroup = {
   leads: true,
@@ -27,7 +27,10 @@ const group: MemberGroup = {
 beforeEach(() => {
   now = 0;
   isAlive = true;
-  namesakes = new Namesakes({ scheduler: { now: () => now }, isAlive: () => isAlive });
+  duplicateIdCheck = new DuplicateIdCheck({
+    scheduler: { now: () => now },
+    isAlive: () => isAlive,
+  });
 });
 
 function join(incarnation: number): Promise<JoinAnswer> {
@@ -39,7 +42,7 @@ function join(incarnation: number): Promise<JoinAnswer> {
     clusterId: "shop",
     leaderAddress: "",
     known: () => [],
-    namesakes,
+    duplicateIdCheck,
   });
 }
 

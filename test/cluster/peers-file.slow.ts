@@ -5,7 +5,7 @@ import {
   AddressBook,
   SAID_AHEAD_MAX_MS,
   SAID_AT_MAX,
-  STRANGERS_MAX,
+  UNKNOWN_NODES_MAX,
 } from "../../src/cluster/gossip.ts";
 import {
   decodeHelloAnswer,
@@ -285,11 +285,11 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   test("any number of strangers is forgotten again, and no member is", async () => {
     const at = await open(seed);
     let known: readonly string[] = [];
-    for (let number = 1; number <= 3 * STRANGERS_MAX; number += 1) {
+    for (let number = 1; number <= 3 * UNKNOWN_NODES_MAX; number += 1) {
       known = await says(at, { nodeId: `stranger-${number}`, address: `far-${number}:1` });
     }
-    expect(known.filter((id) => id.startsWith("stranger"))).toHaveLength(STRANGERS_MAX);
-    expect(known).toContain(`stranger-${3 * STRANGERS_MAX}`);
+    expect(known.filter((id) => id.startsWith("stranger"))).toHaveLength(UNKNOWN_NODES_MAX);
+    expect(known).toContain(`stranger-${3 * UNKNOWN_NODES_MAX}`);
     expect(known).toEqual(expect.arrayContaining(["n1", "n2", "n3"].slice(1)));
     await at.advance(3000);
     await allLed(at);
@@ -350,15 +350,15 @@ describe("the address book", () => {
     const hear = (number: number): void => {
       book.heard({ nodeId: `s${number}`, address: `s${number}:1`, saidAt: 1 });
     };
-    for (let number = 1; number <= STRANGERS_MAX; number += 1) hear(number);
+    for (let number = 1; number <= UNKNOWN_NODES_MAX; number += 1) hear(number);
     hear(1);
-    hear(STRANGERS_MAX + 1);
+    hear(UNKNOWN_NODES_MAX + 1);
     expect(book.addressOf("s1")).toBe("s1:1");
     expect(book.addressOf("s2")).toBeUndefined();
     book.members([place("s3", "s3:1")]);
     for (let number = 100; number < 300; number += 1) hear(number);
     expect(book.saidAddressOf("s3")).toBe("s3:1");
-    expect(book.all()).toHaveLength(STRANGERS_MAX + 1);
+    expect(book.all()).toHaveLength(UNKNOWN_NODES_MAX + 1);
   });
 });
 

@@ -39,7 +39,7 @@ async function openWalk(seed: number): Promise<{ at: TestCluster; outside: Outsi
 }
 
 /** Starts runs and sends them signals until they have ended. */
-function drive(at: TestCluster, seed: number): { ids: string[]; ends: Promise<unknown[]> } {
+function task(at: TestCluster, seed: number): { ids: string[]; ends: Promise<unknown[]> } {
   const ids = [1, 2, 3, 4].map((run) => `w${seed}-${run}`);
   const started = ids.map((workflowId, run) => {
     const input = { seed: seed * 10 + run, length: 12 };
@@ -77,7 +77,7 @@ describe("a leader that dies at any moment", () => {
       const { at, outside } = await openWalk(seed);
       const dice = new SeededRandom(seed);
       await at.waitForLeader();
-      const { ids, ends } = drive(at, seed);
+      const { ids, ends } = task(at, seed);
       await at.wait(ends);
       for (let kill = 0; kill < 3; kill += 1) {
         await at.advance(dice.next() * 120);
@@ -108,7 +108,7 @@ describe("a leader that is cut off", () => {
       const { at, outside } = await openWalk(seed);
       const dice = new SeededRandom(seed);
       const old = await at.waitForLeader();
-      const { ids, ends } = drive(at, seed);
+      const { ids, ends } = task(at, seed);
       await at.wait(ends);
       await at.advance(dice.next() * 60);
       at.network.isolate(old);

@@ -19,7 +19,7 @@ const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const OTHERS: StepOptions = { runOn: "others" };
 
 /** Eight steps that have been under way for a second, four on each of the nodes that do not lead. */
-async function lasting(ms: number, options: StepOptions = OTHERS): Promise<StepsWorld> {
+async function longRunning(ms: number, options: StepOptions = OTHERS): Promise<StepsWorld> {
   const steps = await StepsWorld.open();
   world = steps;
   await steps.start({ count: 8, ms, options });
@@ -46,7 +46,7 @@ describe("steps older than a second", () => {
     { name: "at least once", options: OTHERS },
     { name: "at most once", options: { ...OTHERS, semantics: "atMostOnce" } },
   ])("go on when their leader dies, on the next leader too: $name", async ({ options }) => {
-    const steps = await lasting(5000, options);
+    const steps = await longRunning(5000, options);
     const { others } = steps;
     steps.cluster.kill(steps.leader);
     const done = await endOf(steps);
@@ -57,7 +57,7 @@ describe("steps older than a second", () => {
   });
 
   test("that end while nobody leads have their outcome taken by the next leader", async () => {
-    const steps = await lasting(1010);
+    const steps = await longRunning(1010);
     steps.cluster.kill(steps.leader);
     expect((await endOf(steps)).map(({ attempt }) => attempt)).toEqual(times(8, 1));
     expect(steps.calls).toHaveLength(8);
@@ -120,7 +120,7 @@ describe("steps older than a second", () => {
 
   test("that fail under the next leader are tried again, as often as they may be", async () => {
     const retry = { maximumAttempts: 2, initialInterval: 10 };
-    const steps = await lasting(2000, { ...OTHERS, retry });
+    const steps = await longRunning(2000, { ...OTHERS, retry });
     steps.work = ({ attempt }) => {
       if (attempt === 1) throw new Error("the first one fails");
     };
@@ -164,7 +164,7 @@ describe("steps older than a second that the leader runs itself", () => {
     { name: "at most once", options: { ...OWN, semantics: "atMostOnce" } },
     { name: "with heartbeats", options: { ...OWN, heartbeatTimeout: 20_000 } },
   ])("go on when another node leads, whoever that is: $name", async ({ options }) => {
-    const steps = await lasting(6000, options);
+    const steps = await longRunning(6000, options);
     const { cluster, leader: first, others } = steps;
     for (const next of [...others, first]) {
       await cluster.leadBy(next);
@@ -177,7 +177,7 @@ describe("steps older than a second that the leader runs itself", () => {
   });
 
   test("go on when their node is stopped until another one leads", async () => {
-    const steps = await lasting(4000, OWN);
+    const steps = await longRunning(4000, OWN);
     const { cluster, leader: first } = steps;
     cluster.pause(first);
     await cluster.advance(1000);
@@ -189,7 +189,7 @@ describe("steps older than a second that the leader runs itself", () => {
   });
 
   test("go on when their node was cut off until another one leads", async () => {
-    const steps = await lasting(4000, OWN);
+    const steps = await longRunning(4000, OWN);
     const { cluster, leader: first } = steps;
     cluster.network.isolate(first);
     await cluster.advance(1000);
@@ -202,7 +202,7 @@ describe("steps older than a second that the leader runs itself", () => {
   });
 
   test("run again when their node is cut off for long, and are aborted there when it gives up leading", async () => {
-    const steps = await lasting(60_000, OWN);
+    const steps = await longRunning(60_000, OWN);
     const { cluster, leader: first } = steps;
     const from = cluster.scheduler.now();
     cluster.network.isolate(first);
@@ -216,7 +216,7 @@ describe("steps older than a second that the leader runs itself", () => {
   });
 
   test("run again when their node dies, soon", async () => {
-    const steps = await lasting(3000, OWN);
+    const steps = await longRunning(3000, OWN);
     const { cluster } = steps;
     const from = cluster.scheduler.now();
     cluster.kill(steps.leader);
@@ -226,7 +226,7 @@ describe("steps older than a second that the leader runs itself", () => {
   });
 
   test("are given back when their node closes, and run again", async () => {
-    const steps = await lasting(3000, OWN);
+    const steps = await longRunning(3000, OWN);
     const { cluster, leader: first } = steps;
     await cluster.stop(first);
     expect(steps.aborted).toEqual(times(8, `${first}: ERR_RUNTIME_CLOSED`));
@@ -236,7 +236,7 @@ describe("steps older than a second that the leader runs itself", () => {
 
   test("that fail under the next leader are tried again there", async () => {
     const retry = { maximumAttempts: 2, initialInterval: 10 };
-    const steps = await lasting(2000, { ...OWN, retry });
+    const steps = await longRunning(2000, { ...OWN, retry });
     const { cluster, leader: first, others } = steps;
     steps.work = ({ attempt }) => {
       if (attempt === 1) throw new Error("the first one fails");
@@ -249,7 +249,7 @@ describe("steps older than a second that the leader runs itself", () => {
   });
 
   test("end with their run, whose cancellation reaches them under the next leader too", async () => {
-    const steps = await lasting(60_000, OWN);
+    const steps = await longRunning(60_000, OWN);
     const { cluster, many, leader: first, others } = steps;
     const [next = ""] = others;
     await cluster.leadBy(next);

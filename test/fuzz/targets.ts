@@ -285,8 +285,8 @@ export const STORAGE_TARGETS: readonly Target[] = [
     decode: stored.decodeNodeRecord,
   }),
   target("witness", fc.record({ identity, flushNumber: anyNumber }), {
-    encode: stored.encodeWitness,
-    decode: stored.decodeWitness,
+    encode: stored.encodeWatermark,
+    decode: stored.decodeWatermark,
   }),
   target("snapshot header", fc.record({ snapshotId: anyNumber, machineTime: anyNumber }), {
     encode: encodeSnapshotHeader,

@@ -22,7 +22,7 @@ test("says how many may begin, and when the next one may, as a list of all start
       if (count > 0) times.add(now, count);
       for (let left = count; left > 0; left -= 1) all.push(now);
       if (after % 3 === 0) times.forget(now - rate.perMs);
-      expect(times.roomAt(now, rate)).toBe(room(now));
+      expect(times.capacityAt(now, rate)).toBe(room(now));
       const next = times.nextAt(rate);
       expect(room(Math.max(next, now))).toBeGreaterThan(0);
       if (next > now) expect(room(next - 1)).toBeLessThanOrEqual(0);

@@ -26,7 +26,7 @@ async function workload(life: Life, seed: number): Promise<void> {
     openLogNode({
       disk,
       scheduler,
-      store: { trailingEntries: 3, witnessIntervalMs: 10 },
+      store: { trailingEntries: 3, watermarkIntervalMs: 10 },
       host: { timing: { idleFlushMs: 5 } },
     }),
   );

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { Contact } from "../../src/replica/leader-lease.ts";
+import { LeaderLease } from "../../src/replica/leader-lease.ts";
 
-function make(): { contact: Contact; clock: { ms: number } } {
+function make(): { contact: LeaderLease; clock: { ms: number } } {
   const clock = { ms: 1000 };
   const timing = { tickMs: 15, electionTicks: 8, electionTicksMax: 128 };
-  const contact = new Contact({ ...timing, clock: { now: () => clock.ms } });
+  const contact = new LeaderLease({ ...timing, clock: { now: () => clock.ms } });
   return { contact, clock };
 }
 

@@ -163,15 +163,15 @@ describe("a group of one node", () => {
     const node = await world.lead({ host: { limits: { inFlightBytesMax: 8192 } } });
     const command = "x".repeat(1000);
     for (let count = 0; count < 9; count += 1) node.propose(command);
-    expect(node.log.hasRoom("outside")).toBe(false);
-    expect(node.log.hasRoom("engine")).toBe(true);
+    expect(node.log.hasCapacity("outside")).toBe(false);
+    expect(node.log.hasCapacity("engine")).toBe(true);
     node.propose("from the engine", { source: "engine" });
     await world.settle(node);
     expect(node.sink.dropped.map(({ reason }) => reason)).toEqual(["overloaded", "overloaded"]);
     expect(texts(node).filter((text) => text === command)).toHaveLength(7);
     expect(texts(node)).toContain("from the engine");
     expect(node.log.inFlightBytes).toBe(0);
-    expect(node.log.hasRoom("outside")).toBe(true);
+    expect(node.log.hasCapacity("outside")).toBe(true);
   });
 
   test("a step costs one flush: the commit index rides along with the next entries, state is saved later", async () => {

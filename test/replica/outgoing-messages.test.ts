@@ -2,7 +2,7 @@
 // messages are counted.
 import { describe, expect, test } from "vitest";
 import { type Message, makeEntry, makeMessage, NO_ENTRIES } from "../../src/raft/types.ts";
-import { Mail, worthSending } from "../../src/replica/outgoing-messages.ts";
+import { OutgoingMessages, worthSending } from "../../src/replica/outgoing-messages.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 
 const term = 3;
@@ -26,18 +26,23 @@ const answer = (to: number, hostSilent: boolean, context: readonly number[] = []
     hostSilent,
   });
 
-function mailbox(): { mail: Mail; sent: Message[]; flushes: () => number; s: VirtualScheduler } {
+function mailbox(): {
+  outgoing: OutgoingMessages;
+  sent: Message[];
+  flushes: () => number;
+  s: VirtualScheduler;
+} {
   const s = new VirtualScheduler();
   const sent: Message[] = [];
   let count = 0;
-  const mail = new Mail({
+  const outgoing = new OutgoingMessages({
     scheduler: s,
     send: (_group, messages) => sent.push(...messages),
     flushSent: () => {
       count += 1;
     },
   });
-  return { mail, sent, flushes: () => count, s };
+  return { outgoing, sent, flushes: () => count, s };
 }
 
 describe("messages of one stretch of work", () => {
@@ -68,12 +73,12 @@ describe("messages of one stretch of work", () => {
 
 describe("news of a commit", () => {
   test("ride along with entries that come within a moment", () => {
-    const { mail, sent, flushes } = mailbox();
-    mail.add(1, [news(2, 7), news(3, 7)]);
-    mail.leave();
+    const { outgoing, sent, flushes } = mailbox();
+    outgoing.add(1, [news(2, 7), news(3, 7)]);
+    outgoing.leave();
     expect(sent).toEqual([]);
-    mail.add(1, [append(2, 7), append(3, 7)]);
-    mail.leave();
+    outgoing.add(1, [append(2, 7), append(3, 7)]);
+    outgoing.leave();
     expect(sent.map(({ to, entries: { length } }) => [to, length])).toEqual([
       [2, 1],
       [3, 1],
@@ -82,31 +87,31 @@ describe("news of a commit", () => {
   });
 
   test("leave by themselves when none come", async () => {
-    const { mail, sent, flushes, s } = mailbox();
-    mail.add(1, [news(2, 7), news(3, 7)]);
-    mail.leave();
+    const { outgoing, sent, flushes, s } = mailbox();
+    outgoing.add(1, [news(2, 7), news(3, 7)]);
+    outgoing.leave();
     await s.run({ untilMs: s.now() + 1 });
     expect(sent).toEqual([news(2, 7), news(3, 7)]);
     expect(flushes()).toBe(1);
   });
 
   test("leave with whatever else leaves for anybody", () => {
-    const { mail, sent } = mailbox();
-    mail.add(1, [news(2, 7)]);
-    mail.leave();
-    mail.add(1, [beat(3, 5)]);
-    mail.leave();
+    const { outgoing, sent } = mailbox();
+    outgoing.add(1, [news(2, 7)]);
+    outgoing.leave();
+    outgoing.add(1, [beat(3, 5)]);
+    outgoing.leave();
     expect(sent).toEqual([news(2, 7), beat(3, 5)]);
   });
 });
 
 test("nothing leaves after the stop", async () => {
-  const { mail, sent, s } = mailbox();
-  mail.add(1, [news(2, 7)]);
-  mail.leave();
-  mail.stop();
-  mail.add(1, [append(2, 7)]);
-  mail.leave();
+  const { outgoing, sent, s } = mailbox();
+  outgoing.add(1, [news(2, 7)]);
+  outgoing.leave();
+  outgoing.stop();
+  outgoing.add(1, [append(2, 7)]);
+  outgoing.leave();
   await s.run({ untilMs: s.now() + 10 });
   expect(sent).toEqual([]);
 });

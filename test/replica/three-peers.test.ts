@@ -117,7 +117,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     await cluster.scheduler.run({ untilMs: cluster.scheduler.now() + rounds * 2 * 15 });
     // Two followers, asked and answering; one round more or less at the ends.
     expect(Math.abs(cluster.sent - before - rounds * 4)).toBeLessThanOrEqual(4);
-    expect(leader.host.replica(GROUP).hasContact()).toBe(true);
+    expect(leader.host.replica(GROUP).hasLease()).toBe(true);
   });
 
   test("a new configuration goes to every disk at once, without waiting for a quiet moment", async () => {

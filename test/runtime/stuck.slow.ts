@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { defineWorkflow, type RuntimeOptions, WorkflowRuntime } from "../../src/index.ts";
-import { LifeBook } from "../../src/runtime/watch/crash-loop-guard.ts";
+import { BootRecords } from "../../src/runtime/watch/crash-loop-guard.ts";
 import { TurnWatch } from "../../src/runtime/watch/turn-watch.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
@@ -338,7 +338,7 @@ test("a run is found although the line before its own was cut", async () => {
   while (!readFileSync(suspectsPath, "utf8").slice(cut.length).trimStart().endsWith("\n"));
   watch.ended();
   await watch.close();
-  const book = new LifeBook(dataDir, 0);
+  const book = new BootRecords(dataDir, 0);
   expect(book.suspicionOf(run)).toBe("stuckTurn");
   book.close();
 });
@@ -433,16 +433,16 @@ describe("the book of lives", () => {
 
   test("is careful after two unclean ends within a minute, and not after clean ones", () => {
     const lives = (...starts: { at: number; clean: boolean }[]): boolean => {
-      let isCareful = false;
+      let isRecovering = false;
       for (const { at, clean } of starts) {
-        const book = new LifeBook(dataDir, at);
-        ({ isCareful } = book);
+        const book = new BootRecords(dataDir, at);
+        ({ isRecovering } = book);
         if (clean) book.close();
         else book.abandon();
       }
-      const last = new LifeBook(dataDir, (starts.at(-1)?.at ?? 0) + 1000);
+      const last = new BootRecords(dataDir, (starts.at(-1)?.at ?? 0) + 1000);
       last.close();
-      return isCareful;
+      return isRecovering;
     };
     expect(lives({ at: 0, clean: false }, { at: 1000, clean: false })).toBe(false);
     expect(
@@ -458,10 +458,10 @@ describe("the book of lives", () => {
 
   test("takes the run for a suspect that was coming back at two unclean ends in a row, until it is acquitted", () => {
     const other = { workflowId: "other", runNumber: 1 };
-    const chance = new LifeBook(dataDir, 0);
+    const chance = new BootRecords(dataDir, 0);
     chance.hydrating(other);
     chance.abandon();
-    const first = new LifeBook(dataDir, 500);
+    const first = new BootRecords(dataDir, 500);
     expect(first.suspicionOf(other)).toBeUndefined();
     expect(first.isAccused(other)).toBe(true);
     // It comes back this time, and another one does not.
@@ -469,22 +469,22 @@ describe("the book of lives", () => {
     first.hydrating(run);
     expect(first.isAccused(other)).toBe(false);
     first.abandon();
-    const again = new LifeBook(dataDir, 700);
+    const again = new BootRecords(dataDir, 700);
     expect(again.suspicionOf(run)).toBeUndefined();
     again.hydrating(run);
     again.abandon();
-    const second = new LifeBook(dataDir, 1000);
+    const second = new BootRecords(dataDir, 1000);
     expect(second.suspicionOf(run)).toBe("uncleanEnd");
     expect(second.suspicionOf({ ...run, runNumber: 4 })).toBeUndefined();
     second.hydrating(run);
     second.hydrating(null);
     second.acquit({ ...run, workflowId: "other" });
     second.abandon();
-    const third = new LifeBook(dataDir, 2000);
+    const third = new BootRecords(dataDir, 2000);
     expect(third.suspicionOf(run)).toBe("uncleanEnd");
     third.acquit(run);
     third.close();
-    const fourth = new LifeBook(dataDir, 3000);
+    const fourth = new BootRecords(dataDir, 3000);
     expect(fourth.suspicionOf(run)).toBeUndefined();
     fourth.close();
     fourth.close();
@@ -496,9 +496,9 @@ describe("the book of lives", () => {
       join(dataDir, "SUSPECTS"),
       `${JSON.stringify({ ...run, why: "stuckTurn" })}\nnull\n{"workflowId": 5}\n{"workflo`,
     );
-    const book = new LifeBook(dataDir, 5000);
+    const book = new BootRecords(dataDir, 5000);
     expect(book.suspicionOf(run)).toBe("stuckTurn");
-    expect(book.isCareful).toBe(false);
+    expect(book.isRecovering).toBe(false);
     book.close();
     expect(await readFile(join(dataDir, "SUSPECTS"), "utf8")).toContain("quoted");
   });

@@ -11,7 +11,7 @@ import type { AppliedPosition, LogEvent, Proposal } from "../../src/model/replic
 import { checkLimits } from "../../src/replica/options.ts";
 import { NodeHost } from "../../src/runtime/host/node-host.ts";
 import { ThreadCells } from "../../src/runtime/thread/cells.ts";
-import { ThreadLine } from "../../src/runtime/thread/channel.ts";
+import { ThreadChannel } from "../../src/runtime/thread/channel.ts";
 import { ThreadGroup } from "../../src/runtime/thread/group.ts";
 import { ThreadLog } from "../../src/runtime/thread/log.ts";
 import { ThreadLogger, writeLine } from "../../src/runtime/thread/logger.ts";
@@ -109,16 +109,16 @@ describe("the cells", () => {
 
   test("contact ends when its time is over, without another word of the host", () => {
     const { advance, host, main } = cells();
-    expect(main.hasContact()).toBe(false);
+    expect(main.hasLease()).toBe(false);
     host.tellMain({ machineTime: 1, contactLeftMs: 100 });
-    expect(main.hasContact()).toBe(true);
+    expect(main.hasLease()).toBe(true);
     advance(101);
-    expect(main.hasContact()).toBe(false);
+    expect(main.hasLease()).toBe(false);
     host.tellMain({ machineTime: 1, contactLeftMs: Infinity });
     advance(1e9);
-    expect(main.hasContact()).toBe(true);
+    expect(main.hasLease()).toBe(true);
     host.tellMain({ machineTime: 1, contactLeftMs: -1 });
-    expect(main.hasContact()).toBe(false);
+    expect(main.hasLease()).toBe(false);
   });
 
   test("a sign of life is seen by the other side", () => {
@@ -145,8 +145,8 @@ describe("the line", () => {
   }
 
   function line(): {
-    near: ThreadLine<Asked, Nothing>;
-    far: ThreadLine<Nothing, Asked>;
+    near: ThreadChannel<Asked, Nothing>;
+    far: ThreadChannel<Nothing, Asked>;
     notes: string[];
     aborted: Promise<void>;
   } {
@@ -159,7 +159,7 @@ describe("the line", () => {
     const aborted = new Promise<void>((resolve) => {
       tellAborted = resolve;
     });
-    const far = new ThreadLine<Nothing, Asked>(port2, {
+    const far = new ThreadChannel<Nothing, Asked>(port2, {
       posts: { note: (text) => notes.push(text) },
       calls: {
         double: (number) => {
@@ -174,7 +174,7 @@ describe("the line", () => {
           }),
       },
     });
-    const near = new ThreadLine<Asked, Nothing>(port1, { posts: {}, calls: {} });
+    const near = new ThreadChannel<Asked, Nothing>(port1, { posts: {}, calls: {} });
     return { near, far, notes, aborted };
   }
 

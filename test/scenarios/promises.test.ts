@@ -171,16 +171,16 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(mode, "scenario 65: all who wait for a promise are given its value", async () => {
     const workflow = telling(async (ctx, ids) => {
-      const seats = ctx.promise<number>("seats");
-      ids["approval"] = seats.id;
+      const placements = ctx.promise<number>("seats");
+      ids["approval"] = placements.id;
       const all = [1, 2, 3].map((times) =>
         ctx.scope("guest", async (scoped) => {
-          const value = (await seats.value) * times;
+          const value = (await placements.value) * times;
           await scoped.step("book", () => value);
           return value;
         }),
       );
-      return [...(await Promise.all(all)), await seats.value];
+      return [...(await Promise.all(all)), await placements.value];
     });
     await using runtime = await openIn(mode, [workflow]);
     const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "a" });

@@ -21,9 +21,9 @@ const hall = defineWorkflow(
       },
       handle: async (scoped, guest) => {
         guests.push(guest);
-        const seat = guests.length;
+        const placement = guests.length;
         await scoped.step("print", () => null);
-        return seat;
+        return placement;
       },
     });
     ctx.onUpdate("close", {
@@ -63,9 +63,9 @@ describe.each(MODES)("$mode", (mode) => {
     const run = await runtime.startWorkflow(hall);
     const names = Array.from({ length: 12 }, (_, at) => `guest ${at}`);
     const booked = await Promise.allSettled(names.map((name) => run.update("book", name)));
-    const seats = booked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
-    expect(new Set(seats)).toEqual(new Set([1, 2, 3]));
-    expect(seats).toHaveLength(3);
+    const placements = booked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+    expect(new Set(placements)).toEqual(new Set([1, 2, 3]));
+    expect(placements).toHaveLength(3);
     for (const one of booked) {
       if (one.status === "rejected") {
         expect(one.reason).toMatchObject({
@@ -223,8 +223,8 @@ describe.each(MODES)("$mode", (mode) => {
         runtime.updateWithStart(hall, { workflowId: "hall" }, "book", guest);
       const guests = Array.from({ length: 10 }, (_, at) => `guest ${at}`);
       const booked = await Promise.allSettled(guests.map(book));
-      const seats = booked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
-      expect(new Set(seats)).toEqual(new Set([1, 2, 3]));
+      const placements = booked.flatMap((one) => (one.status === "fulfilled" ? [one.value] : []));
+      expect(new Set(placements)).toEqual(new Set([1, 2, 3]));
       expect((await runtime.listRuns()).runs).toHaveLength(1);
       await runtime.getRun(hall, "hall").update("close");
       expect(await book("Ada")).toBe(1);

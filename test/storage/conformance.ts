@@ -1,4 +1,4 @@
-// One suite for every StorageBackend: what KeyValueStore and WitnessFile promise, whatever is underneath.
+// One suite for every StorageBackend: what KeyValueStore and WatermarkFile promise, whatever is underneath.
 import { describe, expect, test } from "vitest";
 import type { StorageBackend } from "../../src/storage/table/key-value-store.ts";
 import { bytesOf, rowsOf, textOf } from "./support.ts";

@@ -35,7 +35,7 @@ const OPTIONS: NodeStoreOptions = {
   entryCacheBytes: 300,
   // A few flushes each, so that files come and go.
   journalFileBytes: 2048,
-  witnessIntervalMs: 0,
+  watermarkIntervalMs: 0,
 };
 
 /** Goes on from wherever the disk is until `flushes` flushes are durable. */

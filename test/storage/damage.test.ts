@@ -2,7 +2,7 @@
 // everything that was acknowledged reads back. `judge` compares all of it; it throws at any silent difference.
 import { beforeAll, describe, expect, test } from "vitest";
 import { seal } from "../../src/storage/base/checksum.ts";
-import { encodeWitness } from "../../src/storage/journal/records.ts";
+import { encodeWatermark } from "../../src/storage/journal/records.ts";
 import { IS_SLOW, some } from "../support/suite.ts";
 import {
   bytesIn,
@@ -33,7 +33,7 @@ beforeAll(async () => {
     seed: 2,
     isClosed: false,
     lives: [10, 20],
-    witnessIntervalMs: 1_000_000,
+    watermarkIntervalMs: 1_000_000,
   });
 });
 
@@ -207,7 +207,7 @@ describe("a missing file is refused", () => {
       killed,
       (files) => {
         files.delete(fileNamed(files, LOG));
-        const record = encodeWitness({ identity: IDENTITY, flushNumber: 3 });
+        const record = encodeWatermark({ identity: IDENTITY, flushNumber: 3 });
         files.set("WITNESS", Buffer.from(seal("WITNESS", record)));
       },
       /write-ahead file \d+, which MANIFEST-\d+ names, is missing/,
@@ -380,7 +380,7 @@ describe("the WITNESS", () => {
       closed,
       (files) => {
         const identity = { ...IDENTITY, incarnation: 2 };
-        const record = encodeWitness({ identity, flushNumber: 3 });
+        const record = encodeWatermark({ identity, flushNumber: 3 });
         files.set("WITNESS", Buffer.from(seal("WITNESS", record)));
       },
       /belongs to node "node-1", incarnation 2/,

@@ -3,7 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { dirname, join } from "node:path";
 import { StorageCorruptedError } from "../../src/errors/index.ts";
 import type { Entry } from "../../src/raft/types.ts";
-import { decodeWitness } from "../../src/storage/journal/records.ts";
+import { decodeWatermark } from "../../src/storage/journal/records.ts";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { newestContent } from "../../src/storage/watermark-file.ts";
@@ -63,7 +63,7 @@ export interface TemplateOptions {
   /** Flushes in each life of the process. Each opening makes a table of the write-ahead file before it. */
   readonly lives: readonly number[];
   readonly writeBufferBytes?: number;
-  readonly witnessIntervalMs?: number;
+  readonly watermarkIntervalMs?: number;
   readonly entryDataBytesMax?: number;
   readonly journalFileBytes?: number;
   /** The state is saved with one flush out of so many, and with the last one. @defaultValue 1 */
@@ -220,10 +220,10 @@ async function openSettled(
   dataDir: string,
   options: Partial<TemplateOptions>,
 ): Promise<{ readonly node: NodeStore; readonly settled: () => Promise<void> }> {
-  const { writeBufferBytes, witnessIntervalMs, journalFileBytes } = options;
+  const { writeBufferBytes, watermarkIntervalMs, journalFileBytes } = options;
   const backend = await LevelBackend.open({ dataDir, lockTimeoutMs: 0, writeBufferBytes });
   const { journal } = backend;
-  const node = await NodeStore.open(backend, { witnessIntervalMs, journalFileBytes });
+  const node = await NodeStore.open(backend, { watermarkIntervalMs, journalFileBytes });
   const settled = async (): Promise<void> => {
     // One thing after the other: this comes behind what has begun.
     await journal.list();
@@ -328,5 +328,5 @@ function describe(entries: readonly Entry[]): string {
 }
 
 function readWitnessFlush(files: Files): number {
-  return decodeWitness(newestContent(bytesIn(files, "WITNESS")).subarray(0, -4)).flushNumber;
+  return decodeWatermark(newestContent(bytesIn(files, "WITNESS")).subarray(0, -4)).flushNumber;
 }

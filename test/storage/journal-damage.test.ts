@@ -23,11 +23,11 @@ let behind: Template;
 
 const FILES = /^journal\/\w+\.log$/;
 const journalFileBytes = 3000;
-const witnessIntervalMs = 1_000_000;
+const watermarkIntervalMs = 1_000_000;
 
 beforeAll(async () => {
   closed = await makeTemplate({ seed: 1, isClosed: true, lives: [12, 12, 12], journalFileBytes });
-  const options = { isClosed: false, witnessIntervalMs, journalFileBytes };
+  const options = { isClosed: false, watermarkIntervalMs, journalFileBytes };
   killed = await makeTemplate({ ...options, seed: 2, lives: [10, 20], unsavedFlushes: 3 });
   behind = await makeTemplate({ ...options, seed: 3, lives: [2], unsavedFlushes: 25 });
 });

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 import { StorageCorruptedError } from "../../src/errors/index.ts";
 import { seal } from "../../src/storage/base/checksum.ts";
-import { encodeWitness } from "../../src/storage/journal/records.ts";
+import { encodeWatermark } from "../../src/storage/journal/records.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import {
   appendsOf,
@@ -23,7 +23,9 @@ import { IDENTITY } from "./support.ts";
 
 async function setWitness(disk: MemoryDisk, flushNumber: number): Promise<void> {
   const backend = await disk.open();
-  await backend.witness.write(seal("WITNESS", encodeWitness({ identity: IDENTITY, flushNumber })));
+  await backend.witness.write(
+    seal("WITNESS", encodeWatermark({ identity: IDENTITY, flushNumber })),
+  );
   await backend.close();
 }
 

@@ -5,7 +5,7 @@ import { describe, expect, test } from "vitest";
 import type { Entry, HardState } from "../../src/raft/types.ts";
 import type { GroupFlush, GroupSave } from "../../src/storage/group/flush.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
-import type { LogPlace } from "../../src/storage/journal/journal-record.ts";
+import type { LogPosition } from "../../src/storage/journal/journal-record.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -17,7 +17,7 @@ const OPTIONS: NodeStoreOptions = {
   trailingEntries: 4,
   trailingBytes: 400,
   entryCacheBytes: 200,
-  witnessIntervalMs: 0,
+  watermarkIntervalMs: 0,
 };
 const GROUPS = [1, 12];
 
@@ -25,13 +25,13 @@ const GROUPS = [1, 12];
 interface Log {
   readonly hardState: HardState;
   /** It begins behind this entry. */
-  readonly origin: LogPlace;
+  readonly origin: LogPosition;
   readonly entries: readonly Entry[];
 }
 
 /** A group's state after a save. */
 interface State {
-  readonly applied: LogPlace;
+  readonly applied: LogPosition;
   readonly rows: ReadonlyMap<string, string>;
 }
 
@@ -45,7 +45,7 @@ const NEW_LOG: Log = {
 };
 const NEW_STATE: State = { applied: { index: 1, term: 1 }, rows: new Map() };
 
-function lastOf({ origin, entries }: Log): LogPlace {
+function lastOf({ origin, entries }: Log): LogPosition {
   return entries.at(-1) ?? origin;
 }
 

@@ -8,7 +8,7 @@ import { finish } from "../support/log-node.ts";
 import { dataAt, framesOf, grown, journalFile, lastOf } from "./journals.ts";
 import { ALONE, bytesOf, entry, IDENTITY, part, rowsOf } from "./support.ts";
 
-const OPTIONS: NodeStoreOptions = { journalFileBytes: 1024, witnessIntervalMs: 1_000_000 };
+const OPTIONS: NodeStoreOptions = { journalFileBytes: 1024, watermarkIntervalMs: 1_000_000 };
 const CONF_STATE = { ...ALONE, learners: [9] };
 
 interface Install {

@@ -104,7 +104,7 @@ export function dataAt(node: NodeStore, index: number): string | undefined {
 }
 
 /** Of the nodes here: small files, a WITNESS that knows of nothing. */
-export const OPTIONS: NodeStoreOptions = { journalFileBytes: 1024, witnessIntervalMs: 1_000_000 };
+export const OPTIONS: NodeStoreOptions = { journalFileBytes: 1024, watermarkIntervalMs: 1_000_000 };
 
 /** A node with a group that has died after flushes of two entries each; of the last `unsaved` ones its state knows nothing. */
 export async function killed(

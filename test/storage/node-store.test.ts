@@ -377,7 +377,7 @@ test("options that make no sense are refused", async () => {
     "trailingEntries",
     "trailingBytes",
     "entryCacheBytes",
-    "witnessIntervalMs",
+    "watermarkIntervalMs",
   ]) {
     const disk = new MemoryDisk();
     await expect(NodeStore.open(await disk.open(), { [field]: -1 })).rejects.toMatchObject({

@@ -25,7 +25,7 @@ beforeAll(async () => {
     seed: 2,
     isClosed: false,
     lives: [10, 20],
-    witnessIntervalMs: 1_000_000,
+    watermarkIntervalMs: 1_000_000,
     flushesPerSave: 7,
     journalFileBytes,
   });

@@ -3,7 +3,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
 import { DataPaths } from "../../src/storage/base/data-dir.ts";
-import { newestContent, WitnessOnDisk } from "../../src/storage/watermark-file.ts";
+import { newestContent, WatermarkOnDisk } from "../../src/storage/watermark-file.ts";
 import { bytesOf, temporaryDirectory, textOf } from "./support.ts";
 
 const SLOT_BYTES = 4096;
@@ -27,11 +27,11 @@ async function takingAtMost(bytesMax: number): Promise<{ bytesMax: number }> {
 /** Writes these one after the other; the file after each. */
 async function filesOf(contents: readonly string[]): Promise<Uint8Array[]> {
   const directory = new DataPaths(temporaryDirectory());
-  const witness = new WitnessOnDisk(directory);
+  const witness = new WatermarkOnDisk(directory);
   const files: Uint8Array[] = [];
   for (const content of contents) {
     await witness.write(bytesOf(content));
-    files.push(new Uint8Array(readFileSync(directory.witnessPath)));
+    files.push(new Uint8Array(readFileSync(directory.watermarkPath)));
   }
   await witness.close();
   return files;
@@ -73,17 +73,17 @@ test("only the slot that is not the newest is written, and whatever is found the
 test("a process makes the file anew, also beside one that another process did not live to name", async () => {
   const directory = new DataPaths(temporaryDirectory());
   for (const life of ["first", "second"]) {
-    const witness = new WitnessOnDisk(directory);
+    const witness = new WatermarkOnDisk(directory);
     for (const content of ["x", "y", life]) await witness.write(bytesOf(content));
     expect(textOf(await witness.read())).toBe(life);
     await witness.close();
-    writeFileSync(`${directory.witnessPath}.new`, "half of");
+    writeFileSync(`${directory.watermarkPath}.new`, "half of");
   }
 });
 
 test("what the system takes in parts is written to the end, and what it takes nothing of is no success", async () => {
   const directory = new DataPaths(temporaryDirectory());
-  const witness = new WitnessOnDisk(directory);
+  const witness = new WatermarkOnDisk(directory);
   await witness.write(bytesOf("one"));
   const parts = await takingAtMost(1000);
   // Beyond a page's first part, or its rest would be zeros as before.
@@ -98,6 +98,6 @@ test("what the system takes in parts is written to the end, and what it takes no
 
 test("the form of early versions is read as it is", async () => {
   const directory = new DataPaths(temporaryDirectory());
-  writeFileSync(directory.witnessPath, "content alone");
-  expect(textOf(await new WitnessOnDisk(directory).read())).toBe("content alone");
+  writeFileSync(directory.watermarkPath, "content alone");
+  expect(textOf(await new WatermarkOnDisk(directory).read())).toBe("content alone");
 });

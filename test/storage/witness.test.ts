@@ -4,9 +4,9 @@ import { StorageFailedError } from "../../src/errors/index.ts";
 import { seal } from "../../src/storage/base/checksum.ts";
 import { groupMetaKey, NODE_KEY, saveKey } from "../../src/storage/base/keys.ts";
 import {
-  decodeWitness,
+  decodeWatermark,
   encodeNodeRecord,
-  encodeWitness,
+  encodeWatermark,
   STORAGE_FORMAT_VERSION,
 } from "../../src/storage/journal/records.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
@@ -43,7 +43,7 @@ function watched(
     witness: {
       read: () => backend.witness.read(),
       write: (bytes) => {
-        onWitness(decodeWitness(bytes.subarray(0, -4)).flushNumber);
+        onWitness(decodeWatermark(bytes.subarray(0, -4)).flushNumber);
         return backend.witness.write(bytes);
       },
     },
@@ -109,7 +109,7 @@ describe("the WITNESS is written", () => {
       },
       close: () => inner.close(),
     };
-    const node = await NodeStore.open(backend, { witnessIntervalMs: 0 });
+    const node = await NodeStore.open(backend, { watermarkIntervalMs: 0 });
     await node.initialise(IDENTITY);
     isHeld = true;
     await node.createGroup({ group: 1, replicaId: 7, confState: ALONE });
@@ -128,12 +128,12 @@ describe("the WITNESS is written", () => {
     const disk = new MemoryDisk();
     const named: number[] = [];
     const backend = watched(await disk.open(), (flushNumber) => named.push(flushNumber));
-    const node = await NodeStore.open(backend, { witnessIntervalMs: 1_000_000 });
+    const node = await NodeStore.open(backend, { watermarkIntervalMs: 1_000_000 });
     await node.initialise(IDENTITY);
     await node.createGroup({ group: 1, replicaId: 7, confState: ALONE });
     expect(named).toEqual([1]);
-    await node.checkpointWitness();
-    await node.checkpointWitness();
+    await node.checkpointWatermark();
+    await node.checkpointWatermark();
     expect(named).toEqual([1, 2]);
     await node.close();
   });
@@ -157,11 +157,11 @@ test("a WITNESS that cannot be written stops the node", async () => {
     },
     close: () => inner.close(),
   };
-  const node = await NodeStore.open(backend, { witnessIntervalMs: 0 });
+  const node = await NodeStore.open(backend, { watermarkIntervalMs: 0 });
   await node.initialise(IDENTITY);
   isBroken = true;
   await node.createGroup({ group: 1, replicaId: 7, confState: ALONE });
-  await expect(node.checkpointWitness()).rejects.toBeInstanceOf(StorageFailedError);
+  await expect(node.checkpointWatermark()).rejects.toBeInstanceOf(StorageFailedError);
   expect(node.failure).toMatchObject({ cause: new Error("no space") });
   await expect(node.flush([COMMIT])).rejects.toBeInstanceOf(StorageFailedError);
   await node.close();
@@ -269,7 +269,7 @@ describe("opening", () => {
     const identity = { ...IDENTITY, formatVersion: STORAGE_FORMAT_VERSION + 1 };
     await put(disk, NODE_KEY, encodeNodeRecord({ identity, groups: [1] }));
     const backend = await disk.open();
-    await backend.witness.write(seal("WITNESS", encodeWitness({ identity, flushNumber: 2 })));
+    await backend.witness.write(seal("WITNESS", encodeWatermark({ identity, flushNumber: 2 })));
     await expect(NodeStore.open(backend)).rejects.toMatchObject({ code: "ERR_DATA_DIR_MISMATCH" });
   });
 

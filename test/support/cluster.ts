@@ -274,7 +274,7 @@ export class TestCluster {
   async leadBy(nodeId: string): Promise<void> {
     const leader = await this.waitForLeader();
     if (leader === nodeId) return;
-    await this.wait(this.core(leader).cluster?.handOver(nodeId) ?? Promise.resolve());
+    await this.wait(this.core(leader).cluster?.transferToVoter(nodeId) ?? Promise.resolve());
     await this.until(() => this.leader === nodeId);
   }
 

@@ -123,7 +123,7 @@ export class FakeLog implements ReplicatedLog {
     });
   }
 
-  hasRoom(_source: ProposalSource): boolean {
+  hasCapacity(_source: ProposalSource): boolean {
     return this.room;
   }
 
@@ -167,10 +167,10 @@ export class FakeLog implements ReplicatedLog {
   }
 
   get contactLeftMs(): number {
-    return this.hasContact() ? Infinity : -1;
+    return this.hasLease() ? Infinity : -1;
   }
 
-  hasContact(): boolean {
+  hasLease(): boolean {
     return this.contact;
   }
 

@@ -15,8 +15,8 @@ export class PausableScheduler implements Scheduler {
     this.#inner = inner;
   }
 
-  get clockLookMs(): number | undefined {
-    return this.#inner.clockLookMs;
+  get clockCheckMs(): number | undefined {
+    return this.#inner.clockCheckMs;
   }
 
   now(): number {

@@ -21,10 +21,10 @@ export interface TestTimeOptions {
   readonly waiting: () => string;
 }
 
-const LOOK_MS = 1;
+const CHECK_INTERVAL_MS = 1;
 
 export class TestTime extends VirtualScheduler {
-  readonly clockLookMs = Infinity;
+  readonly clockCheckMs = Infinity;
   readonly housekeeping: Scheduler;
   readonly #clock: TestClock;
   readonly pump: TestPump;
@@ -83,7 +83,11 @@ export class TestTime extends VirtualScheduler {
           const leftMs = untilMs - this.now();
           if (until?.() === true) resolve("condition");
           else if (leftMs <= 0) resolve("time");
-          else this.setTimeout(look, until === undefined ? leftMs : Math.min(LOOK_MS, leftMs));
+          else
+            this.setTimeout(
+              look,
+              until === undefined ? leftMs : Math.min(CHECK_INTERVAL_MS, leftMs),
+            );
         };
         look();
       }),

@@ -3,11 +3,11 @@
  * arrives when the test says so. Ends that only note what arrives stand in for the side that is not tested.
  */
 import type { TransferListItem } from "node:worker_threads";
-import { type LinePort, ThreadLine } from "../../src/runtime/thread/channel.ts";
+import { type ChannelPort, ThreadChannel } from "../../src/runtime/thread/channel.ts";
 import type { ToHost, ToMain } from "../../src/runtime/thread/records.ts";
 
 /** One end of {@link PumpedPorts}. */
-class PumpedPort implements LinePort {
+class PumpedPort implements ChannelPort {
   readonly #send: (message: unknown) => void;
   #listener: (message: unknown) => void = () => {};
 
@@ -77,7 +77,7 @@ export class PumpedPorts {
 export type Arrived = readonly [name: string, body: unknown];
 
 /** The end of the host's thread. It notes what arrives; of calls it answers those that have nothing to say. */
-export function notingHost(port: LinePort, arrived: Arrived[]): ThreadLine<ToMain, ToHost> {
+export function notingHost(port: ChannelPort, arrived: Arrived[]): ThreadChannel<ToMain, ToHost> {
   const note =
     (name: string) =>
     (body: unknown): void => {
@@ -89,7 +89,7 @@ export function notingHost(port: LinePort, arrived: Arrived[]): ThreadLine<ToMai
       arrived.push([name, body]);
       return null;
     };
-  return new ThreadLine<ToMain, ToHost>(port, {
+  return new ThreadChannel<ToMain, ToHost>(port, {
     posts: {
       propose: note("propose"),
       applied: note("applied"),
@@ -111,7 +111,7 @@ export function notingHost(port: LinePort, arrived: Arrived[]): ThreadLine<ToMai
       prepare: unexpected,
       remove: done("remove"),
       leave: done("leave"),
-      handOver: done("handOver"),
+      transferToVoter: done("transferToVoter"),
       stop: done("stop"),
       end: done("end"),
     },
@@ -119,13 +119,13 @@ export function notingHost(port: LinePort, arrived: Arrived[]): ThreadLine<ToMai
 }
 
 /** The end of the main thread. It notes what arrives, and answers no call. */
-export function notingMain(port: LinePort, arrived: Arrived[]): ThreadLine<ToHost, ToMain> {
+export function notingMain(port: ChannelPort, arrived: Arrived[]): ThreadChannel<ToHost, ToMain> {
   const note =
     (name: string) =>
     (body: unknown): void => {
       arrived.push([name, body]);
     };
-  return new ThreadLine<ToHost, ToMain>(port, {
+  return new ThreadChannel<ToHost, ToMain>(port, {
     posts: {
       events: note("events"),
       leaderNamed: note("leaderNamed"),

@@ -1,14 +1,14 @@
-// Goal: a TicketLine gives each entry out once, in any order. Method: seeded steps beside a Map.
+// Goal: a TicketQueue gives each entry out once, in any order. Method: seeded steps beside a Map.
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
-import { TicketLine } from "../../src/util/ticket-line.ts";
+import { TicketQueue } from "../../src/util/ticket-line.ts";
 import { testSeed } from "../support/suite.ts";
 
 const SEED = testSeed();
 
 test(`gives what a map would, whatever the order (SEED=${SEED})`, () => {
   const random = new SeededRandom(SEED);
-  const line = new TicketLine<{ readonly value: number }>();
+  const line = new TicketQueue<{ readonly value: number }>();
   const model = new Map<number, { readonly value: number }>();
   let newest = 0;
   for (let step = 0; step < 50_000; step += 1) {
@@ -32,7 +32,7 @@ test(`gives what a map would, whatever the order (SEED=${SEED})`, () => {
 });
 
 test("a ticket that is taken twice, or before it was given, gives nothing", () => {
-  const line = new TicketLine<string>();
+  const line = new TicketQueue<string>();
   expect(line.take(1)).toBeUndefined();
   expect(line.add("a")).toBe(1);
   expect(line.take(0)).toBeUndefined();

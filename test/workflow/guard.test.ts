@@ -10,16 +10,16 @@ import type { RunGuard, WatchedTurns } from "../../src/workflow/execution/run-gu
 import { Harness } from "./harness.ts";
 
 class RecordingGuard implements RunGuard {
-  readonly isCareful: boolean;
+  readonly isRecovering: boolean;
   readonly told: string[] = [];
   accused: string | null = null;
   /** Whose turn it is, as the guard knows it. */
   inTurn: string | null = null;
   readonly #suspects: Set<string>;
 
-  constructor(options: { suspects?: readonly string[]; isCareful?: boolean } = {}) {
+  constructor(options: { suspects?: readonly string[]; isRecovering?: boolean } = {}) {
     this.#suspects = new Set(options.suspects);
-    this.isCareful = options.isCareful ?? false;
+    this.isRecovering = options.isRecovering ?? false;
   }
 
   turnBegan({ run }: WatchedTurns): void {
@@ -194,7 +194,7 @@ test("a run that is blocked by divergence is tried again by retry, and blocked a
 describe("a careful start", () => {
   test("names each run before its function is called, and no other comes back meanwhile", async () => {
     const disk = await threeRuns();
-    const guard = new RecordingGuard({ isCareful: true, suspects: ["b"] });
+    const guard = new RecordingGuard({ isRecovering: true, suspects: ["b"] });
     const watched = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) => {
       guard.told.push(`called ${ctx.workflowId}`);
       await ctx.step("first", () => 1);
@@ -225,7 +225,7 @@ describe("a careful start", () => {
   });
 
   test("brings the run back last that was coming back when the node ended", async () => {
-    const guard = new RecordingGuard({ isCareful: true });
+    const guard = new RecordingGuard({ isRecovering: true });
     guard.accused = "a";
     const node = await Harness.open({ workflows: [waiter], disk: await threeRuns(), guard });
     await node.advance(100);
@@ -235,7 +235,7 @@ describe("a careful start", () => {
 
   test("goes on when a run ends while it is coming back, and is over when the node stops", async () => {
     const disk = await threeRuns();
-    const guard = new RecordingGuard({ isCareful: true });
+    const guard = new RecordingGuard({ isRecovering: true });
     const node = await Harness.open({ workflows: [waiter], disk, guard });
     await Promise.all(["a", "b"].map((id) => node.wait(node.get(waiter, id).terminate())));
     await node.advance(100);
@@ -244,7 +244,7 @@ describe("a careful start", () => {
     expect(await node.wait(node.get(waiter, "c").waitForCompletion())).toBe("c");
     await node.crash();
 
-    const stopped = new RecordingGuard({ isCareful: true });
+    const stopped = new RecordingGuard({ isRecovering: true });
     const other = await Harness.open({
       workflows: [waiter],
       disk: await threeRuns(),
@@ -289,7 +289,7 @@ test("a run to which more comes than it can consume holds up no other when runs 
   await before.start(waiter, undefined, { workflowId: "b" });
   await before.wait(Promise.all(Array.from({ length: 30 }, () => first.signal("add"))));
   await before.crash();
-  const guard = new RecordingGuard({ isCareful: true });
+  const guard = new RecordingGuard({ isRecovering: true });
   const node = await Harness.open({ workflows, disk: before.disk, guard });
   const busy = node.get(tally, "a");
   const signals: Promise<void>[] = [];

@@ -261,7 +261,7 @@ test("a timer far ahead is hardly late when the machine was suspended meanwhile"
 test("a timer far ahead is on time when a real machine was suspended meanwhile", async () => {
   const HOUR_MS = 3_600_000;
   const clock = new VirtualScheduler();
-  const scheduler = Object.assign(clock, { clockLookMs: systemScheduler.clockLookMs });
+  const scheduler = Object.assign(clock, { clockCheckMs: systemScheduler.clockCheckMs });
   let suspendedMs = 0;
   const fired: number[] = [];
   const timers: DueTimers = new DueTimers({

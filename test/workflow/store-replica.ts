@@ -197,7 +197,7 @@ export class StoreReplica implements ReplicatedLog {
 
   propose(): void {}
 
-  hasRoom(): boolean {
+  hasCapacity(): boolean {
     return true;
   }
 
@@ -210,10 +210,10 @@ export class StoreReplica implements ReplicatedLog {
   }
 
   get contactLeftMs(): number {
-    return this.hasContact() ? Infinity : -1;
+    return this.hasLease() ? Infinity : -1;
   }
 
-  hasContact(): boolean {
+  hasLease(): boolean {
     return true;
   }
 

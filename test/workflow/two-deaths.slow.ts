@@ -194,9 +194,9 @@ describe("an attempt that was announced while its run was out of memory", () => 
     await pass(scheduler, MINUTE);
     const node = await open(disk, scheduler);
     node.log.savesAtOnce = false;
-    const isAnnounced = (): boolean =>
+    const isStartRecorded = (): boolean =>
       commandsOf(node).some(({ type }) => type === "StepAttemptStarted");
-    await scheduler.run({ until: isAnnounced });
+    await scheduler.run({ until: isStartRecorded });
     await node.crash();
     expect(attempts).toEqual([1]);
   }

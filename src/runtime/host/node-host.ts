@@ -28,7 +28,7 @@ import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
-import type { HostSurroundings, LeaderTold, RaftHost } from "./raft-host.ts";
+import type { HostDependencies, LeaderTold, RaftHost } from "./raft-host.ts";
 
 /** What a Raft host is made of. */
 export interface NodeHostOptions {
@@ -81,7 +81,7 @@ export class NodeHost implements RaftHost {
   #stopping: Promise<void> | null = null;
 
   private constructor(
-    options: NodeHostOptions & HostSurroundings,
+    options: NodeHostOptions & HostDependencies,
     { store, cluster }: { readonly store: NodeStore; readonly cluster: ClusterNode | null },
   ) {
     this.#nodeId = options.nodeId;
@@ -105,7 +105,7 @@ export class NodeHost implements RaftHost {
    *
    * @throws {StorageCorruptedError} or {DataDirMismatchError} when the data cannot be used.
    */
-  static async open(options: NodeHostOptions & HostSurroundings): Promise<NodeHost> {
+  static async open(options: NodeHostOptions & HostDependencies): Promise<NodeHost> {
     const { backend, scheduler, nodeId, releasing } = options;
     let store: NodeStore | null = null;
     try {
@@ -184,8 +184,8 @@ export class NodeHost implements RaftHost {
     return Promise.resolve(this.#host.figures(ONLY_GROUP));
   }
 
-  async handOver(to?: string): Promise<void> {
-    await this.cluster?.handOver(to);
+  async transferToVoter(to?: string): Promise<void> {
+    await this.cluster?.transferToVoter(to);
   }
 
   fail(error: unknown): void {
@@ -219,7 +219,7 @@ export class NodeHost implements RaftHost {
 }
 
 async function joinCluster(
-  options: NodeHostOptions & HostSurroundings,
+  options: NodeHostOptions & HostDependencies,
   store: NodeStore,
 ): Promise<ClusterNode | null> {
   const { cluster, timing, abortSignal, commandLevels = OWN_COMMAND_LEVELS } = options;

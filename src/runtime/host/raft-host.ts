@@ -13,7 +13,7 @@ import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 
 /** What a Raft host is told by the node that it is opened for. */
-export interface HostSurroundings {
+export interface HostDependencies {
   /** What this node can run. */
   readonly catalog: Catalog;
   /** Told once when the host cannot go on: nothing is acknowledged any more. */
@@ -23,7 +23,7 @@ export interface HostSurroundings {
 }
 
 /** Opens a Raft host, or nothing. */
-export type OpenRaftHost = (surroundings: HostSurroundings) => Promise<RaftHost>;
+export type OpenRaftHost = (dependencies: HostDependencies) => Promise<RaftHost>;
 
 /** What an event is about to tell of the leader. */
 export interface LeaderTold {
@@ -60,7 +60,7 @@ export interface RaftHost {
   /** What the host has counted. @throws {RuntimeClosedError} when it has ended. */
   figures(): Promise<HostFigures>;
   /** Another node leads in this one's place, the named one if it can, if that is possible soon. */
-  handOver(to?: string): Promise<void>;
+  transferToVoter(to?: string): Promise<void>;
   /** The host stops: the node cannot go on. */
   fail(error: unknown): void;
   /** Writes what is to be written and ends the log and the way to other nodes. Idempotent. */

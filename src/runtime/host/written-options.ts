@@ -64,8 +64,8 @@ export function expandHome(path: string): string {
 
 /** True when a node has stored something in the directory. */
 export function hasData(dataDir: string): boolean {
-  const { databasePath, witnessPath } = new DataPaths(resolve(dataDir));
-  return existsSync(witnessPath) || existsSync(databasePath);
+  const { databasePath, watermarkPath } = new DataPaths(resolve(dataDir));
+  return existsSync(watermarkPath) || existsSync(databasePath);
 }
 
 /** How {@link choosePath} decides, and where it reports. */
@@ -103,7 +103,7 @@ export function choosePath(
 /** The id of the node that owns a directory. Null if there is none or it cannot be read: opening the directory reports damage. */
 export function storedNodeId(dataDir: string): string | null {
   try {
-    const file = readFileSync(new DataPaths(dataDir).witnessPath);
+    const file = readFileSync(new DataPaths(dataDir).watermarkPath);
     return witnessOf(newestContent(new Uint8Array(file)))?.identity.nodeId ?? null;
   } catch {
     return null;

@@ -7,7 +7,7 @@
 /** What must be added to the common clock to get the log clock. Written by the host's thread. */
 const CLOCK = 0;
 /** Until when, by the common clock, a majority is known to follow; 0 when it is not. Written by the host's thread. */
-const CONTACT = 1;
+const LEASE = 1;
 /** When the main thread was last seen, by the common clock. Written by the main thread. */
 const ALIVE = 2;
 const CELLS = 3;
@@ -43,8 +43,8 @@ export class ThreadCells {
   tellMain({ machineTime, contactLeftMs }: { machineTime: number; contactLeftMs: number }): void {
     const now = this.#now();
     this.#put(CLOCK, machineTime - now);
-    if (contactLeftMs === Infinity) Atomics.store(this.#cells, CONTACT, FOREVER);
-    else this.#put(CONTACT, contactLeftMs < 0 ? 0 : now + contactLeftMs);
+    if (contactLeftMs === Infinity) Atomics.store(this.#cells, LEASE, FOREVER);
+    else this.#put(LEASE, contactLeftMs < 0 ? 0 : now + contactLeftMs);
   }
 
   /** The log clock in whole ms; never runs backwards. */
@@ -55,13 +55,13 @@ export class ThreadCells {
   }
 
   /** Whether a majority is known to follow. */
-  hasContact(): boolean {
-    return this.#now() <= this.#get(CONTACT);
+  hasLease(): boolean {
+    return this.#now() <= this.#get(LEASE);
   }
 
   /** For how much longer that holds, in ms. */
   get contactLeftMs(): number {
-    return this.#get(CONTACT) - this.#now();
+    return this.#get(LEASE) - this.#now();
   }
 
   /** The main thread is alive. */

@@ -1,5 +1,5 @@
 /**
- * ThreadLine is the way between the main thread and that of the Raft host: posts, which nobody answers, and calls, which somebody does.
+ * ThreadChannel is the way between the main thread and that of the Raft host: posts, which nobody answers, and calls, which somebody does.
  * What is sent is copied. Errors come out as what they were, as they do from the log.
  */
 import type { TransferListItem } from "node:worker_threads";
@@ -27,7 +27,7 @@ export type CallHandlers<P extends Protocol> = {
 };
 
 /** One end of the line: a worker, a worker's parent, a port. */
-export interface LinePort {
+export interface ChannelPort {
   postMessage(message: unknown, transfer?: readonly TransferListItem[]): void;
   on(event: "message", listener: (message: unknown) => void): unknown;
 }
@@ -48,8 +48,8 @@ interface Waiting {
 const NOTHING: readonly TransferListItem[] = [];
 
 /** One end. `Out` is what the other end takes, `In` what this one takes. */
-export class ThreadLine<Out extends Protocol, In extends Protocol> {
-  readonly #port: LinePort;
+export class ThreadChannel<Out extends Protocol, In extends Protocol> {
+  readonly #port: ChannelPort;
   readonly #posts: PostHandlers<In>;
   readonly #calls: CallHandlers<In>;
   readonly #waiting = new ChurnMap<number, Waiting>();
@@ -58,7 +58,7 @@ export class ThreadLine<Out extends Protocol, In extends Protocol> {
   #ended: Error | null = null;
 
   constructor(
-    port: LinePort,
+    port: ChannelPort,
     handlers: { readonly posts: PostHandlers<In>; readonly calls: CallHandlers<In> },
   ) {
     this.#port = port;

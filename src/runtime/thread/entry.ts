@@ -11,7 +11,7 @@ import { NodeHost } from "../host/node-host.ts";
 import { openTransport } from "../host/open-transport.ts";
 import { TurnLook } from "../watch/turn-watch-worker.mjs";
 import { processClock, ThreadCells } from "./cells.ts";
-import { ThreadLine } from "./channel.ts";
+import { ThreadChannel } from "./channel.ts";
 import { ThreadGroup } from "./group.ts";
 import type { ThreadData } from "./host-thread.ts";
 import { ThreadLogger } from "./logger.ts";
@@ -99,7 +99,7 @@ const port: RingPort = new RingPort({
   in: { ring: new ThreadRing(data.rings.toHost), decode: decodeToHost },
   scheduler: systemScheduler,
 });
-const line: ThreadLine<ToMain, ToHost> = new ThreadLine<ToMain, ToHost>(port, {
+const line: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>(port, {
   posts: {
     propose: (body) => {
       served().posts.propose(body);
@@ -145,7 +145,7 @@ const line: ThreadLine<ToMain, ToHost> = new ThreadLine<ToMain, ToHost>(port, {
     transfer: (body, signal) => served().calls.transfer(body, signal),
     leave: (body, signal) => served().calls.leave(body, signal),
     figures: (body, signal) => served().calls.figures(body, signal),
-    handOver: (body, signal) => served().calls.handOver(body, signal),
+    transferToVoter: (body, signal) => served().calls.transferToVoter(body, signal),
     stop: (body, signal) => served().calls.stop(body, signal),
     end: (body, signal) => served().calls.end(body, signal),
   },

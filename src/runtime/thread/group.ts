@@ -11,7 +11,7 @@ import type { Published } from "../../model/published.ts";
 import type { LogEvent } from "../../model/replicated-log.ts";
 import type { Forwarded } from "../../workflow/calls/leader-link.ts";
 import type { StepDoor } from "../../workflow/dispatch/step-link.ts";
-import type { ThreadLine } from "./channel.ts";
+import type { ThreadChannel } from "./channel.ts";
 import type { GroupView, ToHost, ToMain } from "./records.ts";
 
 const NOTHING: GroupView = {
@@ -35,7 +35,7 @@ export class ThreadGroup implements ClusterGroup {
       this.#line.post("nodeLost", replicaId);
     },
   };
-  readonly #line: ThreadLine<ToMain, ToHost>;
+  readonly #line: ThreadChannel<ToMain, ToHost>;
   readonly #machineTimeNow: () => number;
   #view: GroupView = NOTHING;
   #published: ReadonlyMap<string, Published> = new Map();
@@ -44,7 +44,7 @@ export class ThreadGroup implements ClusterGroup {
   #firstIndex: number | null = null;
   #appliedIndex = 0;
 
-  constructor(line: ThreadLine<ToMain, ToHost>, machineTimeNow: () => number) {
+  constructor(line: ThreadChannel<ToMain, ToHost>, machineTimeNow: () => number) {
     this.#line = line;
     this.#machineTimeNow = machineTimeNow;
   }

@@ -11,10 +11,10 @@ import type { PollWatch } from "../../util/busy-poll.ts";
 import type { Logger } from "../../util/logger.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
 import type { CheckedCluster } from "../host/cluster-options.ts";
-import type { HostSurroundings } from "../host/raft-host.ts";
+import type { HostDependencies } from "../host/raft-host.ts";
 import type { TurnWatchData } from "../watch/turn-watch.ts";
 import { processClock, ThreadCells } from "./cells.ts";
-import { type CallHandlers, type PostHandlers, ThreadLine } from "./channel.ts";
+import { type CallHandlers, type PostHandlers, ThreadChannel } from "./channel.ts";
 import type { ThreadCluster } from "./cluster.ts";
 import type { ThreadLog } from "./log.ts";
 import { writeLine } from "./logger.ts";
@@ -45,7 +45,7 @@ export interface ThreadData {
 
 /** What a thread is started with. */
 interface HostThreadOptions
-  extends HostSurroundings,
+  extends HostDependencies,
     Omit<ThreadData, "cells" | "rings" | "dataDir"> {
   readonly directory: { readonly path: string };
   readonly logger: Logger;
@@ -78,7 +78,7 @@ function startWorker(entry: URL, workerData: ThreadData): Worker {
 
 /** One thread. */
 export class HostThread {
-  readonly line: ThreadLine<ToHost, ToMain>;
+  readonly line: ThreadChannel<ToHost, ToMain>;
   readonly cells: ThreadCells = new ThreadCells(processClock());
   /** Nodes of the replicas, as far as they are known here. */
   readonly map: ReplicaMap = new ReplicaMap();
@@ -88,7 +88,7 @@ export class HostThread {
   log: ThreadLog | null = null;
   /** Null until it is open. */
   group: ClusterGroup | null = null;
-  show: GroupShow | null = null;
+  show: GroupMirror | null = null;
   /** Takes what the host says while this thread's loop turns. */
   readonly watch: PollWatch;
   readonly #worker: Worker;
@@ -118,7 +118,7 @@ export class HostThread {
       scheduler: systemScheduler,
     });
     this.watch = port.watch;
-    this.line = new ThreadLine<ToHost, ToMain>(port, handlers);
+    this.line = new ThreadChannel<ToHost, ToMain>(port, handlers);
     this.#worker.on("error", (error: unknown) => {
       this.#gone(existsSync(entry) ? error : missing(error));
     });
@@ -243,25 +243,25 @@ export function threadEnvironment(
   return kept.length === 0 ? others : { ...others, NODE_OPTIONS: kept.join(" ") };
 }
 
-// GroupShow keeps the thread of the Raft host informed of what the main thread's state says, as far as the cluster's work needs it.
+// GroupMirror keeps the thread of the Raft host informed of what the main thread's state says, as far as the cluster's work needs it.
 
 /** What it shows, and to whom. */
-interface GroupShowOptions {
+interface GroupMirrorOptions {
   readonly group: ClusterGroup;
   readonly catalog: Catalog;
-  readonly line: ThreadLine<ToHost, ToMain>;
+  readonly line: ThreadChannel<ToHost, ToMain>;
 }
 
 /** What changes without a word is looked at this often, in ms. */
-const LOOK_MS = 50;
+const CHECK_INTERVAL_MS = 50;
 
 /** Shows one group. */
-export class GroupShow {
-  readonly #options: GroupShowOptions;
+export class GroupMirror {
+  readonly #options: GroupMirrorOptions;
   #timer: NodeJS.Timeout | null = null;
   #shown = "";
 
-  constructor(options: GroupShowOptions) {
+  constructor(options: GroupMirrorOptions) {
     this.#options = options;
   }
 
@@ -282,7 +282,7 @@ export class GroupShow {
   start(): void {
     this.#timer = setInterval(() => {
       this.now();
-    }, LOOK_MS);
+    }, CHECK_INTERVAL_MS);
     this.#timer.unref();
   }
 

@@ -27,7 +27,7 @@ import type { BusyPoll } from "../../util/busy-poll.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { ThreadCells } from "./cells.ts";
-import type { ThreadLine } from "./channel.ts";
+import type { ThreadChannel } from "./channel.ts";
 import {
   type OpenedHost,
   type PackedEvents,
@@ -43,7 +43,7 @@ import {
 export interface ThreadLogOptions {
   readonly group: number;
   readonly opened: OpenedHost;
-  readonly line: ThreadLine<ToHost, ToMain>;
+  readonly line: ThreadChannel<ToHost, ToMain>;
   readonly cells: ThreadCells;
   /** The database, opened for reading. */
   readonly reader: KeyValueStore;
@@ -104,7 +104,7 @@ export class ThreadLog implements ReplicatedLog {
 
   propose(proposal: Proposal): void {
     if (this.#isClosed) return;
-    if (!this.hasRoom(proposal.source)) return this.#drop(proposal.ticket, "overloaded");
+    if (!this.hasCapacity(proposal.source)) return this.#drop(proposal.ticket, "overloaded");
     const bytes = proposal.command.length + COMMAND_OVERHEAD_BYTES;
     const isAlone = this.#inFlight.size === 0;
     this.#inFlight.set(proposal.ticket, bytes);
@@ -116,7 +116,7 @@ export class ThreadLog implements ReplicatedLog {
     else this.#askForTurn();
   }
 
-  hasRoom(source: ProposalSource): boolean {
+  hasCapacity(source: ProposalSource): boolean {
     return source === "engine" || this.#inFlightBytes < this.#outsideBytesMax;
   }
 
@@ -128,8 +128,8 @@ export class ThreadLog implements ReplicatedLog {
     return this.#options.cells.contactLeftMs;
   }
 
-  hasContact(): boolean {
-    return this.#options.cells.hasContact();
+  hasLease(): boolean {
+    return this.#options.cells.hasLease();
   }
 
   applied(position: AppliedPosition): void {

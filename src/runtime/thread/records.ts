@@ -125,7 +125,7 @@ export interface ToHost {
     readonly transfer: readonly [asked: TransferOptions, answer: string];
     readonly leave: readonly [asked: LeaveOptions, answer: null];
     readonly figures: readonly [asked: null, answer: HostFigures];
-    readonly handOver: readonly [asked: string | undefined, answer: null];
+    readonly transferToVoter: readonly [asked: string | undefined, answer: null];
     readonly stop: readonly [asked: null, answer: null];
     readonly end: readonly [asked: null, answer: null];
   };

@@ -14,7 +14,7 @@ import type { CommittedBatch, LogEvent } from "../../model/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
 import type { PollWatch } from "../../util/busy-poll.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { LinePort } from "./channel.ts";
+import type { ChannelPort } from "./channel.ts";
 import type { PackedEvents, ToHost, ToMain } from "./records.ts";
 
 /** What crosses as one. */
@@ -163,7 +163,7 @@ interface RingIn {
 /** What an end stands on. */
 interface RingPortOptions {
   /** Nothing else is sent through it. */
-  readonly port: LinePort;
+  readonly port: ChannelPort;
   /** To the other thread. */
   readonly out: RingOut;
   /** From there. */
@@ -175,7 +175,7 @@ interface RingPortOptions {
 type Parcel = readonly [written: number, message: unknown];
 
 /** One end. */
-export class RingPort implements LinePort {
+export class RingPort implements ChannelPort {
   /** Looks into the ring while a thread's loop turns, so nobody has to wake it. */
   readonly watch: PollWatch;
   readonly #options: RingPortOptions;

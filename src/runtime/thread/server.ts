@@ -12,7 +12,7 @@ import type { LogEvent, LogSink } from "../../model/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
 import type { NodeHost } from "../host/node-host.ts";
 import type { ThreadCells } from "./cells.ts";
-import type { CallHandlers, PostHandlers, ThreadLine } from "./channel.ts";
+import type { CallHandlers, PostHandlers, ThreadChannel } from "./channel.ts";
 import type { ThreadGroup } from "./group.ts";
 import {
   type ClusterView,
@@ -29,7 +29,7 @@ import {
 interface ThreadServerOptions {
   readonly host: NodeHost;
   readonly group: ThreadGroup;
-  readonly line: ThreadLine<ToMain, ToHost>;
+  readonly line: ThreadChannel<ToMain, ToHost>;
   readonly cells: ThreadCells;
   /** Null on a node that is alone: nobody could lead in its place. */
   readonly watch: HostWatch | null;
@@ -40,14 +40,14 @@ export class ThreadServer implements LogSink {
   readonly posts: Omit<PostHandlers<ToHost>, "candidates">;
   readonly calls: Omit<CallHandlers<ToHost>, "open">;
   readonly #options: ThreadServerOptions;
-  readonly #show: ThreadShow;
+  readonly #show: ThreadMirror;
   /** Generation of the state that the main thread reads. */
   #readGeneration: number;
   #isStopped = false;
 
   constructor(options: ThreadServerOptions) {
     this.#options = options;
-    this.#show = new ThreadShow(options);
+    this.#show = new ThreadMirror(options);
     const { ranges, generation } = options.host.groupStore;
     this.#readGeneration = generation;
     ranges.isFormerRead = () => this.#readGeneration !== options.host.groupStore.generation;
@@ -173,8 +173,8 @@ export class ThreadServer implements LogSink {
         return null;
       },
       figures: () => host.figures(),
-      handOver: async (to) => {
-        await host.handOver(to);
+      transferToVoter: async (to) => {
+        await host.transferToVoter(to);
         return null;
       },
       stop: async () => {
@@ -201,26 +201,26 @@ export class ThreadServer implements LogSink {
   }
 }
 
-// ThreadShow keeps the main thread informed of what the thread of the Raft host knows of the cluster: see thread-cluster.ts.
+// ThreadMirror keeps the main thread informed of what the thread of the Raft host knows of the cluster: see thread-cluster.ts.
 
 /** What it shows, and to whom. */
-interface ThreadShowOptions {
+interface ThreadMirrorOptions {
   readonly host: Pick<NodeHost, "admin" | "cluster" | "replica">;
   readonly group: Pick<ClusterGroup, "members">;
-  readonly line: ThreadLine<ToMain, ToHost>;
+  readonly line: ThreadChannel<ToMain, ToHost>;
 }
 
 /** What changes without a word (configuration, connections, addresses) is looked at this often, in ms. */
-const LOOK_MS = 50;
+const CHECK_INTERVAL_MS = 50;
 
 /** Shows one cluster. */
-class ThreadShow {
-  readonly #options: ThreadShowOptions;
+class ThreadMirror {
+  readonly #options: ThreadMirrorOptions;
   #timer: NodeJS.Timeout | null = null;
   #isStarted = false;
   #shown = "";
 
-  constructor(options: ThreadShowOptions) {
+  constructor(options: ThreadMirrorOptions) {
     this.#options = options;
   }
 
@@ -233,7 +233,7 @@ class ThreadShow {
     if (this.#options.host.cluster !== null) {
       this.#timer = setInterval(() => {
         this.now();
-      }, LOOK_MS);
+      }, CHECK_INTERVAL_MS);
       this.#timer.unref();
     }
     return view;

@@ -10,7 +10,7 @@ import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { Discoveries } from "../../cluster/discovery/discoveries.ts";
 import { ONLY_GROUP } from "../../cluster/form.ts";
 import { leaveBounds, removalTimeout, transferBounds } from "../../cluster/member-admin.ts";
-import { type RemoteDefinitions, versionsElsewhere } from "../../cluster/remote-definitions.ts";
+import { type RemoteDefinitions, remoteVersions } from "../../cluster/remote-definitions.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { Members } from "../../model/members.ts";
@@ -24,10 +24,10 @@ import type { Logger } from "../../util/logger.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
-import type { HostSurroundings, LeaderTold, RaftHost } from "../host/raft-host.ts";
-import type { ThreadLine } from "./channel.ts";
+import type { HostDependencies, LeaderTold, RaftHost } from "../host/raft-host.ts";
+import type { ThreadChannel } from "./channel.ts";
 import { ThreadCluster } from "./cluster.ts";
-import { GroupShow, HostThread, type ThreadData } from "./host-thread.ts";
+import { GroupMirror, HostThread, type ThreadData } from "./host-thread.ts";
 import { ThreadLog } from "./log.ts";
 import type { OpenedHost, ToHost, ToMain } from "./records.ts";
 
@@ -61,15 +61,15 @@ export class ThreadHost implements RaftHost {
   readonly link: LeaderLink | null;
   readonly stepLink: StepLink | null;
   readonly admin: HostAdmin;
-  readonly #options: ThreadHostOptions & HostSurroundings;
+  readonly #options: ThreadHostOptions & HostDependencies;
   readonly #parts: OpenParts;
   readonly #beat: NodeJS.Timeout;
   readonly #cluster: ThreadCluster;
-  #show: GroupShow | null = null;
+  #show: GroupMirror | null = null;
   #elsewhere: RemoteDefinitions | null = null;
   #stopping: Promise<void> | null = null;
 
-  private constructor(options: ThreadHostOptions & HostSurroundings, parts: OpenParts) {
+  private constructor(options: ThreadHostOptions & HostDependencies, parts: OpenParts) {
     const { thread, opened, log } = parts;
     const { line, cells } = thread;
     this.#options = options;
@@ -101,7 +101,7 @@ export class ThreadHost implements RaftHost {
    *
    * @throws {PackageIncompleteError} when there is no file to start a thread from, as after bundling.
    */
-  static async open(options: ThreadHostOptions & HostSurroundings): Promise<ThreadHost> {
+  static async open(options: ThreadHostOptions & HostDependencies): Promise<ThreadHost> {
     const { directory, releasing } = options;
     let thread: HostThread | null = null;
     let database: KeyValueStore | null = null;
@@ -148,7 +148,7 @@ export class ThreadHost implements RaftHost {
     const { catalog, nodeId } = this.#options;
     const { line } = thread;
     thread.map.update(group.members());
-    const show = new GroupShow({ group, catalog, line });
+    const show = new GroupMirror({ group, catalog, line });
     this.#show = show;
     thread.group = group;
     thread.show = show;
@@ -157,7 +157,7 @@ export class ThreadHost implements RaftHost {
     if (!opened.isCluster) return;
     show.start();
     this.#elsewhere = {
-      versionsOf: (name) => versionsElsewhere(name, { nodeId, group }),
+      versionsOf: (name) => remoteVersions(name, { nodeId, group }),
       prepare: (workflow, input, { timeoutMs, abortSignal }) =>
         line.call("prepare", { workflow, input, timeoutMs }, abortSignal),
     };
@@ -187,9 +187,9 @@ export class ThreadHost implements RaftHost {
     return this.#parts.thread.line.call("figures", null);
   }
 
-  async handOver(to?: string): Promise<void> {
+  async transferToVoter(to?: string): Promise<void> {
     const { thread, opened } = this.#parts;
-    if (opened.isCluster) await thread.unlessGone(thread.line.call("handOver", to));
+    if (opened.isCluster) await thread.unlessGone(thread.line.call("transferToVoter", to));
   }
 
   fail(error: unknown): void {
@@ -238,7 +238,7 @@ export class ThreadHost implements RaftHost {
 }
 
 /** Calls to leaders elsewhere, by way of the host's thread. */
-function linkOver(line: ThreadLine<ToHost, ToMain>): LeaderLink {
+function linkOver(line: ThreadChannel<ToHost, ToMain>): LeaderLink {
   return {
     forward: async (leaderReplicaId, command, abortSignal) => {
       try {
@@ -256,7 +256,7 @@ function linkOver(line: ThreadLine<ToHost, ToMain>): LeaderLink {
 }
 
 /** Messages about steps, by way of the host's thread. */
-function stepLinkOver(line: ThreadLine<ToHost, ToMain>): StepLink {
+function stepLinkOver(line: ThreadChannel<ToHost, ToMain>): StepLink {
   return {
     ask: async (replicaId, method, payload) => {
       try {
@@ -269,7 +269,7 @@ function stepLinkOver(line: ThreadLine<ToHost, ToMain>): StepLink {
   };
 }
 
-function adminOver(line: ThreadLine<ToHost, ToMain>): Omit<HostAdmin, "info"> {
+function adminOver(line: ThreadChannel<ToHost, ToMain>): Omit<HostAdmin, "info"> {
   return {
     // Checked here already: only plain values can cross.
     remove: async (nodeId, options) => {

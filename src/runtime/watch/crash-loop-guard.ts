@@ -42,16 +42,16 @@ const NOT_KEPT =
 
 /** Guards one node. */
 export class NodeGuard implements RunGuard {
-  readonly #book: LifeBook;
+  readonly #book: BootRecords;
   readonly #watch: TurnWatch;
   readonly #options: NodeGuardOptions;
   /** An end of the process behind this moment says nothing about what begins now. */
-  readonly #carefulUntil = performance.now() + UNCLEAN_WITHIN_MS;
+  readonly #recoveringUntil = performance.now() + UNCLEAN_WITHIN_MS;
 
   constructor(options: NodeGuardOptions) {
     this.#options = options;
     const { nodeId, logger } = options;
-    this.#book = new LifeBook(resolve(options.dataDir), Date.now(), (error) => {
+    this.#book = new BootRecords(resolve(options.dataDir), Date.now(), (error) => {
       logger.warn({ nodeId, err: error }, NOT_KEPT);
     });
     this.#watch = new TurnWatch({
@@ -61,7 +61,7 @@ export class NodeGuard implements RunGuard {
         this.#returned();
       },
     });
-    if (this.#book.isCareful) {
+    if (this.#book.isRecovering) {
       logger.warn(
         { nodeId },
         "the node ended uncleanly twice within a minute; runs come back one at a time",
@@ -74,8 +74,8 @@ export class NodeGuard implements RunGuard {
     return this.#watch.data;
   }
 
-  get isCareful(): boolean {
-    return this.#book.isCareful && performance.now() < this.#carefulUntil;
+  get isRecovering(): boolean {
+    return this.#book.isRecovering && performance.now() < this.#recoveringUntil;
   }
 
   turnBegan(turns: WatchedTurns): void {
@@ -120,7 +120,7 @@ export class NodeGuard implements RunGuard {
   }
 }
 
-// LifeBook is what a node knows of its earlier lives, in two files beside the database: `LIFE`, which is there while the node lives
+// BootRecords is what a node knows of its earlier lives, in two files beside the database: `LIFE`, which is there while the node lives
 // and so after an unclean end too, and `SUSPECTS`, the runs that are not to be executed until somebody retries them.
 //
 // They need to outlive the process, not the machine: a run takes the process with it. Losing them costs a second hang, so no failure of
@@ -148,12 +148,12 @@ interface Life {
 /** Two unclean ends within so long make the next start careful. */
 const UNCLEAN_WITHIN_MS = 60_000;
 /** The file is written over in place, always as long: ids of 256 bytes, escaped, fit. */
-const LIFE_BYTES = 2048;
+const BOOT_ID_BYTES = 2048;
 
 /** The files of one node. */
-export class LifeBook {
+export class BootRecords {
   /** The node has ended uncleanly twice within a minute. */
-  readonly isCareful: boolean;
+  readonly isRecovering: boolean;
   readonly suspectsPath: string;
   readonly #lifePath: string;
   readonly #onFailure: (error: unknown) => void;
@@ -168,7 +168,7 @@ export class LifeBook {
     this.#lifePath = join(dataDir, "LIFE");
     this.suspectsPath = join(dataDir, "SUSPECTS");
     this.#onFailure = onFailure;
-    const previous = this.#tried(() => readLife(this.#lifePath));
+    const previous = this.#tried(() => readBootRecord(this.#lifePath));
     this.#suspects = bySuspect(this.#tried(() => readSuspects(this.suspectsPath)) ?? []);
     const hydrating = previous?.hydrating ?? null;
     const accused = previous?.accused ?? null;
@@ -176,7 +176,7 @@ export class LifeBook {
     const isGuilty = hydrating !== null && isSame(hydrating, accused);
     if (isGuilty) this.#add({ ...hydrating, why: "uncleanEnd" });
     const wasShort = previous !== null && Math.abs(nowMs - previous.startedAt) < UNCLEAN_WITHIN_MS;
-    this.isCareful = wasShort && previous.afterUnclean;
+    this.isRecovering = wasShort && previous.afterUnclean;
     this.#life = {
       startedAt: nowMs,
       afterUnclean: previous !== null,
@@ -255,7 +255,7 @@ export class LifeBook {
   #write(life: Life): void {
     const file = this.#file;
     if (file === null) return;
-    this.#tried(() => writeSync(file, `${JSON.stringify(life).padEnd(LIFE_BYTES)}\n`, 0));
+    this.#tried(() => writeSync(file, `${JSON.stringify(life).padEnd(BOOT_ID_BYTES)}\n`, 0));
   }
 
   /** What the work gives; null when it has failed. */
@@ -282,7 +282,7 @@ function bySuspect(suspects: readonly Suspect[]): Map<string, Suspect> {
 }
 
 /** Null after a clean end. One that cannot be read was being written when the process died. */
-function readLife(path: string): Life | null {
+function readBootRecord(path: string): Life | null {
   const text = readText(path);
   if (text === null) return null;
   const read = parsed(text);

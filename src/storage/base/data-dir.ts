@@ -95,7 +95,7 @@ export class DataPaths {
   }
 
   /** The file that says how much has been durable. */
-  get witnessPath(): string {
+  get watermarkPath(): string {
     return join(this.path, "WITNESS");
   }
 

@@ -6,7 +6,7 @@
 import { MalformedBytesError, StorageCorruptedError } from "../../errors/index.ts";
 import { groupMetaKey } from "../base/keys.ts";
 import type { LoadedLog } from "../journal/loader.ts";
-import { EntryPlaces, LogIndex } from "../journal/log-index.ts";
+import { EntryPositions, LogIndex } from "../journal/log-index.ts";
 import { decodeGroupRecord, type GroupRecord } from "../journal/records.ts";
 import { staleGenerations } from "./state-ranges.ts";
 import { GroupStore, type GroupStoreParts } from "./store.ts";
@@ -63,7 +63,7 @@ export function emptyLog({ appliedIndex, appliedTerm }: GroupRecord): LoadedLog 
     hardState: { term: appliedTerm, vote: 0, commit: appliedIndex },
     toldIndex: appliedIndex,
     index: new LogIndex({ index: appliedIndex, term: appliedTerm }),
-    places: new EntryPlaces(appliedIndex),
+    places: new EntryPositions(appliedIndex),
   };
 }
 

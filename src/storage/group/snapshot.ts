@@ -184,7 +184,7 @@ export interface SnapshotHeader {
 }
 
 /** Identifies a chunk. */
-interface ChunkPlace {
+interface ChunkPosition {
   readonly group: number;
   /** Applied index of the state. */
   readonly index: number;
@@ -216,7 +216,7 @@ export function decodeSnapshotHeader(encoded: Uint8Array): SnapshotHeader {
 }
 
 /** Encodes a chunk, with its checksum. */
-export function encodeChunk(place: ChunkPlace, chunk: SnapshotChunk): Uint8Array {
+export function encodeChunk(place: ChunkPosition, chunk: SnapshotChunk): Uint8Array {
   const { group, index, number } = place;
   const { keys, values, isLast, rowsThrough } = chunk;
   const record = {
@@ -236,7 +236,7 @@ export function encodeChunk(place: ChunkPlace, chunk: SnapshotChunk): Uint8Array
  *
  * @throws {MalformedBytesError} when the bytes are damaged, or are not the expected chunk.
  */
-export function decodeChunk(encoded: Uint8Array, expected: ChunkPlace): SnapshotChunk {
+export function decodeChunk(encoded: Uint8Array, expected: ChunkPosition): SnapshotChunk {
   const content = unseal(nameOf(expected), encoded);
   if (content === undefined) {
     throw new MalformedBytesError({
@@ -261,7 +261,7 @@ export function decodeChunk(encoded: Uint8Array, expected: ChunkPlace): Snapshot
 }
 
 /** The part of the checksum that tells chunks with the same rows apart. */
-function nameOf({ group, index, number }: ChunkPlace): string {
+function nameOf({ group, index, number }: ChunkPosition): string {
   return `chunk ${number} of the snapshot of group ${group} at ${index}`;
 }
 

@@ -31,13 +31,13 @@ import {
 import { invariant } from "../../util/assert.ts";
 import { groupMetaKey, statePrefix } from "../base/keys.ts";
 import {
-  type EntryPlace,
+  type EntryPosition,
   type GroupStanding,
   isWhole,
   type JournalPart,
 } from "../journal/journal-record.ts";
 import type { LoadedLog } from "../journal/loader.ts";
-import { EntryCache, EntryPlaces, LogIndex } from "../journal/log-index.ts";
+import { EntryCache, EntryPositions, LogIndex } from "../journal/log-index.ts";
 import { encodeGroupRecord, type GroupRecord } from "../journal/records.ts";
 import type { KeyValueStore } from "../table/key-value-store.ts";
 import { PrefixReader } from "../table/prefix-reader.ts";
@@ -60,7 +60,7 @@ export interface GroupStoreParts {
   readonly record: GroupRecord;
   readonly log: LoadedLog;
   /** Reads the data of an entry from the journal. */
-  readonly readEntry: (place: EntryPlace) => Uint8Array;
+  readonly readEntry: (place: EntryPosition) => Uint8Array;
   readonly limits: TrailingLimits;
   /** Old generations of the state that still have rows. */
   readonly stale: readonly number[];
@@ -79,7 +79,7 @@ export class GroupStore implements LogStorage {
   maySnapshot: () => boolean = () => false;
   #index: LogIndex;
   readonly #cache: EntryCache = new EntryCache(0);
-  #places: EntryPlaces;
+  #places: EntryPositions;
   readonly #readEntry: GroupStoreParts["readEntry"];
   readonly #metaKey: string;
   readonly #diskState: PrefixReader;
@@ -260,13 +260,13 @@ export class GroupStore implements LogStorage {
   }
 
   /** Makes a durable flush visible. Called by NodeStore. */
-  completeFlush(part: JournalPart, places: readonly EntryPlace[]): void {
+  completeFlush(part: JournalPart, places: readonly EntryPosition[]): void {
     const { hardState, toldIndex, origin, entries } = part;
     this.#hardState = hardState;
     this.#toldIndex = toldIndex;
     if (origin !== null) {
       this.#index = new LogIndex(origin);
-      this.#places = new EntryPlaces(origin.index);
+      this.#places = new EntryPositions(origin.index);
       this.#cache.truncateFrom(0);
       // The rows are switched only here. Until the switch is told, readers go by the former state.
       this.#diskState.moveTo(statePrefix(this.#record));
@@ -279,7 +279,7 @@ export class GroupStore implements LogStorage {
       for (let at = 0; at < entries.length; at += 1) {
         const entry = entries[at] as Entry;
         this.#index.append({ index: entry.index, term: entry.term, bytes: entryBytes(entry) });
-        this.#places.append(places[at] as EntryPlace);
+        this.#places.append(places[at] as EntryPosition);
         this.#cache.append(entry);
       }
     }

@@ -22,7 +22,7 @@ import { invariant } from "../../util/assert.ts";
 import { decodeIdentity, type NodeIdentity } from "./records.ts";
 
 /** Begin or end of a log: an entry, or the place before the first one. */
-export interface LogPlace {
+export interface LogPosition {
   readonly index: number;
   readonly term: number;
 }
@@ -34,7 +34,7 @@ export interface JournalPart {
   /** Index through which entries have been applied and their effects told to listeners. */
   readonly toldIndex: number;
   /** The log begins anew behind this entry; null when it goes on. */
-  readonly origin: LogPlace | null;
+  readonly origin: LogPosition | null;
   /** New entries. They replace the log from the first of them on. */
   readonly entries: readonly Entry[];
 }
@@ -45,7 +45,7 @@ export interface GroupStanding {
   readonly hardState: HardState;
   readonly toldIndex: number;
   /** The last entry of the log. */
-  readonly last: LogPlace;
+  readonly last: LogPosition;
 }
 
 /** The first frame of a file: where things stood before its first flush. */
@@ -64,7 +64,7 @@ export interface JournalAppend {
 }
 
 /** Place of the data of an entry, and their checksum. */
-export interface EntryPlace {
+export interface EntryPosition {
   readonly file: number;
   readonly at: number;
   readonly length: number;
@@ -76,7 +76,7 @@ export interface EntryPlace {
 export interface FoundEntry {
   readonly index: number;
   readonly term: number;
-  readonly place: EntryPlace;
+  readonly place: EntryPosition;
 }
 
 /** The part of one group as it was read from the journal. */
@@ -119,7 +119,7 @@ export interface PreparedFrame {
    * Returns the future places of the data of each entry, part by part, when the frame begins at
    * `at`.
    */
-  places(at: number): readonly (readonly EntryPlace[])[];
+  places(at: number): readonly (readonly EntryPosition[])[];
 }
 
 /** Prepares a frame for a file. */
@@ -157,7 +157,7 @@ export function prepareFrame(append: JournalAppend, file: number): PreparedFrame
       let at = frameAt + FRAME_BYTES + head.length;
       let next = 0;
       return parts.map(({ entries }) =>
-        entries.map(({ data, type }): EntryPlace => {
+        entries.map(({ data, type }): EntryPosition => {
           const place = { file, at, length: data.length, type, checksum: checksums[next] ?? 0 };
           at += data.length;
           next += 1;
@@ -291,7 +291,7 @@ function standingRecord(standing: GroupStanding): raftwork.IJournalGroupRecord {
   return { group, ...hardState, toldIndex, ...originFields(last) };
 }
 
-function originFields(origin: LogPlace | null): raftwork.IJournalGroupRecord {
+function originFields(origin: LogPosition | null): raftwork.IJournalGroupRecord {
   if (origin === null) return {};
   return { hasOrigin: true, originIndex: origin.index, originTerm: origin.term };
 }

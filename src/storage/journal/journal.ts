@@ -13,7 +13,7 @@
 import { invariant } from "../../util/assert.ts";
 import type { JournalFiles } from "../table/key-value-store.ts";
 import {
-  type EntryPlace,
+  type EntryPosition,
   type GroupStanding,
   type JournalBase,
   type JournalPart,
@@ -135,7 +135,7 @@ export class Journal {
    *
    * @throws {StorageFailedError} when it could not be written; then no later one can be, either.
    */
-  async append(flush: JournalFlush): Promise<readonly (readonly EntryPlace[])[]> {
+  async append(flush: JournalFlush): Promise<readonly (readonly EntryPosition[])[]> {
     invariant(!this.#isAppending, "a second append began before the first was durable");
     this.#isAppending = true;
     const { parts, saved } = flush;
@@ -166,7 +166,7 @@ export class Journal {
   }
 
   /** Reads the data of an entry without checking them. */
-  read({ file, at, length }: EntryPlace): Uint8Array {
+  read({ file, at, length }: EntryPosition): Uint8Array {
     return this.#files.read(file, { at, length });
   }
 

@@ -18,10 +18,10 @@ import {
   type GroupStanding,
   hasLaterFrame,
   JournalDamage,
-  type LogPlace,
+  type LogPosition,
   readFrame,
 } from "./journal-record.ts";
-import { EntryPlaces, LogIndex } from "./log-index.ts";
+import { EntryPositions, LogIndex } from "./log-index.ts";
 import type { NodeIdentity } from "./records.ts";
 
 /** Log of a group as it was read from the journal. */
@@ -30,7 +30,7 @@ export interface LoadedLog {
   /** Index through which entries had been applied and their effects told to listeners. */
   toldIndex: number;
   index: LogIndex;
-  places: EntryPlaces;
+  places: EntryPositions;
 }
 
 /** A journal as it was read from its files. */
@@ -268,6 +268,6 @@ function appendTo(log: LoadedLog, entries: readonly FoundEntry[]): void {
   }
 }
 
-function emptyLog(origin: LogPlace): { index: LogIndex; places: EntryPlaces } {
-  return { index: new LogIndex(origin), places: new EntryPlaces(origin.index) };
+function emptyLog(origin: LogPosition): { index: LogIndex; places: EntryPositions } {
+  return { index: new LogIndex(origin), places: new EntryPositions(origin.index) };
 }

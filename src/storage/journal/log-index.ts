@@ -10,7 +10,7 @@
 import { entryBytes } from "../../raft/entry-size.ts";
 import type { Entry } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
-import type { EntryPlace } from "./journal-record.ts";
+import type { EntryPosition } from "./journal-record.ts";
 
 /** Free slots at the front of an array before it is copied. */
 const SLACK_MAX = 4096;
@@ -138,13 +138,13 @@ export class LogIndex {
   }
 }
 
-// EntryPlaces knows where the data of each entry of a group's log are in the journal.
+// EntryPositions knows where the data of each entry of a group's log are in the journal.
 //
 // Invariant: indexes are contiguous behind the trimmed entry, as in the LogIndex beside it.
 
 /** Places of the entries behind the trimmed one. */
-export class EntryPlaces {
-  #places: (EntryPlace | null)[] = [];
+export class EntryPositions {
+  #places: (EntryPosition | null)[] = [];
   #head = 0;
   #trimmedIndex: number;
 
@@ -153,12 +153,12 @@ export class EntryPlaces {
   }
 
   /** Adds the place of the entry behind the last one. */
-  append(place: EntryPlace): void {
+  append(place: EntryPosition): void {
     this.#places.push(place);
   }
 
   /** Returns the place of an entry. */
-  get(index: number): EntryPlace {
+  get(index: number): EntryPosition {
     const place = this.#places[this.#head + index - this.#trimmedIndex - 1];
     invariant(place !== undefined && place !== null, () => `entry ${index} has no place`);
     return place;

@@ -102,12 +102,12 @@ export function decodeNodeRecord(value: Uint8Array): NodeRecord {
 }
 
 /** Encodes the file WITNESS, without its checksum. */
-export function encodeWitness(record: WitnessRecord): Uint8Array {
+export function encodeWatermark(record: WitnessRecord): Uint8Array {
   return raftwork.WitnessRecord.encode(record).finish();
 }
 
 /** Decodes the file WITNESS. @throws {MalformedBytesError} when the bytes are not a witness. */
-export function decodeWitness(value: Uint8Array): WitnessRecord {
+export function decodeWatermark(value: Uint8Array): WitnessRecord {
   const record = decodeWith("witness", () => raftwork.WitnessRecord.decode(value));
   return {
     identity: decodeIdentity(record.identity),

@@ -45,7 +45,7 @@ export interface KeyValueStore {
 }
 
 /** A small file beside the database. It is replaced as a whole and synced. */
-export interface WitnessFile {
+export interface WatermarkFile {
   /** Returns its bytes; undefined when there is no file. */
   read(): Promise<Uint8Array | undefined>;
   /** Replaces the file atomically; durable when the promise resolves. One call at a time. */
@@ -96,7 +96,7 @@ export interface StorageBackend {
   readonly location: string;
   readonly keyValue: KeyValueStore;
   readonly journal: JournalFiles;
-  readonly witness: WitnessFile;
+  readonly witness: WatermarkFile;
   /** Addresses of the members. */
   readonly peers: HintFile;
   /** Closes the store and releases the lock. Idempotent. */

@@ -8,9 +8,9 @@ import type { RunEvent } from "../../model/history-event.ts";
 import { parseOperationKey } from "../../model/operation-key.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
-import type { Driver } from "../dispatch/dispatcher.ts";
+import type { Dispatcher } from "../dispatch/dispatcher.ts";
 import type { AssignedSteps } from "../worker/assigned-steps.ts";
-import type { ResidentRuns, RunSlots } from "./cached-runs.ts";
+import type { CachedRuns, RunSlots } from "./cached-runs.ts";
 import type { EngineListener, StepFailed } from "./engine-options.ts";
 import { isParked } from "./eviction.ts";
 
@@ -19,8 +19,8 @@ export interface AppliedEffectsOptions {
   /** Null when there are no other nodes. */
   readonly assigned: AssignedSteps | null;
   readonly slots: RunSlots;
-  readonly driver: Driver;
-  readonly residents: ResidentRuns;
+  readonly dispatcher: Dispatcher;
+  readonly residents: CachedRuns;
   readonly listener: EngineListener;
   readonly logger: Logger;
 }
@@ -29,15 +29,15 @@ export interface AppliedEffectsOptions {
 export class AppliedEffects {
   readonly #assigned: AssignedSteps | null;
   readonly #slots: RunSlots;
-  readonly #driver: Driver;
-  readonly #residents: ResidentRuns;
+  readonly #dispatcher: Dispatcher;
+  readonly #residents: CachedRuns;
   readonly #listener: EngineListener;
   readonly #logger: Logger;
 
   constructor(options: AppliedEffectsOptions) {
     this.#assigned = options.assigned;
     this.#slots = options.slots;
-    this.#driver = options.driver;
+    this.#dispatcher = options.dispatcher;
     this.#residents = options.residents;
     this.#listener = options.listener;
     this.#logger = options.logger;
@@ -48,7 +48,7 @@ export class AppliedEffects {
     // Runs that are retired have ended: nothing of them is here.
     if (effect.type === "retired") return;
     if (effect.type === "membersChanged") {
-      this.#driver.places.membersChanged();
+      this.#dispatcher.places.membersChanged();
       this.#listener.membersChanged(effect.members);
       return;
     }
@@ -69,10 +69,10 @@ export class AppliedEffects {
         this.#appended(run, effect.event);
         return;
       case "timerSet":
-        this.#driver.timerSet(run, effect);
+        this.#dispatcher.timerSet(run, effect);
         return;
       case "timerRemoved":
-        this.#driver.timerRemoved();
+        this.#dispatcher.timerRemoved();
         return;
       case "runEnded":
         this.#ended(effect);
@@ -108,7 +108,7 @@ export class AppliedEffects {
     // A forked run has a history already: it comes into memory as a run does that was there before.
     const executor = forkedFrom === undefined ? this.#residents.begin(slot) : null;
     if (executor !== null) {
-      this.#driver.started(slot, executor);
+      this.#dispatcher.started(slot, executor);
       executor.append(event);
     } else if (this.#residents.definitionOf(slot) === undefined) {
       const { workflowId, workflowName, workflowVersion } = run;
@@ -130,7 +130,7 @@ export class AppliedEffects {
     // A parked run that a later command of the same batch has ended need not be brought back for this, nor one that is paused.
     const slot = isParked(run) ? this.#slots.get(run) : this.#slots.wake(run);
     if (slot !== undefined) {
-      if (isOutcome(command)) this.#driver.settled(slot, command.key);
+      if (isOutcome(command)) this.#dispatcher.settled(slot, command.key);
       this.#residents.append(slot, event);
     }
     if (command.type === "Checkpoint") this.#listener.checkpointSet(run, command.key);
@@ -150,7 +150,7 @@ export class AppliedEffects {
   #ended(effect: RunEndedEffect): void {
     const { run, status } = effect;
     const slot = this.#slots.get(run);
-    this.#driver.runEnded(effect, slot);
+    this.#dispatcher.runEnded(effect, slot);
     this.#assigned?.runEnded(run, status);
     if (slot !== undefined) {
       this.#slots.remove(slot);

@@ -1,5 +1,5 @@
 /**
- * ResidentRuns brings runs into memory and out of it.
+ * CachedRuns brings runs into memory and out of it.
  *
  * Hydration notes the newest seq s, reads the events 0 to s, and keeps what comes meanwhile behind them: the function
  * gets every event once, in order. Invariant: a run has one executor at most; whatever an earlier one still does has no
@@ -18,18 +18,18 @@ import { ChurnMap, ChurnSet } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
-import type { ActiveRunSource, Driver } from "../dispatch/dispatcher.ts";
+import type { ActiveRunSource, Dispatcher } from "../dispatch/dispatcher.ts";
 import { NOBODY } from "../dispatch/proposals.ts";
 import { RunSlot } from "../dispatch/run-slot.ts";
 import { type ExecutorHost, RunExecutor } from "../execution/executor.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
 import type { EngineOptions } from "./engine-options.ts";
-import { isAnchored, isParked, Residency } from "./eviction.ts";
+import { Eviction, isAnchored, isParked } from "./eviction.ts";
 
 /** What it stands on beside the options of its engine. */
-interface ResidentRunsOptions extends EngineOptions {
+interface CachedRunsOptions extends EngineOptions {
   readonly host: ExecutorHost;
-  readonly driver: Driver;
+  readonly dispatcher: Dispatcher;
   /** False once the run has ended. */
   readonly isActive: (slot: RunSlot) => boolean;
   /** A run has left memory. */
@@ -39,19 +39,19 @@ interface ResidentRunsOptions extends EngineOptions {
 const EVICTED: Error = new Error("the run has left the memory");
 
 /** The runs of one group whose functions are in memory. */
-export class ResidentRuns {
-  readonly #options: ResidentRunsOptions;
+export class CachedRuns {
+  readonly #options: CachedRunsOptions;
   readonly #hydration: Hydration;
-  readonly #residency: Residency;
+  readonly #eviction: Eviction;
   /** Null when runs may come back many at a time. */
-  #careful: CarefulReturn | null = null;
+  #careful: CrashLoopRecovery | null = null;
   #stopped = false;
 
-  constructor(options: ResidentRunsOptions) {
+  constructor(options: CachedRunsOptions) {
     this.#options = options;
     const { log, state, runs, settings, housekeeping, onFatal } = options;
     const { idleEvictionMs, maxResidentRuns, maxResidentBytes, hydrationsMax } = settings;
-    this.#residency = new Residency({
+    this.#eviction = new Eviction({
       scheduler: housekeeping,
       idleEvictionMs,
       maxResidentRuns,
@@ -67,12 +67,12 @@ export class ResidentRuns {
       atOnceMax: hydrationsMax,
       onError: onFatal,
     });
-    if (options.guard.isCareful) this.#careful = this.#carefulReturn();
+    if (options.guard.isRecovering) this.#careful = this.#crashLoopRecovery();
   }
 
   /** Runs in memory. */
   get size(): number {
-    return this.#residency.size;
+    return this.#eviction.size;
   }
 
   /** The definition of a run, if it is registered. */
@@ -88,8 +88,8 @@ export class ResidentRuns {
     const registered = this.definitionOf(slot);
     const { guard } = this.#options;
     if (registered === undefined || guard.suspicionOf(slot.run) !== null) return null;
-    if (!guard.isCareful) return this.#executor(slot, registered);
-    this.#careful ??= this.#carefulReturn();
+    if (!guard.isRecovering) return this.#executor(slot, registered);
+    this.#careful ??= this.#crashLoopRecovery();
     return null;
   }
 
@@ -110,9 +110,9 @@ export class ResidentRuns {
     this.hydrate(slot);
   }
 
-  #carefulReturn(): CarefulReturn {
+  #crashLoopRecovery(): CrashLoopRecovery {
     const { guard, scheduler, isActive } = this.#options;
-    return new CarefulReturn({
+    return new CrashLoopRecovery({
       scheduler,
       isActive,
       isAccused: (run) => guard.isAccused(run),
@@ -144,7 +144,7 @@ export class ResidentRuns {
     const freshFrom = slot.freshFrom ?? through + 1;
     slot.freshFrom = null;
     slot.replayedThrough = through;
-    slot.hydratedIn = this.#options.driver.term;
+    slot.hydratedIn = this.#options.dispatcher.term;
     const isWanted = (): boolean => !this.#stopped && this.#options.isActive(slot);
     const onRead = (events: readonly RunEvent[]): void => {
       // The effects of a batch come after the whole of it is state, so that some of these may have been read.
@@ -152,9 +152,9 @@ export class ResidentRuns {
       slot.later = null;
       if (!isWanted()) return;
       const executor = this.#executor(slot, registered);
-      const { term } = this.#options.driver;
+      const { term } = this.#options.dispatcher;
       executor.lead.freshFrom = term === slot.hydratedIn ? freshFrom : run.lastSeq + 1;
-      if (term !== null) executor.lead.driveFrom = run.lastSeq;
+      if (term !== null) executor.lead.dispatchFrom = run.lastSeq;
       for (const event of events) executor.append(event);
       for (const event of later) executor.append(event);
     };
@@ -169,10 +169,10 @@ export class ResidentRuns {
       // Steps of an earlier executor may have ended meanwhile: what their checkpoints settle must not be driven again, so
       // a run that was brought back in this term goes live only when it has consumed everything.
       const { lead } = executor;
-      if (!lead.isLive && lead.driveFrom !== null) {
-        if (slot.hydratedIn === this.#options.driver.term) lead.driveFrom = event.seq;
+      if (!lead.isLive && lead.dispatchFrom !== null) {
+        if (slot.hydratedIn === this.#options.dispatcher.term) lead.dispatchFrom = event.seq;
         // A queued fork starts nothing before it has consumed its Admit, and the Cancel that may come with it.
-        else if (event.command.type === "Admit") lead.driveFrom = slot.run.lastSeq;
+        else if (event.command.type === "Admit") lead.dispatchFrom = slot.run.lastSeq;
       }
       executor.append(event);
     } else {
@@ -185,7 +185,7 @@ export class ResidentRuns {
 
   /** A turn of the run has drained. */
   active(slot: RunSlot): void {
-    this.#residency.active(slot);
+    this.#eviction.active(slot);
   }
 
   /** With `replay: "always"`: the function is thrown away and fed its whole history again. */
@@ -201,16 +201,16 @@ export class ResidentRuns {
   /** The run has ended. */
   ended(slot: RunSlot): void {
     this.#options.guard.acquit(slot.run);
-    this.#residency.left(slot);
+    this.#eviction.left(slot);
   }
 
   /** The state has been replaced: functions leave the memory whatever they are doing, and no history is read any more. */
   clear(slots: readonly RunSlot[]): void {
-    const { driver } = this.#options;
-    invariant(driver.term === null, "the state was replaced under a leader");
+    const { dispatcher } = this.#options;
+    invariant(dispatcher.term === null, "the state was replaced under a leader");
     this.#hydration.clear();
     for (const slot of slots) {
-      this.#residency.left(slot);
+      this.#eviction.left(slot);
       slot.executor?.drop();
       slot.executor = null;
     }
@@ -219,7 +219,7 @@ export class ResidentRuns {
   /** Nothing comes or goes any more; waits for what is being read. Idempotent. */
   async close(): Promise<void> {
     this.#stopped = true;
-    this.#residency.stop();
+    this.#eviction.stop();
     await this.#hydration.close();
   }
 
@@ -227,7 +227,7 @@ export class ResidentRuns {
     const { host } = this.#options;
     const executor = new RunExecutor({ run: slot.run, fn, host, steps });
     slot.executor = executor;
-    this.#residency.entered(slot);
+    this.#eviction.entered(slot);
     return executor;
   }
 
@@ -237,14 +237,14 @@ export class ResidentRuns {
     if (executor === null) return;
     slot.executor = null;
     executor.drop();
-    for (const drive of slot.drives.values()) drive.abandon(EVICTED);
-    slot.drives.clear();
+    for (const task of slot.tasks.values()) task.abandon(EVICTED);
+    slot.tasks.clear();
     const { workflowId } = run;
     const seq = run.pauseSeq ?? run.lastSeq;
-    const { driver, proposals } = this.#options;
-    if (driver.term !== null && !isParked(run)) {
+    const { dispatcher, proposals } = this.#options;
+    if (dispatcher.term !== null && !isParked(run)) {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
-      proposals.propose({ command, term: driver.term, source: "engine", owner: NOBODY });
+      proposals.propose({ command, term: dispatcher.term, source: "engine", owner: NOBODY });
     }
     this.#options.evicted(slot);
   }
@@ -437,13 +437,13 @@ export class RunSlots {
   }
 }
 
-// CarefulReturn brings runs back into memory one at a time, after a node has ended uncleanly more than once: each is named
+// CrashLoopRecovery brings runs back into memory one at a time, after a node has ended uncleanly more than once: each is named
 // durably before its function is called, so that the one that ends the process again is known at the next start.
 //
 // Invariant: while a run is named, no other run comes into memory.
 
 /** What it stands on. */
-interface CarefulReturnOptions {
+interface CrashLoopRecoveryOptions {
   readonly scheduler: Scheduler;
   /** True for a run that comes back behind all others. */
   readonly isAccused: (run: RunName) => boolean;
@@ -458,15 +458,15 @@ interface CarefulReturnOptions {
 }
 
 /** Runs that wait for their turn to come back. */
-export class CarefulReturn {
-  readonly #options: CarefulReturnOptions;
+export class CrashLoopRecovery {
+  readonly #options: CrashLoopRecoveryOptions;
   readonly #waiting = new Set<RunSlot>();
   readonly #last = new Set<RunSlot>();
   #isUnderWay = false;
   /** The run that is named. */
   #current: RunSlot | null = null;
 
-  constructor(options: CarefulReturnOptions) {
+  constructor(options: CrashLoopRecoveryOptions) {
     this.#options = options;
   }
 

@@ -11,7 +11,7 @@ import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { ActiveRunSource } from "../dispatch/dispatcher.ts";
 import type { Proposals } from "../dispatch/proposals.ts";
-import type { StepSurroundings } from "../dispatch/step-link.ts";
+import type { StepDependencies } from "../dispatch/step-link.ts";
 import type { StepCalls } from "../dispatch/step-run.ts";
 import type { ExecutorSettings } from "../execution/executor.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
@@ -78,7 +78,7 @@ export interface EngineOptions extends StepCalls {
   /** Of this node. */
   readonly nodeId: string;
   /** Nodes that steps can run on. @defaultValue there are no others */
-  readonly steps?: StepSurroundings | undefined;
+  readonly steps?: StepDependencies | undefined;
   readonly log: ReplicatedLog;
   /** The applied state. */
   readonly state: StateReader;

@@ -19,7 +19,7 @@ import type { RunSlot } from "../dispatch/run-slot.ts";
 import { timedOperation } from "../dispatch/timers.ts";
 
 /** What a residency stands on. */
-export interface ResidencyOptions {
+export interface EvictionOptions {
   readonly scheduler: Scheduler;
   /** In ms. */
   readonly idleEvictionMs: number;
@@ -40,8 +40,8 @@ const TRIM_AFTER_MS_PER_RUN = 0.02;
 const TRIM_TO = 0.95;
 
 /** The runs whose functions are in memory. */
-export class Residency {
-  readonly #options: ResidencyOptions;
+export class Eviction {
+  readonly #options: EvictionOptions;
   readonly #resident = new ChurnSet<RunSlot>();
   readonly #sweepMs: number;
   #bytes = 0;
@@ -51,7 +51,7 @@ export class Residency {
   #trimTimer: TimerHandle | null = null;
   #stopped = false;
 
-  constructor(options: ResidencyOptions) {
+  constructor(options: EvictionOptions) {
     this.#options = options;
     this.#sweepMs = Math.max(SWEEP_MIN_MS, Math.ceil(options.idleEvictionMs / SWEEPS));
   }
@@ -171,7 +171,7 @@ export function isAnchored(
   const { executor, run } = slot;
   if (executor === null || slot.closures > 0 || !executor.isAtRest) return false;
   // What comes meanwhile waits in the history, and all the rest begins when the run goes on.
-  if (executor.isHeld) return [...slot.drives.values()].every((drive) => drive.isAtRest);
+  if (executor.isHeld) return [...slot.tasks.values()].every((task) => task.isAtRest);
   // No event follows an adoption.
   if (hasUnadopted(run)) return false;
   for (const { key, work } of executor.pending()) {

@@ -1,4 +1,4 @@
-/** RunInsight tells how active runs stand on this node: what their functions wait for, and why one cannot go on. */
+/** RunStatusReader tells how active runs stand on this node: what their functions wait for, and why one cannot go on. */
 import type { RunSummary } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -7,7 +7,7 @@ import type { RunName } from "../../model/state-keys.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { Registry } from "../execution/registry.ts";
-import type { ResidentRuns, RunSlots } from "./cached-runs.ts";
+import type { CachedRuns, RunSlots } from "./cached-runs.ts";
 
 /** What the functions on this node know of a run. */
 export interface RunInspection {
@@ -19,22 +19,22 @@ export interface RunInspection {
 }
 
 /** What an insight needs. */
-interface RunInsightOptions {
+interface RunStatusReaderOptions {
   readonly slots: RunSlots;
-  readonly residents: ResidentRuns;
+  readonly residents: CachedRuns;
   readonly registry: Pick<Registry, "get">;
   /** True when no run is brought back any more. */
   readonly isStopped: () => boolean;
 }
 
 /** Shows the runs of one group from the inside. */
-export class RunInsight {
+export class RunStatusReader {
   readonly #slots: RunSlots;
-  readonly #residents: ResidentRuns;
-  readonly #registry: RunInsightOptions["registry"];
+  readonly #residents: CachedRuns;
+  readonly #registry: RunStatusReaderOptions["registry"];
   readonly #isStopped: () => boolean;
 
-  constructor(options: RunInsightOptions) {
+  constructor(options: RunStatusReaderOptions) {
     this.#slots = options.slots;
     this.#residents = options.residents;
     this.#registry = options.registry;
@@ -109,7 +109,7 @@ export type Asked<T> =
 /** Where runs are, and what they are asked. */
 interface AskOptions<T> {
   readonly slots: RunSlots;
-  readonly residents: ResidentRuns;
+  readonly residents: CachedRuns;
   /** Called between two turns. */
   readonly question: (executor: RunExecutor) => T;
 }

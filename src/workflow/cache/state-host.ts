@@ -184,7 +184,7 @@ export class StateHost implements LogSink {
   }
 
   /** The term this node leads in, once everything before its first entry is applied; null otherwise. */
-  get drivingTerm(): number | null {
+  get dispatchTerm(): number | null {
     return this.#firstIndex === null ? this.#term : null;
   }
 
@@ -276,7 +276,7 @@ export class StateHost implements LogSink {
       case "becameLeader":
         this.#term = event.term;
         this.#firstIndex = event.firstIndex;
-        this.#maybeDrive();
+        this.#maybeDispatch();
         this.#wakeCallers();
         return;
       case "lostLeadership":
@@ -314,7 +314,7 @@ export class StateHost implements LogSink {
     if (this.#onOpened !== null) this.#maybeOpened();
     else if (effects.length > 0) this.#listener.applied(effects);
     if (tickets !== null) this.#proposals.committed(tickets, results);
-    this.#maybeDrive();
+    this.#maybeDispatch();
   }
 
   #maybeOpened(): void {
@@ -325,7 +325,7 @@ export class StateHost implements LogSink {
     onOpened();
   }
 
-  #maybeDrive(): void {
+  #maybeDispatch(): void {
     if (this.#firstIndex === null || this.#term === null) return;
     if (this.#appliedIndex < this.#firstIndex) return;
     this.#firstIndex = null;

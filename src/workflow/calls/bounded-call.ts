@@ -22,7 +22,7 @@ export interface CallHandler {
 }
 
 /** Surroundings of a call. */
-export interface CallFrame<T> {
+export interface CallDependencies<T> {
   readonly scheduler: Scheduler;
   /** The calls that are under way. */
   readonly calls: ChurnSet<BoundedCall<never>>;
@@ -30,7 +30,7 @@ export interface CallFrame<T> {
 }
 
 /** Makes a call. */
-export function callWithin<T>(bounds: WaitBounds, frame: CallFrame<T>): Promise<T> {
+export function callWithin<T>(bounds: WaitBounds, frame: CallDependencies<T>): Promise<T> {
   const { abortSignal } = bounds;
   if (abortSignal?.aborted === true) return Promise.reject(reasonOf(abortSignal));
   return new Promise<T>((resolve, reject) => {
@@ -43,7 +43,7 @@ class Call<T> implements BoundedCall<T> {
   readonly #resolve: (answer: T) => void;
   readonly #reject: (error: unknown) => void;
   readonly #bounds: WaitBounds;
-  readonly #frame: CallFrame<T>;
+  readonly #frame: CallDependencies<T>;
   #handler: CallHandler | null = null;
   #timer: TimerHandle | null = null;
   #isOver = false;
@@ -52,7 +52,7 @@ class Call<T> implements BoundedCall<T> {
     resolve: (answer: T) => void;
     reject: (error: unknown) => void;
     bounds: WaitBounds;
-    frame: CallFrame<T>;
+    frame: CallDependencies<T>;
   }) {
     this.#resolve = options.resolve;
     this.#reject = options.reject;

@@ -16,7 +16,7 @@ import type { Machine, RunView } from "../../machine/machine.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { invariant, unreachable } from "../../util/assert.ts";
-import type { RunInsight } from "../cache/run-status.ts";
+import type { RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 
 /**
@@ -95,13 +95,13 @@ export function waitTimedOut(
   { host, engine }: { readonly host: StateHost; readonly engine: StandingRuns },
 ): WaitTimeoutError {
   const run = host.machine.meantRun(target);
-  const standstill = run === undefined ? null : engine.insight.standstill(run);
+  const standstill = run === undefined ? null : engine.runStatus.standstill(run);
   return new WaitTimeoutError({ workflowId: target.workflowId, timeoutMs, standstill });
 }
 
 /** Knows how runs stand. */
 interface StandingRuns {
-  readonly insight: Pick<RunInsight, "standstill">;
+  readonly runStatus: Pick<RunStatusReader, "standstill">;
 }
 
 /** What a call was for. */

@@ -51,7 +51,7 @@ import type { RunName } from "../../model/state-keys.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { RunInsight } from "../cache/run-status.ts";
+import type { RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { isMadeBy, type NamedPromise, parsePromiseId } from "../execution/promises.ts";
 import type { Registry } from "../execution/registry.ts";
@@ -68,24 +68,24 @@ import { type ForkCallOptions, forkRun } from "./fork-calls.ts";
 import type { Forwarded } from "./leader-link.ts";
 import {
   acceptCall,
-  type CallFrame,
+  type CallDependencies,
   ProposedCall,
   type ProposedCallOptions,
 } from "./proposed-call.ts";
-import { AskCalls, type AskCallsOptions } from "./query-calls.ts";
+import { QueryCalls, type QueryCallsOptions } from "./query-calls.ts";
 import type { RunReader } from "./run-reader.ts";
-import { type FollowingFrame, RunWaits, readEvents } from "./run-waits.ts";
+import { type FollowingDependencies, RunWaits, readEvents } from "./run-waits.ts";
 import { StreamCalls } from "./stream-calls.ts";
 import { UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
 
 /** What the calls stand on. */
-interface GroupCallsOptions extends CallFrame, AskCallsOptions {
+interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
   readonly ids: IdSource;
   readonly historyLimits: HistoryLimits;
-  readonly engine: AskCallsOptions["engine"] & {
+  readonly engine: QueryCallsOptions["engine"] & {
     retry(run: RunName): boolean;
     awaitsStep(run: ActiveRun, key: string): boolean;
-    readonly insight: Pick<RunInsight, "standstill">;
+    readonly runStatus: Pick<RunStatusReader, "standstill">;
   };
 }
 
@@ -94,7 +94,7 @@ export class GroupCalls implements WorkflowService {
   /** Who waits for runs; to be told what happens to them. */
   readonly waits: RunWaits;
   /** Questions to functions of runs. */
-  readonly asks: AskCalls;
+  readonly asks: QueryCalls;
   /** Who waits for answers to updates. */
   readonly updates: UpdateCalls;
   /** What steps write while they work. */
@@ -108,7 +108,7 @@ export class GroupCalls implements WorkflowService {
   constructor(options: GroupCallsOptions) {
     this.#options = options;
     this.waits = new RunWaits(options);
-    this.asks = new AskCalls(options);
+    this.asks = new QueryCalls(options);
     this.updates = new UpdateCalls(options);
     this.streams = new StreamCalls({
       ...this.#frame,
@@ -320,7 +320,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   /** What reads that wait stand on. */
-  get #frame(): FollowingFrame & GroupCallsOptions {
+  get #frame(): FollowingDependencies & GroupCallsOptions {
     return {
       ...this.#options,
       call: (...given) => this.#call(...given),

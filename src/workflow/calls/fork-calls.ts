@@ -69,7 +69,7 @@ export async function forkRun(
     throw new WorkflowAlreadyStartedError({ workflowId, status });
   }
   const { start, events } = await historyOf(run, options.reader);
-  const place = forkPlace(events, request.from, run);
+  const place = forkPosition(events, request.from, run);
   const requestId = options.ids.id16();
   const forkStart: RunFork["start"] = {
     ...startAgain(start, request, options),
@@ -81,7 +81,7 @@ export async function forkRun(
       runNumber: run.runNumber,
       runId: run.runId,
       copiedThrough: place - 1,
-      dice: diceBefore(place - 1, start),
+      dice: randomBefore(place - 1, start),
     },
   };
   const formerPlace = start.place ?? start.formerPlace;
@@ -257,7 +257,7 @@ function delayIn(copied: readonly NotedEvent[], start: RunStart): number | undef
 }
 
 /** Whose dice the function had when the events through `copiedThrough` were made. */
-function diceBefore(copiedThrough: number, { runId, forkedFrom }: RunStart): EarlierDice[] {
+function randomBefore(copiedThrough: number, { runId, forkedFrom }: RunStart): EarlierDice[] {
   if (copiedThrough === 0) return [];
   const earlier = (forkedFrom?.dice ?? []).filter(({ before }) => before < copiedThrough);
   const next = forkedFrom?.dice[earlier.length] ?? { runId };
@@ -344,13 +344,13 @@ function failureIn(command: Command): Failure | null {
  *
  * @throws {InvalidArgumentError} when the run has no such place.
  */
-function forkPlace(
+function forkPosition(
   events: readonly NotedEvent[],
   from: string | number | null,
   source: ForkedSource,
 ): number {
-  if (typeof from === "number") return indexPlace(events, from, source);
-  const failed = failurePlace(events, source.status);
+  if (typeof from === "number") return indexPosition(events, from, source);
+  const failed = failurePosition(events, source.status);
   if (from === null) return failed ?? standingPlace(events, source);
   const first =
     events.find(({ key }) => key === from) ?? events.find(({ key }) => key === `${from}#0`);
@@ -360,7 +360,7 @@ function forkPlace(
 }
 
 /** The last event of a run that has ended is its end, which no fork begins behind. */
-function indexPlace(
+function indexPosition(
   events: readonly NotedEvent[],
   from: number,
   { workflowId, status }: ForkedSource,
@@ -396,7 +396,7 @@ function standingPlace(
 }
 
 /** Seq of the event whose error has ended a run; null when its function itself threw, or did not fail. */
-function failurePlace(events: readonly NotedEvent[], status: RunStatusWord): number | null {
+function failurePosition(events: readonly NotedEvent[], status: RunStatusWord): number | null {
   const end = events.at(-1);
   if (status !== "failed" || end === undefined || end.failure === null) return null;
   const causes = chainOf(end.failure);

@@ -1,5 +1,5 @@
 /**
- * RunLook tells which runs somebody should look at, and why: it puts together what the state knows (failed runs, steps that fail again and
+ * NeedsAttention tells which runs somebody should look at, and why: it puts together what the state knows (failed runs, steps that fail again and
  * again) and what this node does (runs that are blocked, definitions that nobody has). One is made for each answer.
  *
  * Caveat: a run that is blocked on another node only is not known here.
@@ -14,12 +14,12 @@ import type { ListingScan } from "../../model/run-listing.ts";
 import { statusKey } from "../../model/state-keys.ts";
 import type { StateRow } from "../../model/state-reader.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
-import type { RunInsight } from "../cache/run-status.ts";
+import type { RunStatusReader } from "../cache/run-status.ts";
 
 /** What a look needs. */
-export interface RunLookOptions {
+export interface NeedsAttentionOptions {
   readonly machine: Machine;
-  readonly insight: RunInsight;
+  readonly runStatus: RunStatusReader;
   /** The last event's command of a run that has ended. */
   readonly lastCommand: (run: RunView) => Command;
 }
@@ -27,14 +27,14 @@ export interface RunLookOptions {
 const NO_VALUE = new Uint8Array(0);
 
 /** One look at the runs of a group. */
-export class RunLook {
-  readonly #options: RunLookOptions;
+export class NeedsAttention {
+  readonly #options: NeedsAttentionOptions;
   /** Definitions in use that no node has registered, as `definitionOf` writes them. */
   readonly #missing: ReadonlySet<string>;
   /** Runs that block a schedule, with its id. */
   readonly #blocking = new Map<ActiveRun, string>();
 
-  constructor(options: RunLookOptions) {
+  constructor(options: NeedsAttentionOptions) {
     this.#options = options;
     this.#missing = missingDefinitions(options);
     for (const [schedule, workflowId] of options.machine.troubled.blockedSchedules) {
@@ -53,9 +53,9 @@ export class RunLook {
   }
 
   #reasonOfActive(active: ActiveRun): LookReason | null {
-    const { machine, insight } = this.#options;
+    const { machine, runStatus } = this.#options;
     if (this.#missing.has(definitionOf(active))) return "definition";
-    if (insight.waitingFor(active) === "blocked") return "blocked";
+    if (runStatus.waitingFor(active) === "blocked") return "blocked";
     if (machine.troubled.exhausted.has(active)) return "paused";
     if (machine.troubled.retrying.has(active)) return "retrying";
     return this.#blocking.has(active) ? "schedule" : null;
@@ -70,7 +70,7 @@ export class RunLook {
   rootCauseOf(run: RunView, reason: LookReason | null): string | null {
     if (reason === null) return null;
     if (reason === "definition" || reason === "blocked") {
-      const standstill = this.#options.insight.standstill(run);
+      const standstill = this.#options.runStatus.standstill(run);
       return standstill === null ? null : `${standstill.name}: ${standstill.message}`;
     }
     if (reason === "retrying" || reason === "paused") return textOf(this.#newestFailure(run));
@@ -85,7 +85,7 @@ export class RunLook {
 
   /** How many runs there are for each reason. */
   counts(): LookCounts {
-    const { machine, insight } = this.#options;
+    const { machine, runStatus } = this.#options;
     const { failed, exhausted, retrying } = machine.troubled;
     const schedule = this.#onlyBlocking().length;
     const counts = { failed, definition: 0, blocked: 0, paused: 0, retrying: 0, schedule };
@@ -97,7 +97,7 @@ export class RunLook {
       if (exhausted.has(run)) counts.paused -= 1;
       else if (retrying.has(run)) counts.retrying -= 1;
     };
-    for (const run of insight.blockedRuns()) countFor("blocked", run);
+    for (const run of runStatus.blockedRuns()) countFor("blocked", run);
     if (this.#missing.size > 0) {
       for (const used of machine.workflowsInUse()) {
         if (this.#missing.has(`${used.version} ${used.name}`)) counts.definition += used.runs;
@@ -131,12 +131,12 @@ export class RunLook {
 
   /** Active runs that need a look, each once. */
   *#active(): Iterable<ActiveRun> {
-    const { machine, insight } = this.#options;
+    const { machine, runStatus } = this.#options;
     const { exhausted, retrying } = machine.troubled;
     yield* exhausted;
     yield* retrying;
     yield* this.#onlyBlocking();
-    for (const run of insight.blockedRuns()) {
+    for (const run of runStatus.blockedRuns()) {
       if (!exhausted.has(run) && !retrying.has(run)) yield run;
     }
   }
@@ -152,8 +152,8 @@ export class RunLook {
   }
 }
 
-function missingDefinitions({ machine, insight }: RunLookOptions): ReadonlySet<string> {
-  const lacking = [...machine.workflowsInUse()].filter((used) => !insight.isRegistered(used));
+function missingDefinitions({ machine, runStatus }: NeedsAttentionOptions): ReadonlySet<string> {
+  const lacking = [...machine.workflowsInUse()].filter((used) => !runStatus.isRegistered(used));
   // Most nodes have all that is in use, and need not ask what the others have.
   if (lacking.length === 0) return new Set();
   const { members } = machine.members();

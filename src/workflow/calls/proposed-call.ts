@@ -34,7 +34,7 @@ import type { Forwarded, LeaderLink } from "./leader-link.ts";
 import type { UpdateGate } from "./update-calls.ts";
 
 /** What calls are proposed by. */
-export interface CallFrame {
+export interface CallDependencies {
   readonly log: ReplicatedLog;
   readonly host: StateHost;
   readonly proposals: Proposals;
@@ -50,7 +50,7 @@ export interface CallFrame {
 /** One call. */
 export interface ProposedCallOptions<T> {
   readonly call: BoundedCall<T>;
-  readonly frame: CallFrame;
+  readonly frame: CallDependencies;
   /** Encodes it for members that know commands up to a level: what they do not know is left out where the call can do without. */
   readonly encode: (knownLevel: number) => Uint8Array;
   /** For messages, as `start of "order-1"`. */
@@ -351,7 +351,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
 // Calls that another node has carried here because this one leads.
 
-interface AcceptingFrame extends CallFrame {
+interface AcceptingFrame extends CallDependencies {
   readonly engine: { awaitsStep(run: ActiveRun, key: string): boolean };
 }
 
@@ -398,7 +398,7 @@ function isObsolete({ workflowId, key }: StreamWrite, { host, engine }: Acceptin
   return run !== undefined && !engine.awaitsStep(run, key);
 }
 
-function proposeIn(term: number, encoded: Uint8Array, frame: CallFrame): Promise<Forwarded> {
+function proposeIn(term: number, encoded: Uint8Array, frame: CallDependencies): Promise<Forwarded> {
   return new Promise((resolve) => {
     frame.proposals.propose({
       command: encoded,
@@ -422,7 +422,7 @@ function commandOf(encoded: Uint8Array, group: number): Command | null {
   }
 }
 
-function forwardedOf(outcome: ProposalOutcome, frame: CallFrame): Forwarded {
+function forwardedOf(outcome: ProposalOutcome, frame: CallDependencies): Forwarded {
   if (outcome.type === "committed") return { type: "applied", index: frame.host.appliedIndex };
   if (outcome.type === "lost") return { type: "unknown" };
   if (outcome.type === "tooNew") return outcome;

@@ -1,5 +1,5 @@
 /**
- * AskCalls asks the functions of runs: here if this node can run them, else on the leader, then on the other nodes that have the
+ * QueryCalls asks the functions of runs: here if this node can run them, else on the leader, then on the other nodes that have the
  * definition.
  *
  * Invariant: an answer shows everything that was acknowledged before the question, whichever node gives it.
@@ -42,7 +42,7 @@ import {
 import type { RunReader } from "./run-reader.ts";
 
 /** What questions need. */
-export interface AskCallsOptions extends AskedNodesOptions {
+export interface QueryCallsOptions extends AskedNodesOptions {
   readonly reader: RunReader;
   readonly registry: Registry;
   readonly engine: {
@@ -63,14 +63,14 @@ type OwnAnswer = Exclude<Asked<Uint8Array>, { readonly type: "moved" }>;
 const NEXT_RUN_MS = 2;
 
 /** The questions to the runs of one group. */
-export class AskCalls {
-  readonly #options: AskCallsOptions;
+export class QueryCalls {
+  readonly #options: QueryCallsOptions;
   readonly #endedRuns: EndedRuns;
   readonly #others: AskedNodes;
   #isClosed = false;
   readonly #openedAt: number;
 
-  constructor(options: AskCallsOptions) {
+  constructor(options: QueryCallsOptions) {
     this.#options = options;
     this.#endedRuns = new EndedRuns(options);
     this.#others = new AskedNodes(options);

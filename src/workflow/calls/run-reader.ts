@@ -43,12 +43,12 @@ import type { StateRow } from "../../model/state-reader.ts";
 import { readRow, readValue } from "../../model/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
-import type { RunInsight, RunInspection } from "../cache/run-status.ts";
+import type { RunInspection, RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
-import { RunLook } from "./needs-attention.ts";
+import { NeedsAttention } from "./needs-attention.ts";
 
 /** What can be told of a run at a glance. */
-export interface RunGlance extends RunSummary {
+export interface RunStatusSummary extends RunSummary {
   /** Those that the state knows, and those of a function that is in memory. */
   readonly pendingOperations: readonly PendingOperation[];
 }
@@ -57,7 +57,7 @@ export interface RunGlance extends RunSummary {
 interface RunReaderOptions {
   readonly group: number;
   readonly host: StateHost;
-  readonly insight: RunInsight;
+  readonly runStatus: RunStatusReader;
   readonly leaderNodeId: () => string | null;
 }
 
@@ -113,9 +113,9 @@ export class RunReader {
 
   /** Everything that can be told of a run. @throws {WorkflowNotFoundError} when it has been forgotten meanwhile. */
   async describe(found: RunView): Promise<DescribedRun> {
-    const { insight, host } = this.#options;
+    const { runStatus, host } = this.#options;
     const { workflowId, runNumber } = found;
-    const inspection = found.status === "running" ? await insight.inspect(found) : ENDED;
+    const inspection = found.status === "running" ? await runStatus.inspect(found) : ENDED;
     // It may have ended while its function was brought to where it is, and the state may have been replaced.
     await host.loaded();
     const run = host.machine.findRun(workflowId, runNumber);
@@ -150,14 +150,14 @@ export class RunReader {
   }
 
   /** How a run stands, without bringing its function back. Null when it has been forgotten. */
-  glance({ workflowId, runNumber }: RunName): RunGlance | null {
-    const { insight, host } = this.#options;
+  glance({ workflowId, runNumber }: RunName): RunStatusSummary | null {
+    const { runStatus, host } = this.#options;
     const run = host.machine.findRun(workflowId, runNumber);
     if (run === undefined) return null;
     const isRunning = run.status === "running";
     return {
       ...this.#summary(run, this.#look()),
-      pendingOperations: isRunning ? this.#pending(run, insight.pendingKeys(run)) : [],
+      pendingOperations: isRunning ? this.#pending(run, runStatus.pendingKeys(run)) : [],
     };
   }
 
@@ -226,7 +226,7 @@ export class RunReader {
   }
 
   /** Where a search looks at runs; with `look` it sees those only that need one. */
-  #listed(look: RunLook | null): ListingSource<RunView> {
+  #listed(look: NeedsAttention | null): ListingSource<RunView> {
     const { machine, overlay } = this.#options.host;
     return {
       find: ({ workflowId, runNumber }) => {
@@ -241,7 +241,7 @@ export class RunReader {
   /** Makes the scans of a search. Once it is over it finds nothing more. */
   async #searched<T>(
     search: Search<T>,
-    { look, isOver }: { readonly look: RunLook | null; readonly isOver: () => boolean },
+    { look, isOver }: { readonly look: NeedsAttention | null; readonly isOver: () => boolean },
   ): Promise<T> {
     const { machine, overlay } = this.#options.host;
     let next = search.next();
@@ -267,20 +267,20 @@ export class RunReader {
   /** Runs that cannot go on on this node, counted by workflow. */
   blockedByWorkflow(): [workflowName: string, runs: number][] {
     const counts = new Map<string, number>();
-    for (const { workflowName } of this.#options.insight.blockedRuns()) {
+    for (const { workflowName } of this.#options.runStatus.blockedRuns()) {
       counts.set(workflowName, (counts.get(workflowName) ?? 0) + 1);
     }
     return [...counts];
   }
 
-  #look(): RunLook {
-    const { host, insight } = this.#options;
+  #look(): NeedsAttention {
+    const { host, runStatus } = this.#options;
     const lastCommand = (run: RunView): Command => this.lastCommand(run);
-    return new RunLook({ machine: host.machine, insight, lastCommand });
+    return new NeedsAttention({ machine: host.machine, runStatus, lastCommand });
   }
 
-  #summary(run: RunView, look: RunLook): RunSummary {
-    const { group, insight, leaderNodeId } = this.#options;
+  #summary(run: RunView, look: NeedsAttention): RunSummary {
+    const { group, runStatus, leaderNodeId } = this.#options;
     const { workflowId, runNumber, workflowName, workflowVersion, status } = run;
     const { startedAt, closedAt, historyLength, historyBytes } = run;
     const needsLook = look.reasonOf(run);
@@ -291,7 +291,7 @@ export class RunReader {
       workflowName,
       workflowVersion,
       status,
-      waitingFor: status === "running" ? insight.waitingFor(run) : null,
+      waitingFor: status === "running" ? runStatus.waitingFor(run) : null,
       pausedAt: pause?.machineTime ?? null,
       pauseReason: pause?.reason ?? null,
       needsLook,

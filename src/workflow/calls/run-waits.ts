@@ -182,7 +182,7 @@ function remove<T>(waiters: ChurnMap<string, Set<T>>, key: string, waiter: T): v
 // Reading the history of a run, and waiting for what follows.
 
 /** What reads that wait for more stand on. */
-export interface FollowingFrame {
+export interface FollowingDependencies {
   readonly host: StateHost;
   readonly scheduler: Scheduler;
   /** Makes a call that ends within its bounds. */
@@ -198,7 +198,7 @@ export interface FollowingFrame {
 export async function readEvents(
   target: RunTarget,
   request: EventsRequest & { readonly bounds: CallBounds },
-  frame: FollowingFrame & { readonly reader: RunReader; readonly waits: RunWaits },
+  frame: FollowingDependencies & { readonly reader: RunReader; readonly waits: RunWaits },
 ): Promise<EventsAnswer> {
   const { host, reader, scheduler, bounded } = frame;
   const { bounds } = request;
@@ -219,7 +219,7 @@ export async function readEvents(
 function nextEvent(
   run: RunName,
   abortSignal: AbortSignal | undefined,
-  { call, waits }: Pick<FollowingFrame, "call"> & { readonly waits: RunWaits },
+  { call, waits }: Pick<FollowingDependencies, "call"> & { readonly waits: RunWaits },
 ): Promise<void> {
   return call<void>({ timeoutMs: undefined, abortSignal }, (waiting) => {
     waits.awaitEvent(run, waiting);

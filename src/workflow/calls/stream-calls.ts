@@ -40,10 +40,10 @@ import type { StreamSink } from "../dispatch/step-streams.ts";
 import type { BoundedCall } from "./bounded-call.ts";
 import { foundRun } from "./call-answers.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
-import type { FollowingFrame } from "./run-waits.ts";
+import type { FollowingDependencies } from "./run-waits.ts";
 
 /** What they stand on. */
-export interface StreamCallsOptions extends FollowingFrame {
+export interface StreamCallsOptions extends FollowingDependencies {
   readonly proposals: Proposals;
   readonly payloadBytesMax: number;
   readonly propose: <T>(

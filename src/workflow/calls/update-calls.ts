@@ -80,15 +80,15 @@ export class UpdateCalls {
   /** A run has ended: what it has not answered it never will. */
   runEnded({ run }: RunEndedEffect): void {
     if (this.#waits.size === 0) return;
-    this.#lookAgain((update) => update.workflowId === run.workflowId);
+    this.#checkAgain((update) => update.workflowId === run.workflowId);
   }
 
   /** The state was replaced by a snapshot. */
   stateLoaded(): void {
-    this.#lookAgain(() => true);
+    this.#checkAgain(() => true);
   }
 
-  #lookAgain(isMeant: (update: AwaitedUpdate) => boolean): void {
+  #checkAgain(isMeant: (update: AwaitedUpdate) => boolean): void {
     const waits = Array.from(this.#waits.values(), (some) => [...some]).flat();
     for (const { update, call } of waits) {
       if (!isMeant(update)) continue;

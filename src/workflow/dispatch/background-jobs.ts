@@ -16,7 +16,7 @@ import { ScheduleUpgrades, type ScheduleUpgradesOptions } from "./schedule-upgra
 import { StartQueues, type StartQueuesOptions } from "./start-queues.ts";
 
 /** What they stand on. */
-interface ChoresOptions
+interface BackgroundJobsOptions
   extends OutboxPumpOptions,
     Omit<RetentionScanOptions, "machine">,
     StartQueuesOptions,
@@ -26,14 +26,14 @@ interface ChoresOptions
 }
 
 /** The chores of one group. */
-export class Chores {
+export class BackgroundJobs {
   /** Hears of everything that happens to runs. */
   readonly starts: StartQueues;
   readonly schedules: ScheduleUpgrades;
   readonly #outbox: OutboxPump;
   readonly #retention: RetentionScan;
 
-  constructor(options: ChoresOptions) {
+  constructor(options: BackgroundJobsOptions) {
     this.starts = new StartQueues(options);
     this.schedules = new ScheduleUpgrades(options);
     this.#outbox = new OutboxPump(options);
@@ -47,13 +47,13 @@ export class Chores {
 
   /** This node leads in `term`, and everything before that is applied. */
   leads(term: number): void {
-    this.lookAtOutbox();
+    this.checkOutbox();
     this.starts.begin(term);
     this.schedules.check();
   }
 
   /** Runs that have ended have left something behind. */
-  lookAtOutbox(): void {
+  checkOutbox(): void {
     this.#outbox.wake();
   }
 

@@ -34,21 +34,21 @@ import type { Registry } from "../execution/registry.ts";
 import { ChildAdoptions } from "./child-adoptions.ts";
 import { childCancels } from "./child-cancels.ts";
 import { FailureLog } from "./failure-log.ts";
-import { HeldDrives } from "./held-tasks.ts";
-import { AttributesDrive, ProposalDrive, SendDrive } from "./proposal-tasks.ts";
+import { HeldTasks } from "./held-tasks.ts";
+import { AttributesTask, ProposalTask, SendTask } from "./proposal-tasks.ts";
 import { NOBODY, type ProposalOwner, type Proposals } from "./proposals.ts";
 import { RunEnds, type RunEndsHost } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { SlowSteps } from "./slow-steps.ts";
-import type { StepSurroundings } from "./step-link.ts";
+import type { StepDependencies } from "./step-link.ts";
 import type { StepCalls } from "./step-run.ts";
-import { type OwnAttempt, StepDrive } from "./step-task.ts";
-import { type Drive, type DriveHost, type DriveOptions, mayHaveBegun, refOf } from "./task.ts";
+import { type OwnAttempt, StepTask } from "./step-task.ts";
+import { mayHaveBegun, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
 import { DueTimers, isTimed, type Timer, timedOperation, timersOf } from "./timers.ts";
-import { type PlaceSettings, StepPlaces } from "./workers.ts";
+import { type WorkerSettings, Workers } from "./workers.ts";
 
 /** The leader's side of one group. */
-export class Driver implements DriveHost, RunEndsHost {
+export class Dispatcher implements TaskHost, RunEndsHost {
   readonly group: number;
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -57,7 +57,7 @@ export class Driver implements DriveHost, RunEndsHost {
   readonly payloadBytesMax: number;
   readonly failures: FailureLog;
   readonly nodeId: string;
-  readonly places: StepPlaces;
+  readonly places: Workers;
   readonly sends: SendHost;
   readonly calls: StepCalls;
   readonly #log: ReplicatedLog;
@@ -70,14 +70,14 @@ export class Driver implements DriveHost, RunEndsHost {
   readonly #timers: DueTimers;
   /** Steps with an attempt under way, or one whose outcome is not committed yet. */
   readonly #attempts: SlowSteps;
-  readonly #held: HeldDrives;
+  readonly #held: HeldTasks;
   readonly #ends: RunEnds;
   readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(() => this.isAtWork);
   /** Keys of the steps whose functions have been called since somebody cleared it: in the turn that drains. */
   readonly calledKeys: string[] = [];
 
-  constructor(options: DriverOptions) {
+  constructor(options: DispatcherOptions) {
     this.group = options.log.group;
     this.scheduler = options.scheduler;
     this.random = options.random;
@@ -112,9 +112,9 @@ export class Driver implements DriveHost, RunEndsHost {
     const telling = { scheduler: options.housekeeping, logger: options.logger };
     this.#attempts = new SlowSteps({ ...telling, isAlone: options.steps === null });
     this.failures = new FailureLog(telling);
-    this.#held = new HeldDrives(options);
+    this.#held = new HeldTasks(options);
     this.nodeId = options.self.nodeId;
-    this.places = new StepPlaces(options);
+    this.places = new Workers(options);
     this.sends = options;
     this.calls = options;
   }
@@ -155,9 +155,9 @@ export class Driver implements DriveHost, RunEndsHost {
   /** A run was started in this term: nobody has driven it before. */
   started(slot: RunSlot, executor: RunExecutor): void {
     if (this.term === null) return;
-    executor.lead.driveFrom = -1;
+    executor.lead.dispatchFrom = -1;
     executor.lead.isLive = true;
-    slot.drivenIn = this.term;
+    slot.dispatchedIn = this.term;
   }
 
   /** A turn of a run has drained. */
@@ -180,7 +180,7 @@ export class Driver implements DriveHost, RunEndsHost {
     // A handler was called behind the end: it may need what was left behind then.
     const operations = executor.lead.isLeftAlone ? executor.pending() : work.created;
     executor.lead.isLeftAlone = false;
-    for (const operation of operations) if (!operation.isSettled) this.#drive(slot, operation);
+    for (const operation of operations) if (!operation.isSettled) this.#task(slot, operation);
   }
 
   /** Pending operations are driven once everything that was there when the term began is consumed. */
@@ -191,15 +191,15 @@ export class Driver implements DriveHost, RunEndsHost {
     this.#cleanUp(slot, executor);
     this.#cancelChildren(slot, executor);
     if (this.#ends.maybeEnd(slot, executor)) executor.lead.isLeftAlone = true;
-    else for (const operation of executor.pending()) this.#drive(slot, operation);
-    slot.drivenIn = this.term;
+    else for (const operation of executor.pending()) this.#task(slot, operation);
+    slot.dispatchedIn = this.term;
   }
 
   // ---- what has become state
 
   /** The operation is settled in the state: no more work on it. */
   settled(slot: RunSlot, key: string): void {
-    slot.drives.delete(key);
+    slot.tasks.delete(key);
   }
 
   /** The run has ended. */
@@ -231,7 +231,7 @@ export class Driver implements DriveHost, RunEndsHost {
    */
   drain(slots: Iterable<RunSlot>, onDrained: () => void): void {
     this.#held.drain();
-    this.places.noteUnbegun();
+    this.places.noteNotStarted();
     this.#drains.wait(this.term === null ? [] : slots, onDrained);
   }
 
@@ -262,13 +262,13 @@ export class Driver implements DriveHost, RunEndsHost {
     return this.#log.machineTimeNow();
   }
 
-  propose(command: Command, drive: Drive, owner: ProposalOwner): void {
-    if (drive.term !== this.term || this.#own.propose(drive.slot, command, owner)) return;
+  propose(command: Command, task: Task, owner: ProposalOwner): void {
+    if (task.term !== this.term || this.#own.propose(task.slot, command, owner)) return;
     // Nobody is going to tell what became of it.
-    this.attemptSettled(drive);
+    this.attemptSettled(task);
   }
 
-  recordOf({ slot, operation }: Drive): OperationRecord | undefined {
+  recordOf({ slot, operation }: Task): OperationRecord | undefined {
     const key = operationStateKey(slot.run, operation.key);
     return readValue(this.#state, key, decodeOperationRecord);
   }
@@ -281,59 +281,59 @@ export class Driver implements DriveHost, RunEndsHost {
     this.#own.propose(slot, command, owner);
   }
 
-  mayHaveBegun(drive: Drive): boolean {
-    return mayHaveBegun(drive, this.term);
+  mayHaveBegun(task: Task): boolean {
+    return mayHaveBegun(task, this.term);
   }
 
-  mayStart(drive: Drive): boolean {
-    return this.#held.mayStart(drive);
+  mayStart(task: Task): boolean {
+    return this.#held.mayStart(task);
   }
 
-  inTurn({ slot }: Drive, work: () => void): void {
+  inTurn({ slot }: Task, work: () => void): void {
     this.#inTurn(slot, work);
   }
 
-  attemptAnnounced(drive: Drive): void {
-    this.#attempts.started(drive);
+  attemptStartRecorded(task: Task): void {
+    this.#attempts.started(task);
   }
 
-  attemptStarted(drive: Drive): void {
-    this.calledKeys.push(drive.operation.key);
-    this.#attempts.started(drive);
+  attemptStarted(task: Task): void {
+    this.calledKeys.push(task.operation.key);
+    this.#attempts.started(task);
   }
 
-  attemptSettled(drive: Drive): void {
-    this.#attempts.ended(drive);
+  attemptSettled(task: Task): void {
+    this.#attempts.ended(task);
     if (this.term === null) this.#drains.check();
-    else this.#drains.settled(drive.slot);
+    else this.#drains.settled(task.slot);
   }
 
   // ---- inside
 
   /** Begins to work on a pending operation, once per term. */
-  #drive(slot: RunSlot, operation: Operation): void {
+  #task(slot: RunSlot, operation: Operation): void {
     const { type } = operation.work;
     if (this.term === null || type === "wait" || type === "child") return;
-    const known = slot.drives.get(operation.key);
+    const known = slot.tasks.get(operation.key);
     if (known !== undefined) {
       known.adopt(operation);
       return;
     }
     // A timer that the state has is set already.
     if (type === "timer" && timedOperation(slot.run, operation.key) !== undefined) return;
-    const drive = driveFor({ slot, operation, term: this.term, host: this });
-    slot.drives.set(operation.key, drive);
-    drive.begin();
+    const task = createTask({ slot, operation, term: this.term, host: this });
+    slot.tasks.set(operation.key, task);
+    task.begin();
   }
 
   /** Something else than its own event has settled an operation. */
   #release(slot: RunSlot, operation: Operation): void {
     const { key, scope } = operation;
-    const drive = slot.drives.get(key);
-    const hasRows = timedOperation(slot.run, key) !== undefined || drive?.hasRows === true;
-    if (drive !== undefined) {
-      slot.drives.delete(key);
-      drive.abandon(scope.cancelledBy ?? new CancelledError({ what: "The operation", reason: "" }));
+    const task = slot.tasks.get(key);
+    const hasRows = timedOperation(slot.run, key) !== undefined || task?.hasRows === true;
+    if (task !== undefined) {
+      slot.tasks.delete(key);
+      task.abandon(scope.cancelledBy ?? new CancelledError({ what: "The operation", reason: "" }));
     }
     if (hasRows) this.#own.cancelTimer(slot, key);
   }
@@ -355,22 +355,22 @@ export class Driver implements DriveHost, RunEndsHost {
       if (executor.patches.isOpen && !operations.isCreated(key)) executor.lead.hasToCleanUp = true;
       else this.#own.cancelTimer(slot, key);
     }
-    for (const [key, drive] of slot.drives) {
-      if (operations.get(key) === undefined) this.#release(slot, drive.operation);
+    for (const [key, task] of slot.tasks) {
+      if (operations.get(key) === undefined) this.#release(slot, task.operation);
     }
   }
 
   #runClosed(slot: RunSlot, status: string): void {
     // Most runs end with nothing in flight, and an error with its stack is dear.
-    if (slot.drives.size === 0) return;
+    if (slot.tasks.size === 0) return;
     this.#abandonAll(slot, new RunClosedError({ workflowId: slot.run.workflowId, status }));
   }
 
   #abandonAll(slot: RunSlot, reason: Error): void {
-    if (slot.drives.size === 0) return;
-    const drives = [...slot.drives.values()];
-    slot.drives.clear();
-    for (const drive of drives) drive.abandon(reason);
+    if (slot.tasks.size === 0) return;
+    const tasks = [...slot.tasks.values()];
+    slot.tasks.clear();
+    for (const task of tasks) task.abandon(reason);
   }
 
   #due(timer: Timer): void {
@@ -380,10 +380,10 @@ export class Driver implements DriveHost, RunEndsHost {
     if (slot === undefined) return;
     const { key, attempt } = timer.operation;
     if (attempt > 0) {
-      const drive = slot.drives.get(key);
-      if (drive === undefined) return;
+      const task = slot.tasks.get(key);
+      if (task === undefined) return;
       this.#inTurn(slot, () => {
-        drive.retryDue();
+        task.retryDue();
       });
       return;
     }
@@ -411,11 +411,11 @@ export interface ActiveRunSource {
 }
 
 /** What a driver stands on. */
-export interface DriverOptions extends StepCalls {
+export interface DispatcherOptions extends StepCalls {
   /** This node as a place for steps. */
-  readonly self: PlaceSettings;
+  readonly self: WorkerSettings;
   /** Null when there are no other nodes. */
-  readonly steps: StepSurroundings | null;
+  readonly steps: StepDependencies | null;
   /** Attempts that this node carries out for whoever leads. */
   readonly assignedHere: () => number;
   /** Takes an attempt that this node has begun as the leader, and carries it out for whoever leads. */
@@ -493,21 +493,21 @@ class Drains {
 // Which drive an operation gets.
 
 /** The drive of a pending operation. */
-function driveFor(options: DriveOptions): Drive {
+function createTask(options: TaskOptions): Task {
   const { work } = options.operation;
   switch (work.type) {
     case "step":
-      return new StepDrive(options, work);
+      return new StepTask(options, work);
     case "send":
-      return new SendDrive(options, work);
+      return new SendTask(options, work);
     case "attributes":
-      return new AttributesDrive(options, work);
+      return new AttributesTask(options, work);
     case "assign":
     case "timer":
     case "patch":
     case "wait":
     case "child":
-      return new ProposalDrive(options);
+      return new ProposalTask(options);
     default:
       return unreachable(work);
   }
@@ -527,14 +527,14 @@ interface OwnProposalsOptions {
 /** The commands of one group's runs. */
 class OwnProposals {
   readonly #proposals: Proposals;
-  readonly #room: HistoryRoom;
+  readonly #room: HistoryCapacity;
   /** A run is about to fail. */
   readonly #failing: (slot: RunSlot) => void;
   #term: number | null = null;
 
   constructor(options: OwnProposalsOptions, failing: (slot: RunSlot) => void) {
     this.#proposals = options.proposals;
-    this.#room = new HistoryRoom(options);
+    this.#room = new HistoryCapacity(options);
     this.#failing = failing;
   }
 
@@ -583,7 +583,7 @@ class OwnProposals {
   }
 }
 
-// HistoryRoom knows whether the history of a run has room for what the run's own operations add, and warns once a term of a large one.
+// HistoryCapacity knows whether the history of a run has room for what the run's own operations add, and warns once a term of a large one.
 
 /** Commands of a run's own making that make its history grow, but for its end. */
 const GROWS: ReadonlySet<Command["type"]> = new Set([
@@ -603,7 +603,7 @@ type FullHistory = HistoryLimits & {
 };
 
 /** Room in the histories of one group's runs. */
-class HistoryRoom {
+class HistoryCapacity {
   readonly #limits: HistoryLimits;
   readonly #logger: Logger;
   /** Runs that have been warned of in this term. */

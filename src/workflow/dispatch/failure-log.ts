@@ -7,7 +7,7 @@ import type { Failure } from "../../model/command.ts";
 import { errorOf } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { Drive } from "./task.ts";
+import type { Task } from "./task.ts";
 
 /** What FailureLog needs. */
 export interface FailureLogOptions {
@@ -57,25 +57,25 @@ export class FailureLog {
   }
 
   /** An attempt failed, and another one follows. */
-  attemptFailed(drive: Drive, failed: FailedAttempt): void {
+  attemptFailed(task: Task, failed: FailedAttempt): void {
     const { attempt, error, retryInMs, isExcused, isExhausted } = failed;
     if (isExhausted === true) {
-      const told = (): object => ({ ...namesOf(drive), attempt, err: error });
+      const told = (): object => ({ ...namesOf(task), attempt, err: error });
       this.#tell(this.#steps, "the attempts of a step are used up, and its run is paused", told);
       return;
     }
     const what = isExcused
       ? "a step could not reach the engine and is tried again; the attempt does not count"
       : "a step failed and is tried again";
-    this.#tell(this.#steps, what, () => ({ ...namesOf(drive), attempt, retryInMs, err: error }));
+    this.#tell(this.#steps, what, () => ({ ...namesOf(task), attempt, retryInMs, err: error }));
   }
 
   /** A step has failed for good; its workflow may catch that. Told is the error that its function threw, if it threw one. */
-  stepFailed(drive: Drive, { attempts, failure }: { attempts: number; failure: Failure }): void {
+  stepFailed(task: Task, { attempts, failure }: { attempts: number; failure: Failure }): void {
     const thrown = failure.code === "ERR_STEP_FAILED" ? failure.cause : null;
     const error = errorOf(thrown ?? failure);
     const what = "a step failed and is not tried again";
-    this.#tell(this.#steps, what, () => ({ ...namesOf(drive), attempts, err: error }));
+    this.#tell(this.#steps, what, () => ({ ...namesOf(task), attempts, err: error }));
   }
 
   /** A run has ended. It is told when it failed or ran out of time: other ends are as somebody wanted them. */
@@ -113,6 +113,6 @@ export class FailureLog {
   }
 }
 
-function namesOf({ slot: { run }, operation }: Drive): object {
+function namesOf({ slot: { run }, operation }: Task): object {
   return { workflowId: run.workflowId, runNumber: run.runNumber, key: operation.key };
 }

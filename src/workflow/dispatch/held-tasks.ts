@@ -1,5 +1,5 @@
 /**
- * HeldDrives keeps the steps that may not start yet: while outcomes of the engine wait for room in the log, while this leader
+ * HeldTasks keeps the steps that may not start yet: while outcomes of the engine wait for room in the log, while this leader
  * does not know that a majority still follows it (it may have been deposed without hearing of it), and while the node drains.
  *
  * Invariant: those that wait begin in the order in which they came, and whatever comes while some wait goes behind them. Each begins in
@@ -9,61 +9,61 @@
  */
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { DriverOptions } from "./dispatcher.ts";
+import type { DispatcherOptions } from "./dispatcher.ts";
 import type { Proposals } from "./proposals.ts";
-import type { Drive } from "./task.ts";
+import type { Task } from "./task.ts";
 
 /** Contact is looked at again after this long. */
-const CONTACT_AGAIN_MS = 5;
+const LEASE_RECHECK_MS = 5;
 
 /** What is kept of a drive that waits. */
-export type HeldDrive = Pick<Drive, "slot" | "begin" | "isAnnounced" | "noteUnbegun">;
+export type HeldTask = Pick<Task, "slot" | "begin" | "isStartRecorded" | "noteNotStarted">;
 
 /** Drives that have asked for their turns. */
 interface Round {
   /** Turns still to come. */
   turnsLeft: number;
   /** Those that may not begin yet, after all. */
-  readonly kept: HeldDrive[];
+  readonly kept: HeldTask[];
 }
 
 /** Drives of one group that wait to begin. */
-export class HeldDrives {
+export class HeldTasks {
   readonly #log: ReplicatedLog;
   readonly #proposals: Proposals;
   readonly #scheduler: Scheduler;
-  readonly #inTurn: DriverOptions["inTurn"];
+  readonly #inTurn: DispatcherOptions["inTurn"];
   /** Those of no round, behind those of the round. */
-  #held: HeldDrive[] = [];
+  #held: HeldTask[] = [];
   /** Null while nobody has asked for a turn. */
   #round: Round | null = null;
   /** The one of the round whose turn it is. */
-  #called: HeldDrive | null = null;
+  #called: HeldTask | null = null;
   /** How many want that no step starts: a node that leaves or closes may do so while leadership is being handed over. */
   #drains = 0;
   #timer: TimerHandle | null = null;
 
-  constructor(options: Pick<DriverOptions, "log" | "proposals" | "scheduler" | "inTurn">) {
+  constructor(options: Pick<DispatcherOptions, "log" | "proposals" | "scheduler" | "inTurn">) {
     this.#log = options.log;
     this.#proposals = options.proposals;
     this.#scheduler = options.scheduler;
     this.#inTurn = options.inTurn;
-    options.proposals.onRoom = this.#room;
+    options.proposals.onCapacity = this.#room;
   }
 
   /** Whether a step's function may be called now; otherwise its drive begins later. */
-  mayStart(drive: HeldDrive): boolean {
+  mayStart(task: HeldTask): boolean {
     // The next leader would take an attempt for made that is committed to begin: it begins here.
-    if (this.#drains > 0 && drive.isAnnounced && this.#isFit()) return true;
-    const mayStart = this.#mayStart(drive);
-    if (!mayStart && this.#drains > 0) drive.noteUnbegun();
+    if (this.#drains > 0 && task.isStartRecorded && this.#isFit()) return true;
+    const mayStart = this.#mayStart(task);
+    if (!mayStart && this.#drains > 0) task.noteNotStarted();
     return mayStart;
   }
 
   /** No step starts any more, until `goOn` was called as often. */
   drain(): void {
     this.#drains += 1;
-    for (const drive of [...this.#held, ...(this.#round?.kept ?? [])]) drive.noteUnbegun();
+    for (const task of [...this.#held, ...(this.#round?.kept ?? [])]) task.noteNotStarted();
   }
 
   /** Takes one `drain` back. After the last one steps start again, those first that have waited. */
@@ -87,26 +87,26 @@ export class HeldDrives {
 
   /** Whether this node may call functions at all. */
   #isFit(): boolean {
-    return !this.#proposals.congested && this.#log.hasContact();
+    return !this.#proposals.congested && this.#log.hasLease();
   }
 
-  #mayStart(drive: HeldDrive): boolean {
-    if (this.#round !== null) return this.#mayStartInRound(drive, this.#round);
+  #mayStart(task: HeldTask): boolean {
+    if (this.#round !== null) return this.#mayStartInRound(task, this.#round);
     if (this.#held.length === 0 && this.#isOpen()) return true;
-    this.#held.push(drive);
+    this.#held.push(task);
     this.#arm();
     return false;
   }
 
-  #mayStartInRound(drive: HeldDrive, { kept }: Round): boolean {
-    if (drive !== this.#called) {
-      this.#held.push(drive);
+  #mayStartInRound(task: HeldTask, { kept }: Round): boolean {
+    if (task !== this.#called) {
+      this.#held.push(task);
       return false;
     }
     this.#called = null;
     // What has become possible since the turn before is the first one's that waits.
     if (kept.length === 0 && this.#isOpen()) return true;
-    kept.push(drive);
+    kept.push(task);
     return false;
   }
 
@@ -126,19 +126,19 @@ export class HeldDrives {
     this.#held = [];
     const round: Round = { turnsLeft: held.length, kept: [] };
     this.#round = round;
-    for (const drive of held) {
-      this.#inTurn(drive.slot, () => {
-        this.#turn(drive, round);
+    for (const task of held) {
+      this.#inTurn(task.slot, () => {
+        this.#turn(task, round);
       });
     }
   };
 
-  #turn(drive: HeldDrive, round: Round): void {
+  #turn(task: HeldTask, round: Round): void {
     // Of a term that is over.
     if (round !== this.#round) return;
-    this.#called = drive;
+    this.#called = task;
     // One that was abandoned, or is out of time, does not ask whether it may start.
-    drive.begin();
+    task.begin();
     if (round !== this.#round) return;
     this.#called = null;
     round.turnsLeft -= 1;
@@ -156,6 +156,6 @@ export class HeldDrives {
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
       this.#begin();
-    }, CONTACT_AGAIN_MS);
+    }, LEASE_RECHECK_MS);
   }
 }

@@ -1,5 +1,5 @@
 /**
- * SimpleDrive is what drives have in common whose work is to propose a command: no function of the user's runs, and nothing is tried again
+ * SimpleTask is what drives have in common whose work is to propose a command: no function of the user's runs, and nothing is tried again
  * after a delay of its own.
  */
 
@@ -10,22 +10,22 @@ import type { TimerHandle } from "../../util/scheduler.ts";
 import type { AttributesWork, Operation, SendWork } from "../execution/operation.ts";
 import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
-import { checkedOutcome, type Drive, type DriveHost, type DriveOptions, refOf } from "./task.ts";
+import { checkedOutcome, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
 
 /** The base of such a drive, which adds `begin`. */
-abstract class SimpleDrive implements Drive {
+abstract class SimpleTask implements Task {
   readonly slot: RunSlot;
   readonly term: number;
   readonly hasRows: boolean;
   readonly attempts = 0;
-  readonly isAnnounced = false;
+  readonly isStartRecorded = false;
   isKnownSlow = false;
-  protected readonly host: DriveHost;
+  protected readonly host: TaskHost;
   /** It was abandoned. */
   protected isOver = false;
   #operation: Operation;
 
-  constructor({ slot, operation, term, host }: DriveOptions, hasRows = false) {
+  constructor({ slot, operation, term, host }: TaskOptions, hasRows = false) {
     this.hasRows = hasRows;
     this.slot = slot;
     this.term = term;
@@ -48,7 +48,7 @@ abstract class SimpleDrive implements Drive {
 
   resumed(): void {}
 
-  noteUnbegun(): void {}
+  noteNotStarted(): void {}
 
   adopt(operation: Operation): void {
     this.#operation = operation;
@@ -59,7 +59,7 @@ abstract class SimpleDrive implements Drive {
   }
 }
 
-// ProposalDrive is the leader's work on what needs nothing but a proposal: it proposes a value, or sets a timer.
+// ProposalTask is the leader's work on what needs nothing but a proposal: it proposes a value, or sets a timer.
 
 /** True when the state has an operation that the function has not made: code without the marker has made it, right behind that place. */
 function isInOldBranch({ run, executor }: RunSlot): boolean {
@@ -71,8 +71,8 @@ function isInOldBranch({ run, executor }: RunSlot): boolean {
 }
 
 /** Proposes a value, or sets a timer. */
-export class ProposalDrive extends SimpleDrive implements ProposalOwner {
-  constructor(options: DriveOptions) {
+export class ProposalTask extends SimpleTask implements ProposalOwner {
+  constructor(options: TaskOptions) {
     super(options, options.operation.work.type === "timer");
   }
 
@@ -106,19 +106,19 @@ export class ProposalDrive extends SimpleDrive implements ProposalOwner {
   }
 }
 
-// AttributesDrive is the leader's work on a change of attributes: it proposes it.
+// AttributesTask is the leader's work on a change of attributes: it proposes it.
 //
 // Invariant: the changes of one run are committed in the order in which they were called, so that the last one counts. Each waits for
 // the one before it, because a log without room may take two of them in another order.
 
 /** Changes of one run that are not committed, in the order in which they were called. */
-const pendingChanges = new WeakMap<RunSlot, AttributesDrive[]>();
+const pendingChanges = new WeakMap<RunSlot, AttributesTask[]>();
 
 /** Proposes one change. */
-export class AttributesDrive extends SimpleDrive implements ProposalOwner {
+export class AttributesTask extends SimpleTask implements ProposalOwner {
   readonly #work: AttributesWork;
 
-  constructor(options: DriveOptions, work: AttributesWork) {
+  constructor(options: TaskOptions, work: AttributesWork) {
     super(options);
     this.#work = work;
   }
@@ -159,7 +159,7 @@ export class AttributesDrive extends SimpleDrive implements ProposalOwner {
   }
 }
 
-// SendDrive is the leader's work on a call to another run: it makes the command, which may have to wait for a schema of the user's, and
+// SendTask is the leader's work on a call to another run: it makes the command, which may have to wait for a schema of the user's, and
 // proposes it.
 //
 // Invariant: what a run sends leaves in the order in which it was called. One that cannot be sent has its error for its outcome.
@@ -169,17 +169,17 @@ const AGAIN_AFTER_MS = 50;
 const AGAIN_AFTER_MS_MAX = 2000;
 
 /** Calls of one run that have not left, in the order in which they were made. */
-const lines = new WeakMap<RunSlot, SendDrive[]>();
+const lines = new WeakMap<RunSlot, SendTask[]>();
 
 /** Sends one call. */
-export class SendDrive extends SimpleDrive implements ProposalOwner {
+export class SendTask extends SimpleTask implements ProposalOwner {
   readonly #work: SendWork;
   /** Null while it is being made. */
   #command: Command | null = null;
   #againAfterMs = AGAIN_AFTER_MS;
   #timer: TimerHandle | null = null;
 
-  constructor(options: DriveOptions, work: SendWork) {
+  constructor(options: TaskOptions, work: SendWork) {
     super(options);
     this.#work = work;
   }

@@ -12,7 +12,7 @@ import {
 } from "../../model/command-levels.ts";
 import type { DropReason, ProposalSource, ReplicatedLog } from "../../model/replicated-log.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import { TicketLine } from "../../util/ticket-line.ts";
+import { TicketQueue } from "../../util/ticket-line.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 
 /** What became of a proposal. After `lost` it may still commit; `tooNew`: some member does not know the command. */
@@ -55,7 +55,7 @@ const NO_TICKET = 0;
 export class Proposals {
   readonly #log: ReplicatedLog;
   readonly #scheduler: Scheduler;
-  readonly #requests = new TicketLine<ProposalRequest>();
+  readonly #requests = new TicketQueue<ProposalRequest>();
   readonly #levels: CommandLevels;
   readonly #newestLevel: number;
   #waiting: ProposalRequest[] = [];
@@ -69,7 +69,7 @@ export class Proposals {
   #timedSince = 0;
   #isClosed = false;
   /** Called when the last proposal that waited for room has been handed over. */
-  onRoom: () => void = () => {};
+  onCapacity: () => void = () => {};
 
   /** `levels` are those of this version unless a test pretends another one. */
   constructor(options: {
@@ -204,12 +204,12 @@ export class Proposals {
     const waiting = this.#waiting;
     this.#waiting = [];
     let at = 0;
-    for (; at < waiting.length && this.#log.hasRoom("engine"); at += 1) {
+    for (; at < waiting.length && this.#log.hasCapacity("engine"); at += 1) {
       this.propose(waiting[at] as ProposalRequest);
     }
     // What was dropped again in the meantime comes behind what has waited longer.
     if (at < waiting.length) this.#waiting = [...waiting.slice(at), ...this.#waiting];
-    if (this.#waiting.length === 0) this.onRoom();
+    if (this.#waiting.length === 0) this.onCapacity();
     this.#arm();
   }
 }

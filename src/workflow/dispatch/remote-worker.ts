@@ -1,5 +1,5 @@
 /**
- * NodePlace is another node as its leader sees it: what it can take, the attempts that it was given, and those that are on their way.
+ * RemoteWorker is another node as its leader sees it: what it can take, the attempts that it was given, and those that are on their way.
  *
  * One message is under way at a time; what comes meanwhile goes with the next one. A message that was not answered is said again, which
  * is harmless: the node begins an attempt once.
@@ -13,9 +13,9 @@ import type { RunRef } from "../../model/command.ts";
 import {
   type AssignmentsAnswer,
   type AttemptName,
-  CONTACT_MS_MAX,
   decodeAssignmentsAnswer,
   encodeStepAssignments,
+  LEASE_MS_MAX,
   type ReportedEnd,
   type StepAssignment,
   type StepReport,
@@ -25,7 +25,7 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Operation, StepWork } from "../execution/operation.ts";
 import { AttemptClock, type ClockBound, totalLeftMs, totalTimeout } from "./step-attempt.ts";
 import type { StepLink } from "./step-link.ts";
-import type { StepPlace } from "./workers.ts";
+import type { StepWorker } from "./workers.ts";
 
 /** An attempt that was given to another node. */
 interface GivenAttempt {
@@ -40,7 +40,7 @@ interface GivenAttempt {
 }
 
 /** What a place goes by. */
-export interface NodePlaceOptions {
+export interface RemoteWorkerOptions {
   readonly nodeId: string;
   readonly replicaId: number;
   readonly group: number;
@@ -58,7 +58,7 @@ export interface NodePlaceOptions {
 }
 
 /** A quote is good for so long, in ms: clocks do not go alike for ever. */
-const QUOTE_MS = 10_000;
+const LEASE_TOKEN_MS = 10_000;
 /** A node that takes no steps is asked again after this long, then after twice as long, up to the other, in ms. */
 const ASK_MS_MIN = 100;
 const ASK_MS_MAX = 2000;
@@ -73,7 +73,7 @@ const MESSAGE_BYTES = 1_048_576;
 const STEP_BYTES = 256;
 
 /** A node's time, as the leader has it. */
-interface Quote {
+interface LeaseToken {
   readonly bytes: Uint8Array;
   /** By this node's monotonic clock, in ms. */
   readonly cameAt: number;
@@ -81,20 +81,20 @@ interface Quote {
   readonly wayMs: number;
 }
 
-const NO_QUOTE: Quote = { bytes: new Uint8Array(0), cameAt: -Infinity, wayMs: Infinity };
+const NO_LEASE_TOKEN: LeaseToken = { bytes: new Uint8Array(0), cameAt: -Infinity, wayMs: Infinity };
 
 /** Another node. */
-export class NodePlace implements StepPlace {
+export class RemoteWorker implements StepWorker {
   readonly isHere: boolean = false;
   count = 0;
-  readonly #options: NodePlaceOptions;
+  readonly #options: RemoteWorkerOptions;
   /** By operation; see step-places.ts. */
   readonly attempts: Map<string, GivenAttempt> = new Map();
   #waiting: GivenAttempt[] = [];
   #said: AssignmentsAnswer | null = null;
-  readonly window: PlaceWindow = new PlaceWindow();
+  readonly window: AssignmentWindow = new AssignmentWindow();
   /** The quote that was on its way for the shortest time, and when it came. */
-  #quote = NO_QUOTE;
+  #quote = NO_LEASE_TOKEN;
   #state: "unknown" | "open" | "tooOld" | "away" = "unknown";
   #isTalking = false;
   #offers = 0;
@@ -103,7 +103,7 @@ export class NodePlace implements StepPlace {
   #isOver = false;
   #timer: TimerHandle | null = null;
 
-  constructor(options: NodePlaceOptions) {
+  constructor(options: RemoteWorkerOptions) {
     this.#options = options;
   }
 
@@ -134,9 +134,9 @@ export class NodePlace implements StepPlace {
     return this.#state === "unknown";
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     const now = this.#options.scheduler.now();
-    const isAble = this.isOpen && this.window.hasRoom(this.count, now);
+    const isAble = this.isOpen && this.window.hasCapacity(this.count, now);
     return isAble && this.count < (this.#said?.concurrency ?? Infinity);
   }
 
@@ -179,7 +179,7 @@ export class NodePlace implements StepPlace {
   /** The node is gone: what it had is lost, what it never had is not. */
   lose(): void {
     this.#state = "away";
-    this.#quote = NO_QUOTE;
+    this.#quote = NO_LEASE_TOKEN;
     this.#askMs = ASK_MS_MIN / 2;
     this.#loseAttempts();
   }
@@ -206,9 +206,9 @@ export class NodePlace implements StepPlace {
     const { link, scheduler, replicaId } = this.#options;
     // Before the contact is read: this process may be stopped in between.
     const askedAt = scheduler.now();
-    const contactLeftMs = Math.min(this.#options.contactLeftMs(), CONTACT_MS_MAX);
+    const contactLeftMs = Math.min(this.#options.contactLeftMs(), LEASE_MS_MAX);
     const heldMs = askedAt - this.#quote.cameAt;
-    const isFresh = heldMs <= QUOTE_MS;
+    const isFresh = heldMs <= LEASE_TOKEN_MS;
     // Without contact nothing may begin: this is asked again in a moment.
     if (isFresh && contactLeftMs <= 0) return false;
     const attempts = isFresh ? this.#take() : [];
@@ -263,7 +263,7 @@ export class NodePlace implements StepPlace {
     const now = this.#options.scheduler.now();
     const { quote: bytes } = this.#said;
     const { wayMs, cameAt } = this.#quote;
-    if (!isSame || now - askedAt <= wayMs || now - cameAt > QUOTE_MS / 2) {
+    if (!isSame || now - askedAt <= wayMs || now - cameAt > LEASE_TOKEN_MS / 2) {
       this.#quote = { bytes, cameAt: now, wayMs: now - askedAt };
     }
     // Another process: what the one before it had is lost.
@@ -305,7 +305,7 @@ export class NodePlace implements StepPlace {
   }
 }
 
-// PlaceWindow bounds how many attempts another node is given at a time. A node that is too busy to begin what it is given in time gets
+// AssignmentWindow bounds how many attempts another node is given at a time. A node that is too busy to begin what it is given in time gets
 // half as much, and more again when it gets on with that. One that could not begin a single attempt gets none for a while.
 
 /** Refusals that come together count as one, in ms. */
@@ -314,13 +314,13 @@ const TOGETHER_MS = 100;
 const PAUSE_MS = 250;
 
 /** The window of one node. Times are monotonic, in ms. */
-export class PlaceWindow {
+export class AssignmentWindow {
   #size = Infinity;
   #shrunkAt = -Infinity;
   #pausedUntil = -Infinity;
 
   /** Whether the node takes one more, besides the `count` that it has. */
-  hasRoom(count: number, now: number): boolean {
+  hasCapacity(count: number, now: number): boolean {
     return count < this.#size && !this.isPaused(now);
   }
 
@@ -343,36 +343,36 @@ export class PlaceWindow {
   }
 }
 
-// PlacedAttempt is an attempt that another node carries out, as its leader sees it. That node keeps the attempt's clocks, decides whether
+// RemoteAttempt is an attempt that another node carries out, as its leader sees it. That node keeps the attempt's clocks, decides whether
 // it is tried again, and says what has come of it. The leader waits a little longer than those clocks, should the node hang.
 //
 // Invariant: it ends once; what is said of it after that has no effect.
 
 /** What has come of an attempt elsewhere. `lost`: it may have ended, and nobody will say how. */
-export type PlacedEnd =
+export type RemoteAttemptEnd =
   | Exclude<ReportedEnd, { readonly type: "heartbeat" | "lasts" }>
   | { readonly type: "lost" }
   /** The node has not said in time that it is out of time. */
   | { readonly type: "outOfTime"; readonly error: Error; readonly isTotal: boolean };
 
 /** Who waits for it. */
-export interface PlacedAttemptOwner {
+export interface RemoteAttemptOwner {
   /** The attempt is alive; `details` are a payload. */
-  placedBeat(attempt: PlacedAttempt, details: Uint8Array): void;
+  remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void;
   /** The attempt has begun, and takes long. */
-  placedLasts(attempt: PlacedAttempt): void;
-  placedEnded(attempt: PlacedAttempt, end: PlacedEnd, tookMs: number): void;
+  remoteLongRunning(attempt: RemoteAttempt): void;
+  remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void;
 }
 
 /** What it is made of. */
-interface PlacedAttemptOptions extends RunRef {
+interface RemoteAttemptOptions extends RunRef {
   /** Of the attempt. */
   readonly number: number;
   /** The log says that it begins. */
-  readonly isAnnounced: boolean;
+  readonly isStartRecorded: boolean;
   /** The log says that it runs at `place`, whoever gave it to that. */
   readonly isPlaced: boolean;
-  readonly place: NodePlace;
+  readonly place: RemoteWorker;
   readonly operation: Pick<Operation, "key" | "name">;
   readonly work: StepWork;
   /** Since the step was called, in ms. */
@@ -380,20 +380,20 @@ interface PlacedAttemptOptions extends RunRef {
   /** Details of the last heartbeat before, as a payload. */
   readonly lastHeartbeat: Uint8Array | null;
   readonly scheduler: Scheduler;
-  readonly owner: PlacedAttemptOwner;
+  readonly owner: RemoteAttemptOwner;
 }
 
 /** The leader waits so much longer than the clocks where the attempt runs, in ms. */
 const GRACE_MS = 2000;
 
 /** One attempt on another node. */
-export class PlacedAttempt implements GivenAttempt {
+export class RemoteAttempt implements GivenAttempt {
   readonly number: number;
-  readonly isAnnounced: boolean;
+  readonly isStartRecorded: boolean;
   readonly isPlaced: boolean;
   isMaybeThere: boolean;
   mayBeginUntil: number = -Infinity;
-  readonly #options: PlacedAttemptOptions;
+  readonly #options: RemoteAttemptOptions;
   readonly #clock: AttemptClock | null;
   /** Of this node's assignments in its term. */
   readonly #offer: number;
@@ -401,10 +401,10 @@ export class PlacedAttempt implements GivenAttempt {
   #arriving: TimerHandle | null = null;
   #hasEnded = false;
 
-  constructor(options: PlacedAttemptOptions) {
+  constructor(options: RemoteAttemptOptions) {
     this.#options = options;
     this.number = options.number;
-    this.isAnnounced = options.isAnnounced;
+    this.isStartRecorded = options.isStartRecorded;
     this.isPlaced = options.isPlaced;
     this.isMaybeThere = options.isPlaced;
     this.#clock = this.#watched();
@@ -448,11 +448,11 @@ export class PlacedAttempt implements GivenAttempt {
     const { place, scheduler } = this.#options;
     if (what.type !== "notBegun") place.window.served();
     else if (what.why === "late") place.window.late(place.count, scheduler.now());
-    if (what.type === "lasts") this.#options.owner.placedLasts(this);
+    if (what.type === "lasts") this.#options.owner.remoteLongRunning(this);
     else if (what.type !== "heartbeat") this.#end(what, tookMs);
     else {
       this.#clock?.beat();
-      this.#options.owner.placedBeat(this, what.details);
+      this.#options.owner.remoteHeartbeat(this, what.details);
     }
   }
 
@@ -497,10 +497,10 @@ export class PlacedAttempt implements GivenAttempt {
     );
   }
 
-  #end(end: PlacedEnd, tookMs: number): void {
+  #end(end: RemoteAttemptEnd, tookMs: number): void {
     if (this.#hasEnded) return;
     this.#over();
-    this.#options.owner.placedEnded(this, end, tookMs);
+    this.#options.owner.remoteEnded(this, end, tookMs);
   }
 
   #over(): void {

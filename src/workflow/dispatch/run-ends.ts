@@ -120,11 +120,11 @@ export class RunEnds {
   /** Something had come that the function had not seen. It may have seen it by now. */
   #again(slot: RunSlot, executor: RunExecutor): void {
     executor.lead.endingProposedIn = null;
-    this.#lookAgain(slot, executor);
+    this.#checkAgain(slot, executor);
   }
 
   /** Unless a turn is coming, behind which this is looked at anyway. */
-  #lookAgain(slot: RunSlot, executor: RunExecutor): void {
+  #checkAgain(slot: RunSlot, executor: RunExecutor): void {
     if (slot.executor !== executor || !executor.lead.isLive) return;
     if (executor.state === "idle" && executor.consumedThrough === slot.run.lastSeq) {
       this.maybeEnd(slot, executor);
@@ -143,7 +143,7 @@ export class RunEnds {
       { type: "RunClosing", ...refOf(slot) },
       {
         proposalSettled: ({ type }) => {
-          if (type === "committed") this.#lookAgain(slot, executor);
+          if (type === "committed") this.#checkAgain(slot, executor);
         },
       },
     );

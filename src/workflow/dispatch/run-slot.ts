@@ -7,7 +7,7 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import type { Drive } from "./task.ts";
+import type { Task } from "./task.ts";
 
 /** Waits for a function to have come as far as its history. */
 export interface SettledWaiter {
@@ -34,7 +34,7 @@ export class RunSlot {
   /** With `replay: "always"`: seq through which its function has been replayed. */
   replayedThrough = -1;
   /** Term in which its operations were driven last on this node; null when they never were. */
-  drivenIn: number | null = null;
+  dispatchedIn: number | null = null;
   /**
    * Seq of the last event that may have been there when this node's term began. What the function calls behind a later one no earlier
    * leader has driven. Of a run that was parked then: the seq through which it was, because what is pending is in the state.
@@ -51,7 +51,7 @@ export class RunSlot {
   /** Called when its executor has come as far as each of them waits for, or cannot. */
   onSettled: SettledWaiter[] | null = null;
   #runId: Uint8Array | null = null;
-  #drives: SmallMap<Drive> | null = null;
+  #tasks: SmallMap<Task> | null = null;
 
   constructor(run: ActiveRun) {
     this.run = run;
@@ -63,8 +63,8 @@ export class RunSlot {
   }
 
   /** What the leader is doing for this run, by operation key. */
-  get drives(): SmallMap<Drive> {
-    return (this.#drives ??= new SmallMap());
+  get tasks(): SmallMap<Task> {
+    return (this.#tasks ??= new SmallMap());
   }
 
   /** True while no step of the run begins: it is paused, or its function has not come to where it goes on. */
@@ -76,7 +76,7 @@ export class RunSlot {
   goOnFromPause(): void {
     if (this.executor?.hasResumed !== true || this.isPaused) return;
     this.executor.hasResumed = false;
-    for (const drive of this.drives.values()) drive.resumed();
+    for (const task of this.tasks.values()) task.resumed();
   }
 
   /** True when its function has consumed what there is of its events through a seq, or cannot. */
@@ -107,7 +107,7 @@ export class RunSlot {
   get isEmpty(): boolean {
     if (this.executor !== null || this.later !== null || this.onSettled !== null) return false;
     return (
-      !this.isReturning && this.closures === 0 && (this.#drives === null || this.#drives.size === 0)
+      !this.isReturning && this.closures === 0 && (this.#tasks === null || this.#tasks.size === 0)
     );
   }
 }

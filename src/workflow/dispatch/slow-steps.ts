@@ -5,7 +5,7 @@
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import type { Drive } from "./task.ts";
+import type { Task } from "./task.ts";
 
 /** What it stands on. */
 export interface SlowStepsOptions {
@@ -17,7 +17,7 @@ export interface SlowStepsOptions {
 }
 
 /** Attempts are looked at so often for those that last, in ms. */
-const LOOK_MS = 200;
+const CHECK_INTERVAL_MS = 200;
 /** A step without timeout that runs for longer than this is warned of. */
 const SLOW_AFTER_MS = 60_000;
 
@@ -25,9 +25,9 @@ const SLOW_AFTER_MS = 60_000;
 export class SlowSteps {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
-  readonly #attempts = new ChurnSet<Drive>();
+  readonly #attempts = new ChurnSet<Task>();
   /** Those that were there at the last look, which took place `SLOW_AFTER_MS` after the one before. */
-  #seen: readonly [drive: Drive, attempt: number][] = [];
+  #seen: readonly [task: Task, attempt: number][] = [];
   #timer: TimerHandle | null = null;
   readonly #isAlone: boolean;
   #looking: TimerHandle | null = null;
@@ -44,16 +44,16 @@ export class SlowSteps {
     return this.#attempts.size;
   }
 
-  started(drive: Drive): void {
-    this.#attempts.add(drive);
+  started(task: Task): void {
+    this.#attempts.add(task);
     // One timer for all, left alone when they end: a timer or a look at the clock for each would cost more than the
     // warning is worth.
     if (this.#timer === null && !this.#isStopped) this.#look();
-    if (this.#looking === null && !this.#isAlone && !this.#isStopped) this.#lookForLasting();
+    if (this.#looking === null && !this.#isAlone && !this.#isStopped) this.#checkLongRunning();
   }
 
-  ended(drive: Drive): void {
-    this.#attempts.delete(drive);
+  ended(task: Task): void {
+    this.#attempts.delete(task);
   }
 
   stop(): void {
@@ -66,38 +66,38 @@ export class SlowSteps {
     this.#seen = [];
   }
 
-  #lookForLasting(): void {
+  #checkLongRunning(): void {
     this.#looking = this.#scheduler.setTimeout(() => {
       this.#looking = null;
-      for (const drive of this.#attempts) drive.maybeLasts?.();
-      if (this.#attempts.size > 0) this.#lookForLasting();
-    }, LOOK_MS);
+      for (const task of this.#attempts) task.maybeLasts?.();
+      if (this.#attempts.size > 0) this.#checkLongRunning();
+    }, CHECK_INTERVAL_MS);
   }
 
   #look(): void {
-    const seen: [drive: Drive, attempt: number][] = [];
-    for (const drive of this.#attempts) if (!isBounded(drive)) seen.push([drive, drive.attempts]);
+    const seen: [task: Task, attempt: number][] = [];
+    for (const task of this.#attempts) if (!isBounded(task)) seen.push([task, task.attempts]);
     this.#seen = seen;
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
-      for (const [drive, attempt] of this.#seen) this.#maybeWarn(drive, attempt);
+      for (const [task, attempt] of this.#seen) this.#maybeWarn(task, attempt);
       this.#seen = [];
       if (this.#attempts.size > 0) this.#look();
     }, SLOW_AFTER_MS);
   }
 
-  #maybeWarn(drive: Drive, attempt: number): void {
-    if (!this.#attempts.has(drive) || drive.attempts !== attempt || drive.isKnownSlow) return;
-    drive.isKnownSlow = true;
-    const { workflowId, runNumber } = drive.slot.run;
+  #maybeWarn(task: Task, attempt: number): void {
+    if (!this.#attempts.has(task) || task.attempts !== attempt || task.isKnownSlow) return;
+    task.isKnownSlow = true;
+    const { workflowId, runNumber } = task.slot.run;
     this.#logger.warn(
-      { workflowId, runNumber, key: drive.operation.key, afterMs: SLOW_AFTER_MS },
+      { workflowId, runNumber, key: task.operation.key, afterMs: SLOW_AFTER_MS },
       "a step without timeout has been running for long",
     );
   }
 }
 
-function isBounded({ operation: { work } }: Drive): boolean {
+function isBounded({ operation: { work } }: Task): boolean {
   if (work.type !== "step") return true;
   return (work.timeoutMs ?? work.totalTimeoutMs ?? work.heartbeatTimeoutMs) !== null;
 }

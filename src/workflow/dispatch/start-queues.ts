@@ -36,7 +36,7 @@ const OLDEST_EVERY = 10;
 /** What a leader knows of a queue beside the state. */
 interface LeadQueue {
   readonly name: string;
-  readonly line: StartLine;
+  readonly line: WaitingRuns;
   /** Keys that have no room by their rate, by the machine time at which they have. */
   readonly dueKeys: MinHeap<string>;
   /** Runs whose definition this node does not have. */
@@ -173,7 +173,7 @@ export class StartQueues {
     if (known !== undefined) return known;
     const queue: LeadQueue = {
       name,
-      line: new StartLine((run) => this.#mayBegin(run)),
+      line: new WaitingRuns((run) => this.#mayBegin(run)),
       dueKeys: new MinHeap(),
       homeless: [],
       starts: 0,
@@ -212,7 +212,7 @@ export class StartQueues {
   ): { readonly runs: ActiveRun[]; readonly usedUp: string[] } {
     const { line } = queue;
     const now = this.#options.machineTimeNow();
-    const { room, dueAt } = queueRoom(view, limits, now);
+    const { room, dueAt } = queueCapacity(view, limits, now);
     queue.dueAt = dueAt;
     // One that was paused may stand in the line twice.
     const runs = new Set<ActiveRun>();
@@ -224,7 +224,7 @@ export class StartQueues {
       if (next === undefined) break;
       const { run, key } = next;
       const chosen = ofKeys.get(key) ?? 0;
-      const ofKey = keyRoom(view.countsOf(key), { limits, now, starts: view.startsOf(key) });
+      const ofKey = keyCapacity(view.countsOf(key), { limits, now, starts: view.startsOf(key) });
       if (ofKey.room <= chosen) {
         line.hold(key);
         if (chosen > 0) usedUp.push(key);
@@ -289,7 +289,7 @@ export class StartQueues {
       () => {
         this.#rang();
       },
-      Math.min(leftMs, scheduler.clockLookMs ?? leftMs),
+      Math.min(leftMs, scheduler.clockCheckMs ?? leftMs),
     );
   }
 
@@ -324,7 +324,7 @@ export class StartQueues {
 // Start room: how many runs of a queue may begin now under its limits, and when there is room again for those that have none by a rate.
 
 /** Room for starts. */
-interface StartRoom {
+interface StartCapacity {
   /** 0 or less: there is none. */
   readonly room: number;
   /** Machine time at which a rate has room again; Infinity when there is no need to wait for that. */
@@ -332,37 +332,37 @@ interface StartRoom {
 }
 
 /** Room for runs of a queue, whatever their keys. */
-function queueRoom(view: QueueView, limits: QueueLimits, now: number): StartRoom {
+function queueCapacity(view: QueueView, limits: QueueLimits, now: number): StartCapacity {
   const { concurrency = Infinity, rate } = limits;
-  return roomFor(concurrency - view.running, { rate, now, starts: view.startsOf(null) });
+  return capacityFor(concurrency - view.running, { rate, now, starts: view.startsOf(null) });
 }
 
 /** Room for runs of one key. */
-function keyRoom(
+function keyCapacity(
   { running }: PlaceCounts,
   given: {
     readonly limits: QueueLimits;
     readonly now: number;
     readonly starts: ReturnType<QueueView["startsOf"]>;
   },
-): StartRoom {
+): StartCapacity {
   const { limits, now, starts } = given;
   const { keyConcurrency = Infinity, keyRate: rate } = limits;
-  return roomFor(keyConcurrency - running, { rate, now, starts });
+  return capacityFor(keyConcurrency - running, { rate, now, starts });
 }
 
-function roomFor(
+function capacityFor(
   places: number,
   given: {
     readonly rate: QueueRate | undefined;
     readonly now: number;
     readonly starts: ReturnType<QueueView["startsOf"]>;
   },
-): StartRoom {
+): StartCapacity {
   const { rate, now, starts } = given;
   // The end of a run tells of itself.
   if (rate === undefined || places <= 0) return { room: places, dueAt: Infinity };
-  const room = Math.min(places, starts.roomAt(now, rate));
+  const room = Math.min(places, starts.capacityAt(now, rate));
   return { room, dueAt: room > 0 ? Infinity : starts.nextAt(rate) };
 }
 
@@ -371,7 +371,7 @@ function windowOf({ rate, keyRate }: QueueLimits): number {
   return Math.max(rate?.perMs ?? 0, keyRate?.perMs ?? 0);
 }
 
-// StartLine is where the runs of one queue stand that may begin as soon as there is room.
+// WaitingRuns is where the runs of one queue stand that may begin as soon as there is room.
 //
 // The highest priority goes first; within one, keys take turns, so that a tenant with thousands of runs delays nobody; within a key, who was
 // started first. Whoever asks for the oldest gets the run that waits longest, whatever its priority.
@@ -386,14 +386,14 @@ interface NextStart {
 }
 
 /** The runs of one queue that wait for nothing but room. */
-export class StartLine {
+export class WaitingRuns {
   readonly #waits: (run: ActiveRun) => boolean;
   readonly #byPriority = new Map<number, Level>();
   /** The highest priority first. */
   readonly #levels = new MinHeap<Level>();
-  readonly #ages = new MinHeap<KeyLine>();
+  readonly #ages = new MinHeap<KeyQueue>();
   /** Lines of keys that are held. */
-  readonly #held = new ChurnMap<string, KeyLine[]>();
+  readonly #held = new ChurnMap<string, KeyQueue[]>();
 
   /** `waits`: false for a run that has begun, has ended, or waits for something else now. */
   constructor(waits: (run: ActiveRun) => boolean) {
@@ -449,7 +449,7 @@ export class StartLine {
     for (const key of this.#held.keys()) this.release(key);
   }
 
-  #lineOf(key: string, priority: number): KeyLine {
+  #lineOf(key: string, priority: number): KeyQueue {
     const level = this.#byPriority.get(priority) ?? {
       priority,
       byKey: new ChurnMap(),
@@ -459,13 +459,13 @@ export class StartLine {
     this.#byPriority.set(priority, level);
     const known = level.byKey.get(key);
     if (known !== undefined) return known;
-    const line = new KeyLine(key, level);
+    const line = new KeyQueue(key, level);
     level.byKey.set(key, line);
     return line;
   }
 
   /** Puts a line where its runs can be found. */
-  #enter(line: KeyLine): void {
+  #enter(line: KeyQueue): void {
     const { level, first } = line;
     if (first === undefined) {
       this.#maybeForget(line);
@@ -479,7 +479,7 @@ export class StartLine {
     level.isInLevels = true;
   }
 
-  #inTurn(): KeyLine | undefined {
+  #inTurn(): KeyQueue | undefined {
     for (let level = this.#levels.first; level !== undefined; level = this.#levels.first) {
       for (let line = level.turns.first; line !== undefined; line = level.turns.first) {
         if (this.#isReady(line)) return line;
@@ -494,7 +494,7 @@ export class StartLine {
     return undefined;
   }
 
-  #oldest(): KeyLine | undefined {
+  #oldest(): KeyQueue | undefined {
     for (let line = this.#ages.first; line !== undefined; line = this.#ages.first) {
       const isReady = this.#isReady(line);
       const { startedAt } = line.first ?? {};
@@ -509,7 +509,7 @@ export class StartLine {
   }
 
   /** True when a run of the line can begin. Those that wait no more are passed over, and a line that is held stands aside. */
-  #isReady(line: KeyLine): boolean {
+  #isReady(line: KeyQueue): boolean {
     const { key } = line;
     while (line.first !== undefined && !this.#waits(line.first)) line.take();
     const held = this.#held.get(key);
@@ -518,7 +518,7 @@ export class StartLine {
     return false;
   }
 
-  #maybeForget(line: KeyLine): void {
+  #maybeForget(line: KeyQueue): void {
     const { key, level, first, isInTurn, isInAges } = line;
     if (first !== undefined || isInTurn || isInAges || this.#held.has(key)) return;
     if (level.byKey.get(key) === line) level.byKey.delete(key);
@@ -535,15 +535,15 @@ export class StartLine {
 /** Runs of one priority. */
 interface Level {
   readonly priority: number;
-  readonly byKey: ChurnMap<string, KeyLine>;
+  readonly byKey: ChurnMap<string, KeyQueue>;
   /** Whose turn it is. */
-  readonly turns: Fifo<KeyLine>;
+  readonly turns: Fifo<KeyQueue>;
   /** It stands among the levels that have runs. */
   isInLevels: boolean;
 }
 
 /** Runs of one key and priority, the oldest first. There may be a million keys with a run each, so that one costs no line. */
-class KeyLine {
+class KeyQueue {
   readonly key: string;
   readonly level: Level;
   /** It stands among those that take turns. */

@@ -31,7 +31,7 @@ export interface StepDoor {
 }
 
 /** What a group needs so that steps run on any node. */
-export interface StepSurroundings {
+export interface StepDependencies {
   readonly link: StepLink;
   /** Random bytes of this process. */
   readonly life: Uint8Array;

@@ -28,12 +28,12 @@ export class StepQueues {
   }
 
   /** Whether a step may begin that names these queues. */
-  hasRoom(queues: readonly StepQueue[], now: number): boolean {
+  hasCapacity(queues: readonly StepQueue[], now: number): boolean {
     return queues.every(({ name, concurrency, rate }) => {
       const queue = this.#byName.get(name);
       if (queue === undefined) return true;
       if (queue.underWay >= concurrency) return false;
-      return rate === null || queue.starts.roomAt(now, rate) > 0;
+      return rate === null || queue.starts.capacityAt(now, rate) > 0;
     });
   }
 

@@ -115,24 +115,24 @@ export interface StepBefore {
   /** An earlier leader, or an earlier life of this node, may have begun an attempt. */
   readonly mayHaveBegun: boolean;
   /** What the state has only says that nothing has begun. */
-  readonly isNotedUnbegun: boolean;
+  readonly isNotedNotStarted: boolean;
 }
 
 /** An attempt that lasts, and the node that carries it out. */
-interface LastingAttempt {
+interface LongRunningAttempt {
   readonly attempt: number;
   readonly replicaId: number;
 }
 
 /** The attempt that an earlier leader has given to a node, if the log says so: it goes on. */
-export function lastingAttempt(known: PendingOperation | undefined): LastingAttempt | null {
+export function longRunningAttempt(known: PendingOperation | undefined): LongRunningAttempt | null {
   const { startedAttempt: attempt = 0, replicaId = 0 } = known?.progress ?? {};
   return attempt === 0 || replicaId === 0 ? null : { attempt, replicaId };
 }
 
 /** The first attempt of a drive: others may have been begun by those who drove the step before. */
 export function firstAttempt(step: StepBefore): NextAttempt {
-  const { known, isAtMostOnce, mayHaveBegun, isNotedUnbegun } = step;
+  const { known, isAtMostOnce, mayHaveBegun, isNotedNotStarted } = step;
   const failed = known?.attempt ?? 0;
   const { startedAttempt: started = 0, interruptions = 0 } = known?.progress ?? {};
   if (isAtMostOnce) {
@@ -140,7 +140,7 @@ export function firstAttempt(step: StepBefore): NextAttempt {
     return { type: "announce", attempt: 1, interrupted: false };
   }
   if (mayHaveBegun) return after(Math.max(failed + 1, started), interruptions + 1);
-  if (isNotedUnbegun || known === undefined) return { type: "run" };
+  if (isNotedNotStarted || known === undefined) return { type: "run" };
   return { type: "announce", attempt: failed + 1, interrupted: false };
 }
 

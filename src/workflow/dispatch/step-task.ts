@@ -1,5 +1,5 @@
 /**
- * StepDrive runs the function of one pending step: it begins attempts, proposes what came out, waits for the retry delay when
+ * StepTask runs the function of one pending step: it begins attempts, proposes what came out, waits for the retry delay when
  * one failed, and keeps what an attempt said of itself.
  *
  * ```
@@ -21,17 +21,17 @@ import { isEngineFailure, type Operation, type StepWork } from "../execution/ope
 import { Heartbeats } from "./heartbeats.ts";
 import { NOBODY, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
 import {
-  type NodePlace,
-  PlacedAttempt,
-  type PlacedAttemptOwner,
-  type PlacedEnd,
+  RemoteAttempt,
+  type RemoteAttemptEnd,
+  type RemoteAttemptOwner,
+  type RemoteWorker,
 } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { type AttemptEnd, StepAttempt, totalLeftMs } from "./step-attempt.ts";
 import {
   attemptAfterLoss,
   firstAttempt,
-  lastingAttempt,
+  longRunningAttempt,
   type NextAttempt,
   type Retry,
   type StepBefore,
@@ -40,36 +40,36 @@ import {
 import type { StepRun, StepRunHost } from "./step-run.ts";
 import {
   checkedOutcome,
-  type Drive,
-  type DriveHost,
-  type DriveOptions,
   failedOutcome,
   interruption,
   lateOutcome,
   refOf,
   stepOutcome,
+  type Task,
+  type TaskHost,
+  type TaskOptions,
   tellFailure,
   tookOf,
 } from "./task.ts";
 import { timedOperation } from "./timers.ts";
-import type { StepSeat } from "./workers.ts";
+import type { StepPlacement } from "./workers.ts";
 
 /** Where a drive stands; see the picture above. */
-type DriveState = "ready" | "announcing" | "running" | "retryDelay" | "proposed" | "over";
+type TaskState = "ready" | "announcing" | "running" | "retryDelay" | "proposed" | "over";
 
 /** The leader's work on one step. */
-export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttemptOwner {
+export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttemptOwner {
   readonly slot: RunSlot;
   readonly term: number;
   isKnownSlow = false;
-  readonly #host: DriveHost;
+  readonly #host: TaskHost;
   #operation: Operation;
   #work: StepWork;
-  #state: DriveState = "ready";
+  #state: TaskState = "ready";
   /** The attempt under way; null unless the drive is running. */
-  #attempt: StepAttempt | PlacedAttempt | null = null;
+  #attempt: StepAttempt | RemoteAttempt | null = null;
   /** Where it runs; null when that can only be here. */
-  readonly #seat: StepSeat | null;
+  readonly #placement: StepPlacement | null;
   /** Newest attempt that this drive has begun or announced; null before the first one. */
   #newest: number | null = null;
   /** Whether an earlier leader may have begun an attempt. Asked once: when this drive has had to wait, the answer would be false. */
@@ -79,7 +79,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   /** It would have begun if its run were not paused. */
   #isHeldByPause = false;
   /** It is in the log that no attempt has begun. */
-  #isNotedUnbegun = false;
+  #isNotedNotStarted = false;
   #hasRows = false;
   /** How long the newest attempt took; 0 when that is not known. */
   #tookMs = 0;
@@ -88,13 +88,13 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   /** Made at the first failure. */
   #retries: StepRetries | null = null;
 
-  constructor({ slot, operation, term, host }: DriveOptions, work: StepWork) {
+  constructor({ slot, operation, term, host }: TaskOptions, work: StepWork) {
     this.slot = slot;
     this.term = term;
     this.#host = host;
     this.#operation = operation;
     this.#work = work;
-    this.#seat = host.places.seatOf(this, work);
+    this.#placement = host.places.placementOf(this, work);
   }
 
   get operation(): Operation {
@@ -109,7 +109,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
     return this.#hasRows;
   }
 
-  get isAnnounced(): boolean {
+  get isStartRecorded(): boolean {
     return this.#announced !== null;
   }
 
@@ -120,25 +120,28 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   get isAtRest(): boolean {
     const known = this.slot.run.pending(this.#operation.key);
     if (this.#state === "retryDelay") return (known?.attempt ?? 0) >= this.attempts;
-    const isNoted = !this.#isNotedUnbegun || known !== undefined;
+    const isNoted = !this.#isNotedNotStarted || known !== undefined;
     return this.#state === "ready" && this.#isHeldByPause && isNoted;
   }
 
   begin(): void {
     if (this.#state !== "ready") return;
     this.#mayHaveBegun ??= this.#host.mayHaveBegun(this);
-    const lasting = this.#newest === null ? goOnAtPlace(this, this.#host, this.#seat) : null;
-    if (lasting !== null) {
+    const longRunning =
+      this.#newest === null ? goOnAtPlace(this, this.#host, this.#placement) : null;
+    if (longRunning !== null) {
       this.#hasRows = true;
-      this.#announced = lasting;
-      this.#run(lasting, true);
+      this.#announced = longRunning;
+      this.#run(longRunning, true);
       return;
     }
     // What is announced has begun as far as the log tells.
     if (this.slot.isPaused && this.#announced === null) return this.#hold();
     const leftMs = totalLeftMs(this.#work, this.#elapsedMs());
     if (leftMs === 0) {
-      this.#propose(lateOutcome(this, this.#host, { work: this.#work, seat: this.#seat }));
+      this.#propose(
+        lateOutcome(this, this.#host, { work: this.#work, placement: this.#placement }),
+      );
       return;
     }
     const recorded = timedOperation(this.slot.run, this.#operation.key);
@@ -147,7 +150,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
       return;
     }
     if (!this.#host.mayStart(this)) return;
-    if (this.#seat !== null && !this.#host.places.take(this.#seat, leftMs)) return;
+    if (this.#placement !== null && !this.#host.places.take(this.#placement, leftMs)) return;
     if (this.#announced !== null) this.#run(this.#announced);
     else if (this.#newest !== null) this.#announce(this.#newest + 1, false);
     else this.#follow(firstAttempt(this.#before()));
@@ -166,15 +169,15 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
     this.begin();
   }
 
-  noteUnbegun(): void {
+  noteNotStarted(): void {
     const { slot, operation } = this;
     if (this.#state !== "ready" || this.#newest !== null || this.#mayHaveBegun !== false) return;
-    if (this.#work.isAtMostOnce || this.#isNotedUnbegun) return;
+    if (this.#work.isAtMostOnce || this.#isNotedNotStarted) return;
     if (slot.run.pending(operation.key) !== undefined) return;
-    this.#isNotedUnbegun = true;
+    this.#isNotedNotStarted = true;
     this.#hasRows = true;
-    this.#host.attemptAnnounced(this);
-    writeUnbegunNote(this, this.#host, () => {
+    this.#host.attemptStartRecorded(this);
+    writeNotStartedNote(this, this.#host, () => {
       if (this.#state === "ready") this.#host.attemptSettled(this);
     });
   }
@@ -182,9 +185,9 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   maybeLasts(): void {
     if (!(this.#attempt instanceof StepAttempt)) return;
     const elapsedMs = this.#elapsedMs;
-    const known = { host: this.#host, work: this.#work, seat: this.#seat, elapsedMs };
+    const known = { host: this.#host, work: this.#work, placement: this.#placement, elapsedMs };
     this.#attempt = outliveTerm(this, this.#attempt, known) ?? this.#attempt;
-    this.#hasRows ||= this.#attempt instanceof PlacedAttempt;
+    this.#hasRows ||= this.#attempt instanceof RemoteAttempt;
   }
 
   adopt(operation: Operation): void {
@@ -197,7 +200,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
     this.#state = "over";
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#host.places.leave(this.#seat);
+    this.#host.places.leave(this.#placement);
     this.#host.attemptSettled(this);
     attempt?.abandon(reason);
   }
@@ -222,19 +225,19 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
     return this.#beatsOf().last;
   }
 
-  placedBeat(attempt: PlacedAttempt, details: Uint8Array): void {
+  remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void {
     if (this.#attempt !== attempt) return;
     this.#hasRows = true;
     this.#beatsOf().takeSent(attempt.number, details);
   }
 
-  placedLasts(attempt: PlacedAttempt): void {
+  remoteLongRunning(attempt: RemoteAttempt): void {
     if (this.#attempt !== attempt || attempt.isPlaced || !this.#host.tellsMore) return;
     this.#hasRows = true;
-    writePlace(this, this.#host, attempt);
+    recordWorker(this, this.#host, attempt);
   }
 
-  placedEnded(attempt: PlacedAttempt, end: PlacedEnd, tookMs: number): void {
+  remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void {
     if (this.#attempt !== attempt) return;
     this.#tookMs = tookMs;
     const { number, isPlaced } = attempt;
@@ -243,9 +246,9 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
       this.#notBegun(attempt, end.why);
       return;
     }
-    this.#host.places.leave(this.#seat);
+    this.#host.places.leave(this.#placement);
     if (end.type === "outcome") this.#propose(checkedOutcome(this.#operation, end.outcome));
-    else if (end.type === "retry") this.#placedRetry(number, end);
+    else if (end.type === "retry") this.#remoteRetry(number, end);
     else if (end.type === "outOfTime" && end.isTotal) this.#fail(end.error, number);
     else if (end.type === "outOfTime") this.#failed(number, end.error);
     else {
@@ -260,24 +263,24 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   #hold(): void {
     this.#state = "ready";
     this.#isHeldByPause = true;
-    this.#host.places.leave(this.#seat);
-    this.noteUnbegun();
+    this.#host.places.leave(this.#placement);
+    this.noteNotStarted();
   }
 
   /** Nothing has happened: the same attempt begins somewhere else. */
-  #notBegun({ number, isAnnounced }: PlacedAttempt, why: NotBegun): void {
+  #notBegun({ number, isStartRecorded }: RemoteAttempt, why: NotBegun): void {
     const { places } = this.#host;
-    if (this.#seat !== null) places.refused(this.#seat, why);
+    if (this.#placement !== null) places.refused(this.#placement, why);
     this.#state = "ready";
-    this.#newest = isAnnounced ? number : null;
-    this.#announced = isAnnounced ? number : null;
+    this.#newest = isStartRecorded ? number : null;
+    this.#announced = isStartRecorded ? number : null;
     this.#host.attemptSettled(this);
     this.#host.inTurn(this, () => {
       this.begin();
     });
   }
 
-  #placedRetry(attempt: number, end: Extract<PlacedEnd, { readonly type: "retry" }>): void {
+  #remoteRetry(attempt: number, end: Extract<RemoteAttemptEnd, { readonly type: "retry" }>): void {
     const { failure, delayMs, lastHeartbeat, isExhausted = false } = end;
     const isExcused = !this.#work.isAtMostOnce && isEngineFailure(failure);
     if (lastHeartbeat !== null) this.#beatsOf().keep(lastHeartbeat);
@@ -296,7 +299,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
       known: this.slot.run.pending(this.#operation.key),
       isAtMostOnce: this.#work.isAtMostOnce,
       mayHaveBegun: this.#mayHaveBegun === true,
-      isNotedUnbegun: this.#isNotedUnbegun,
+      isNotedNotStarted: this.#isNotedNotStarted,
     };
   }
 
@@ -305,7 +308,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
       this.#propose(interruption(this.#operation, next.interruptions));
     else if (next.type === "announce") this.#announce(next.attempt, next.interrupted);
     else {
-      if (this.#isNotedUnbegun) takeUnbegunNoteBack(this, this.#host);
+      if (this.#isNotedNotStarted) clearNotStartedNote(this, this.#host);
       this.#run(1);
     }
   }
@@ -313,7 +316,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   #announce(attempt: number, interrupted: boolean): void {
     this.#state = "announcing";
     this.#hasRows = true;
-    this.#host.attemptAnnounced(this);
+    this.#host.attemptStartRecorded(this);
     const settled = (announced: Announced): void => {
       if (announced === "over") this.#state = "over";
       if (this.#state === "over" || announced === "paused") this.#host.attemptSettled(this);
@@ -327,21 +330,28 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
         this.begin();
       });
     };
-    announceAttempt(this, this.#host, { attempt, interrupted, settled });
+    recordAttemptStart(this, this.#host, { attempt, interrupted, settled });
   }
 
   #run(number: number, isPlaced = false): void {
-    const isAnnounced = this.#announced !== null;
+    const isStartRecorded = this.#announced !== null;
     this.#state = "running";
     this.#newest = number;
     this.#announced = null;
     this.#tookMs = 0;
     const elapsedMs = this.#elapsedMs;
-    const made = { host: this.#host, work: this.#work, number, isAnnounced, isPlaced, elapsedMs };
+    const made = {
+      host: this.#host,
+      work: this.#work,
+      number,
+      isStartRecorded,
+      isPlaced,
+      elapsedMs,
+    };
     this.#host.attemptStarted(this);
-    const place = this.#seat?.elsewhere ?? null;
+    const place = this.#placement?.elsewhere ?? null;
     if (place !== null) {
-      this.#attempt = attemptElsewhere(this, made, place);
+      this.#attempt = remoteAttempt(this, made, place);
       return;
     }
     const attempt = attemptHere(this, made, this.#ended);
@@ -352,7 +362,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   readonly #ended = ({ number, tookMs }: StepAttempt, end: AttemptEnd): void => {
     this.#tookMs = tookMs;
     this.#attempt = null;
-    this.#host.places.leave(this.#seat);
+    this.#host.places.leave(this.#placement);
     if (end.type === "returned") {
       this.#propose(stepOutcome(this.#operation, end.value, this.#host.payloadBytesMax));
     } else if (end.type === "threw") this.#failed(number, end.error);
@@ -402,7 +412,7 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
   #propose(outcome: Outcome): void {
     if (this.#state === "over") return;
     this.#state = "proposed";
-    this.#host.places.leave(this.#seat);
+    this.#host.places.leave(this.#placement);
     if (outcome.type === "failure") tellFailure(this, this.#host, outcome);
     const { key } = this.#operation;
     const command = { key, outcome, ...refOf(this.slot), ...tookOf(this.#tookMs, this.#host) };
@@ -416,16 +426,16 @@ export class StepDrive implements Drive, ProposalOwner, StepRunHost, PlacedAttem
 type Announced = "begins" | "paused" | "over";
 
 /** Has the log say that an attempt begins. */
-function announceAttempt(
-  drive: Drive,
-  host: DriveHost,
+function recordAttemptStart(
+  task: Task,
+  host: TaskHost,
   {
     settled,
     ...attempt
   }: { attempt: number; interrupted: boolean; settled: (announced: Announced) => void },
 ): void {
-  const command = { ...refOf(drive.slot), key: drive.operation.key, ...attempt };
-  host.propose({ type: "StepAttemptStarted", ...command }, drive, {
+  const command = { ...refOf(task.slot), key: task.operation.key, ...attempt };
+  host.propose({ type: "StepAttemptStarted", ...command }, task, {
     proposalSettled: (outcome) => {
       settled(announcedBy(outcome));
     },
@@ -446,11 +456,11 @@ const TEXT_MAX = 500;
 
 /** Pauses the run of a step; `paused` is called when that is committed. */
 function pauseRunOf(
-  drive: Drive,
-  host: DriveHost,
+  task: Task,
+  host: TaskHost,
   { attempt, failure, paused }: { attempt: number; failure: Failure; paused: () => void },
 ): void {
-  const { slot, operation } = drive;
+  const { slot, operation } = task;
   const { workflowId, runId } = refOf(slot);
   const { key, name } = operation;
   const error = `${failure.name}: ${failure.message}`.slice(0, TEXT_MAX);
@@ -459,7 +469,7 @@ function pauseRunOf(
   const requestId = new Uint8Array(hash.subarray(0, ID_BYTES));
   const reason = `step ${JSON.stringify(name)} failed after ${attempt} attempts: ${error}`;
   const call = { workflowId, runNumber: slot.run.runNumber, requestId, reason, stepKey: key };
-  host.propose({ type: "Pause", ...call }, drive, {
+  host.propose({ type: "Pause", ...call }, task, {
     proposalSettled: (outcome) => {
       if (outcome.type === "committed") paused();
     },
@@ -470,19 +480,19 @@ function pauseRunOf(
 
 /** The heartbeats of a step, as its leader has them. */
 class StepBeats {
-  readonly #drive: Drive;
-  readonly #host: DriveHost;
+  readonly #task: Task;
+  readonly #host: TaskHost;
   /** Made for the first one: most steps have none. */
   #heard: Heartbeats | null = null;
 
-  constructor(drive: Drive, host: DriveHost) {
-    this.#drive = drive;
+  constructor(task: Task, host: TaskHost) {
+    this.#task = task;
     this.#host = host;
   }
 
   /** Details of the last one, as a payload; null when there is none. */
   get last(): Uint8Array | null {
-    return this.#heard?.last ?? this.#host.recordOf(this.#drive)?.lastHeartbeat ?? null;
+    return this.#heard?.last ?? this.#host.recordOf(this.#task)?.lastHeartbeat ?? null;
   }
 
   /** Takes one of an attempt on this node. True when it is written down. */
@@ -521,9 +531,9 @@ class StepBeats {
   }
 
   #write(attempt: number, details: Uint8Array): void {
-    const { slot, operation } = this.#drive;
+    const { slot, operation } = this.#task;
     const command = { key: operation.key, attempt, details, ...refOf(slot) };
-    this.#host.propose({ type: "StepHeartbeat", ...command }, this.#drive, NO_OWNER);
+    this.#host.propose({ type: "StepHeartbeat", ...command }, this.#task, NO_OWNER);
   }
 }
 
@@ -536,30 +546,30 @@ const NO_OWNER: ProposalOwner = { proposalSettled: () => {} };
 const NO_DETAILS = new Uint8Array(0);
 
 /** Writes it; `settled` is called when that is done, or of no consequence any more. */
-function writeUnbegunNote(drive: Drive, host: DriveHost, settled: () => void): void {
-  const { key } = drive.operation;
-  const command = { key, attempt: 1, details: NO_DETAILS, ...refOf(drive.slot) };
-  host.propose({ type: "StepHeartbeat", ...command }, drive, { proposalSettled: settled });
+function writeNotStartedNote(task: Task, host: TaskHost, settled: () => void): void {
+  const { key } = task.operation;
+  const command = { key, attempt: 1, details: NO_DETAILS, ...refOf(task.slot) };
+  host.propose({ type: "StepHeartbeat", ...command }, task, { proposalSettled: settled });
 }
 
 /** The node goes on after a drain. Nobody waits for this: a step that has waited begins before those that came later. */
-function takeUnbegunNoteBack(drive: Drive, host: DriveHost): void {
-  const command = { ...refOf(drive.slot), key: drive.operation.key };
-  host.propose({ type: "TimerCancelled", ...command }, drive, { proposalSettled: () => {} });
+function clearNotStartedNote(task: Task, host: TaskHost): void {
+  const command = { ...refOf(task.slot), key: task.operation.key };
+  host.propose({ type: "TimerCancelled", ...command }, task, { proposalSettled: () => {} });
 }
 
 // Attempts of a step as its leader makes them: on this node, or on the one that has its place.
 
 /** Who makes an attempt. */
-type AttemptMaker = Drive & StepRunHost & PlacedAttemptOwner;
+type AttemptMaker = Task & StepRunHost & RemoteAttemptOwner;
 
 /** What is known of an attempt before it begins. */
 interface NewAttempt {
-  readonly host: DriveHost;
+  readonly host: TaskHost;
   readonly work: StepWork;
   readonly number: number;
   /** The log says that it begins. */
-  readonly isAnnounced: boolean;
+  readonly isStartRecorded: boolean;
   /** The log says that it runs at its place: it goes on there. */
   readonly isPlaced: boolean;
   /** Since the step was called, or its run went on last, in ms. */
@@ -568,11 +578,11 @@ interface NewAttempt {
 
 /** Makes an attempt on this node; it does not begin yet. */
 function attemptHere(
-  drive: AttemptMaker,
+  task: AttemptMaker,
   { host, work, number, elapsedMs }: NewAttempt,
   ended: (attempt: StepAttempt, end: AttemptEnd) => void,
 ): StepAttempt {
-  const { slot, operation, term } = drive;
+  const { slot, operation, term } = task;
   return new StepAttempt({
     run: slot.run,
     key: operation.key,
@@ -584,45 +594,45 @@ function attemptHere(
     scheduler: host.scheduler,
     totalLeftMs: totalLeftMs(work, elapsedMs()),
     closures: slot,
-    host: drive,
+    host: task,
     ended,
   });
 }
 
 /** Has another node carry out an attempt. */
-function attemptElsewhere(
-  drive: AttemptMaker,
+function remoteAttempt(
+  task: AttemptMaker,
   { host, ...attempt }: NewAttempt,
-  place: NodePlace,
-): PlacedAttempt {
-  return new PlacedAttempt({
-    ...refOf(drive.slot),
+  place: RemoteWorker,
+): RemoteAttempt {
+  return new RemoteAttempt({
+    ...refOf(task.slot),
     ...attempt,
     place,
-    operation: drive.operation,
-    lastHeartbeat: drive.heartbeatBefore(),
+    operation: task.operation,
+    lastHeartbeat: task.heartbeatBefore(),
     scheduler: host.scheduler,
-    owner: drive,
+    owner: task,
   });
 }
 
 // What the log is told of an attempt that lasts: where it runs. Whoever leads next waits for it there.
 
 /** Writes it. */
-function writePlace(
-  drive: Drive,
-  host: DriveHost,
-  { number: attempt, replicaId }: Pick<PlacedAttempt, "number" | "replicaId">,
+function recordWorker(
+  task: Task,
+  host: TaskHost,
+  { number: attempt, replicaId }: Pick<RemoteAttempt, "number" | "replicaId">,
 ): void {
-  const command = { key: drive.operation.key, attempt, replicaId, ...refOf(drive.slot) };
-  host.propose({ type: "StepPlaced", ...command }, drive, NOBODY);
+  const command = { key: task.operation.key, attempt, replicaId, ...refOf(task.slot) };
+  host.propose({ type: "StepPlaced", ...command }, task, NOBODY);
 }
 
 /** Takes the place where an attempt has run since an earlier term, and gives its number; null when there is none, or no such node. */
-function goOnAtPlace(drive: Drive, host: DriveHost, seat: StepSeat | null): number | null {
-  const lasting = lastingAttempt(drive.slot.run.pending(drive.operation.key));
-  if (lasting === null || seat === null) return null;
-  return host.places.goOnAt(seat, lasting.replicaId) ? lasting.attempt : null;
+function goOnAtPlace(task: Task, host: TaskHost, placement: StepPlacement | null): number | null {
+  const longRunning = longRunningAttempt(task.slot.run.pending(task.operation.key));
+  if (longRunning === null || placement === null) return null;
+  return host.places.goOnAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
 }
 
 // An attempt that the leader has begun itself, and that lasts, is handed to the part of its node that carries out attempts for whoever leads
@@ -643,24 +653,24 @@ export interface OwnAttempt {
 }
 
 /** What is known of an attempt that may last. */
-interface MaybeLasting {
-  readonly host: DriveHost;
+interface MaybeLongRunning {
+  readonly host: TaskHost;
   readonly work: StepWork;
-  readonly seat: StepSeat | null;
+  readonly placement: StepPlacement | null;
   /** Since the step was called, or its run went on last, in ms. */
   readonly elapsedMs: () => number;
 }
 
 /** Lets an attempt outlive this term; null when it has not lasted, or when nobody else could lead and know of it. */
 function outliveTerm(
-  drive: AttemptMaker,
+  task: AttemptMaker,
   attempt: StepAttempt,
-  { seat, ...known }: MaybeLasting,
-): PlacedAttempt | null {
+  { placement, ...known }: MaybeLongRunning,
+): RemoteAttempt | null {
   const { host, work, elapsedMs } = known;
   const { number, tookMs } = attempt;
-  if (tookMs < LASTS_MS || seat === null || !host.tellsMore) return null;
-  const { slot, operation, term } = drive;
+  if (tookMs < LASTS_MS || placement === null || !host.tellsMore) return null;
+  const { slot, operation, term } = task;
   const assignment: StepAssignment = {
     ...refOf(slot),
     key: operation.key,
@@ -668,13 +678,20 @@ function outliveTerm(
     // What it is asked for next counts from 1.
     offer: 0,
     elapsedMs: Math.floor(elapsedMs()),
-    lastHeartbeat: drive.heartbeatBefore(),
+    lastHeartbeat: task.heartbeatBefore(),
     isPlaced: true,
   };
-  const place = host.places.carryOn(seat, { attempt, slot, operation, work, assignment, term });
+  const place = host.places.carryOn(placement, {
+    attempt,
+    slot,
+    operation,
+    work,
+    assignment,
+    term,
+  });
   if (place === null) return null;
-  const lasting = { ...known, number, isAnnounced: true, isPlaced: true };
-  const placed = attemptElsewhere(drive, lasting, place);
-  writePlace(drive, host, placed);
+  const longRunning = { ...known, number, isStartRecorded: true, isPlaced: true };
+  const placed = remoteAttempt(task, longRunning, place);
+  recordWorker(task, host, placed);
   return placed;
 }

@@ -2,12 +2,12 @@
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { TurnTaker } from "../execution/turn-queue.ts";
-import type { Driver } from "./dispatcher.ts";
+import type { Dispatcher } from "./dispatcher.ts";
 import type { RunSlot } from "./run-slot.ts";
 
 /** What a step turn is made of. */
 export interface StepTurnOptions {
-  readonly driver: Driver;
+  readonly dispatcher: Dispatcher;
   readonly guard: RunGuard;
   readonly work: () => void;
 }
@@ -26,10 +26,10 @@ export class StepTurn implements TurnTaker {
   turn(): void {}
 
   drained(): void {
-    const { driver, guard, work } = this.#options;
+    const { dispatcher, guard, work } = this.#options;
     // The functions of steps may take their time.
     guard.turnEnded();
-    driver.calledKeys.length = 0;
+    dispatcher.calledKeys.length = 0;
     work();
   }
 }

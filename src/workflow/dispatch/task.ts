@@ -19,18 +19,18 @@ import type { ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { totalTimeout } from "./step-attempt.ts";
 import type { StepNode } from "./step-run.ts";
-import type { StepPlaces, StepSeat } from "./workers.ts";
+import type { StepPlacement, Workers } from "./workers.ts";
 
 /** What a drive is made of. */
-export interface DriveOptions {
+export interface TaskOptions {
   readonly slot: RunSlot;
   readonly operation: Operation;
   readonly term: number;
-  readonly host: DriveHost;
+  readonly host: TaskHost;
 }
 
 /** The leader's work on one operation. */
-export interface Drive {
+export interface Task {
   readonly slot: RunSlot;
   readonly operation: Operation;
   readonly term: number;
@@ -39,7 +39,7 @@ export interface Drive {
   /** Attempts that this drive has begun. */
   readonly attempts: number;
   /** It is committed that an attempt begins, and its function has not been called yet. */
-  readonly isAnnounced: boolean;
+  readonly isStartRecorded: boolean;
   /** Nothing of it is under way: the state has all that the next drive needs. Asked of a run that is paused. */
   readonly isAtRest: boolean;
   /** The outcome has been proposed, or the task was abandoned. Only steps have it. */
@@ -56,7 +56,7 @@ export interface Drive {
    * It may not begin because the node drains. Whoever drives it next is told by the log that it has not, if nothing else says so: else
    * an attempt would be counted that was never made.
    */
-  noteUnbegun(): void;
+  noteNotStarted(): void;
   /** Time has passed: an attempt that lasts is to outlive this term. Only steps have any. */
   maybeLasts?(): void;
   /** Another executor has made the same operation again. */
@@ -66,13 +66,13 @@ export interface Drive {
 }
 
 /** What a drive needs of the driver. */
-export interface DriveHost extends StepNode {
+export interface TaskHost extends StepNode {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly payloadBytesMax: number;
   /** Where steps run. */
-  readonly places: StepPlaces;
+  readonly places: Workers;
   /** What makes calls to other runs. */
   readonly sends: SendHost;
   /** Where failures are told. */
@@ -80,21 +80,21 @@ export interface DriveHost extends StepNode {
   /** All members know commands that say how long an attempt took, and where one runs that lasts. */
   readonly tellsMore: boolean;
   machineTimeNow(): number;
-  propose(command: Command, drive: Drive, owner: ProposalOwner): void;
+  propose(command: Command, task: Task, owner: ProposalOwner): void;
   /** What the state has of an operation; undefined when it has nothing. */
-  recordOf(drive: Drive): OperationRecord | undefined;
+  recordOf(task: Task): OperationRecord | undefined;
   /** Whether an attempt of this step may have begun, and not ended, under an earlier leader or in an earlier life of this process. */
-  mayHaveBegun(drive: Drive): boolean;
+  mayHaveBegun(task: Task): boolean;
   /** False while no function may start; the driver calls `begin` again later. */
-  mayStart(drive: Drive): boolean;
+  mayStart(task: Task): boolean;
   /** Calls back in a macrotask that belongs to the run: steps are not run inside the log's delivery. */
-  inTurn(drive: Drive, work: () => void): void;
+  inTurn(task: Task, work: () => void): void;
   /** Something is proposed without which the node does not close. */
-  attemptAnnounced(drive: Drive): void;
+  attemptStartRecorded(task: Task): void;
   /** An attempt of a step is under way… */
-  attemptStarted(drive: Drive): void;
+  attemptStarted(task: Task): void;
   /** …and what came of it is committed, or of no consequence. */
-  attemptSettled(drive: Drive): void;
+  attemptSettled(task: Task): void;
 }
 
 /** Nothing that cannot be decoded reaches the log; the decoded copy is what the function gets. */
@@ -139,37 +139,40 @@ export function interruption({ name: stepName }: Operation, interruptions: numbe
 
 /** The outcome of a step whose time as a whole is over before another attempt has begun. */
 export function lateOutcome(
-  drive: Drive,
-  host: DriveHost,
-  { work, seat }: { readonly work: StepWork; readonly seat: Pick<StepSeat, "waitsFor"> | null },
+  task: Task,
+  host: TaskHost,
+  {
+    work,
+    placement,
+  }: { readonly work: StepWork; readonly placement: Pick<StepPlacement, "waitsFor"> | null },
 ): Outcome {
-  const { operation } = drive;
-  const attempts = begunAttempts(drive, host);
+  const { operation } = task;
+  const attempts = begunAttempts(task, host);
   // Found begun it may have been carried out: that is what has to be known of it, however late it is.
-  const isInterrupted = work.isAtMostOnce && drive.attempts === 0 && attempts > 0;
+  const isInterrupted = work.isAtMostOnce && task.attempts === 0 && attempts > 0;
   if (isInterrupted) return interruption(operation, 1);
-  const cause = totalTimeout(operation.name, work, seat?.waitsFor);
+  const cause = totalTimeout(operation.name, work, placement?.waitsFor);
   return failedOutcome(operation, { attempts, cause });
 }
 
 /** A step has failed for good. */
 export function tellFailure(
-  drive: Drive,
-  host: DriveHost,
+  task: Task,
+  host: TaskHost,
   { failure }: Extract<Outcome, { readonly type: "failure" }>,
 ): void {
-  host.failures.stepFailed(drive, { attempts: begunAttempts(drive, host), failure });
+  host.failures.stepFailed(task, { attempts: begunAttempts(task, host), failure });
 }
 
 /** Attempts of a step that have begun, those of earlier leaders with them. */
-function begunAttempts(drive: Drive, host: DriveHost): number {
-  if (drive.attempts > 0) return drive.attempts;
-  const { attempt = 0, startedAttempt = 0 } = host.recordOf(drive) ?? {};
+function begunAttempts(task: Task, host: TaskHost): number {
+  if (task.attempts > 0) return task.attempts;
+  const { attempt = 0, startedAttempt = 0 } = host.recordOf(task) ?? {};
   return Math.max(attempt, startedAttempt);
 }
 
 /** How long an attempt took, as commands say it: nothing for less than a millisecond, and while some member does not know the field. */
-export function tookOf(tookMs: number, { tellsMore }: DriveHost): { tookMs?: number } {
+export function tookOf(tookMs: number, { tellsMore }: TaskHost): { tookMs?: number } {
   return tookMs > 0 && tellsMore ? { tookMs } : NOT_SAID;
 }
 
@@ -177,12 +180,12 @@ const NOT_SAID = {};
 
 /** Whether an attempt of a step may have begun, and not ended, before `term` of this node. */
 export function mayHaveBegun(
-  { slot, operation }: Pick<Drive, "slot" | "operation">,
+  { slot, operation }: Pick<Task, "slot" | "operation">,
   term: number | null,
 ): boolean {
   const known = slot.run.pending(operation.key);
   if (known === undefined) {
-    return slot.drivenIn !== term && operation.calledBehind <= slot.oldThrough;
+    return slot.dispatchedIn !== term && operation.calledBehind <= slot.oldThrough;
   }
   const { startedAttempt = 0, hasHeartbeat = false } = known.progress ?? {};
   // All attempts are announced but the first, which may have given a sign of life.

@@ -29,7 +29,7 @@ const AGAIN_MS = 1;
 /** The log clock is read again after this share of the time that is left… */
 const LOOK_SHARE = 1 / 16;
 /** …but not sooner than this, in ms. */
-const LOOK_MS_MIN = 10_000;
+const CHECK_INTERVAL_MIN_MS = 10_000;
 
 /** The timers of one group, while this node leads. */
 export class DueTimers {
@@ -93,9 +93,10 @@ export class DueTimers {
       this.#clearAlarm();
     }
     const leftMs = Math.max(0, first - this.#options.machineTimeNow());
-    const { clockLookMs } = this.#options.scheduler;
-    const lookMs = clockLookMs ?? Math.max(LOOK_MS_MIN, Math.ceil(leftMs * LOOK_SHARE));
-    this.#armFor(first, Math.min(leftMs, lookMs));
+    const { clockCheckMs } = this.#options.scheduler;
+    const checkIntervalMs =
+      clockCheckMs ?? Math.max(CHECK_INTERVAL_MIN_MS, Math.ceil(leftMs * LOOK_SHARE));
+    this.#armFor(first, Math.min(leftMs, checkIntervalMs));
   }
 
   #armFor(deadline: number, delayMs: number): void {

@@ -1,5 +1,5 @@
 /**
- * StepPlaces finds a node for each attempt of a step: this one, which leads, while it has little to do, then whoever has least. It also
+ * Workers finds a node for each attempt of a step: this one, which leads, while it has little to do, then whoever has least. It also
  * counts those of each queue, wherever they run.
  *
  * Invariants: all of it follows from what the leader has begun in its term and what the nodes say of themselves: nothing is state. A step
@@ -12,17 +12,17 @@ import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
 import type { NotBegun, StepReports } from "../../model/step-messages.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { RunOn, StepWork } from "../execution/operation.ts";
-import type { DriverOptions } from "./dispatcher.ts";
-import { attemptId, NodePlace, type NodePlaceOptions } from "./remote-worker.ts";
+import type { DispatcherOptions } from "./dispatcher.ts";
+import { attemptId, RemoteWorker, type RemoteWorkerOptions } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
-import type { StepSurroundings } from "./step-link.ts";
+import type { StepDependencies } from "./step-link.ts";
 import { StepQueues } from "./step-queues.ts";
-import { lastingAttempt } from "./step-retries.ts";
+import { longRunningAttempt } from "./step-retries.ts";
 import type { OwnAttempt } from "./step-task.ts";
-import type { Drive } from "./task.ts";
+import type { Task } from "./task.ts";
 
 /** What a node says of itself as a place for steps. */
-export interface PlaceSettings {
+export interface WorkerSettings {
   readonly nodeId: string;
   /** Attempts at a time; Infinity for no bound. */
   readonly stepConcurrency: number;
@@ -32,8 +32,8 @@ export interface PlaceSettings {
 }
 
 /** What it stands on. */
-type StepPlacesOptions = Pick<
-  DriverOptions,
+type WorkersOptions = Pick<
+  DispatcherOptions,
   | "log"
   | "self"
   | "steps"
@@ -46,32 +46,32 @@ type StepPlacesOptions = Pick<
 >;
 
 /** While there are nodes to ask, or steps that wait, it is looked at them this often, in ms. */
-const LOOK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 /** A step that all its places have refused is offered to them again after this long. */
 const REFUSED_MS = 100;
 /** A step that waits for a label that no node has is warned of after this long. */
 const WARN_MS = 5000;
 
 /** The places of one group's steps. */
-export class StepPlaces {
-  readonly #options: StepPlacesOptions;
-  readonly #home: StepPlace;
+export class Workers {
+  readonly #options: WorkersOptions;
+  readonly #home: StepWorker;
   /** By replica. */
-  readonly #others = new Map<number, NodePlace>();
+  readonly #others = new Map<number, RemoteWorker>();
   /** This node as one that carries out steps whoever leads: it is told as the others are. Null when there are none. */
-  #own: NodePlace | null = null;
-  readonly #lines = new StepLines();
+  #own: RemoteWorker | null = null;
+  readonly #lines = new WaitingSteps();
   /** Those that all their places have refused; they are offered to them again in a moment. */
-  readonly #aside = new Set<StepSeat>();
+  readonly #aside = new Set<StepPlacement>();
   readonly #queues = new StepQueues();
   readonly #unmet: UnmetSteps;
   readonly #isUnbounded: boolean;
   #term: number | null = null;
   #looking: TimerHandle | null = null;
   #refused: TimerHandle | null = null;
-  #seats = 0;
+  #placements = 0;
 
-  constructor(options: StepPlacesOptions) {
+  constructor(options: WorkersOptions) {
     this.#options = options;
     const { self, steps } = options;
     const names = new Set([...self.labels, `node:${self.nodeId}`]);
@@ -81,7 +81,7 @@ export class StepPlaces {
       get load(): number {
         return this.count + options.assignedHere() - HOME_STEPS;
       },
-      get hasRoom(): boolean {
+      get hasCapacity(): boolean {
         return this.count + options.assignedHere() < self.stepConcurrency;
       },
       hasLabel: (label) => names.has(label),
@@ -154,106 +154,109 @@ export class StepPlaces {
   }
 
   /** The seat of a step; null when it needs none: it can only run here, and there is always room. */
-  seatOf(drive: Drive, work: Pick<StepWork, "runOn" | "queues" | "priority">): StepSeat | null {
+  placementOf(
+    task: Task,
+    work: Pick<StepWork, "runOn" | "queues" | "priority">,
+  ): StepPlacement | null {
     const { runOn, queues, priority } = work;
     if (this.#isUnbounded && typeof runOn === "string" && queues.length === 0) return null;
     // A schedule must keep time while the steps of its runs use all capacity.
-    if (drive.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
+    if (task.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
     const { placeSteps } = this.#options.self;
-    this.#seats += 1;
-    this.#unmet.met({ runId: drive.slot.runId, key: drive.operation.key });
+    this.#placements += 1;
+    this.#unmet.met({ runId: task.slot.runId, key: task.operation.key });
     const wanted = { runOn: runOn === "any" ? placeSteps : runOn, queues, priority };
-    return new StepSeat(drive, wanted, this.#seats);
+    return new StepPlacement(task, wanted, this.#placements);
   }
 
   /** True when the step has a place. Otherwise its drive begins again when there is one, or when `leftMs` are over. */
-  take(seat: StepSeat, leftMs: number | null): boolean {
-    if (seat.place !== null) return true;
-    if (seat.isWaiting) {
+  take(placement: StepPlacement, leftMs: number | null): boolean {
+    if (placement.place !== null) return true;
+    if (placement.isWaiting) {
       // Its time was not quite over by the clock of the log.
-      this.#endIn(seat, leftMs);
+      this.#endIn(placement, leftMs);
       return false;
     }
-    const isRefused = seat.refusedBy !== null;
-    if ((isRefused || !this.#lines.hasOthers(seat)) && this.#seated(seat)) return true;
-    seat.isWaiting = true;
-    this.#endIn(seat, leftMs);
+    const isRefused = placement.refusedBy !== null;
+    if ((isRefused || !this.#lines.hasOthers(placement)) && this.#assigned(placement)) return true;
+    placement.isWaiting = true;
+    this.#endIn(placement, leftMs);
     if (isRefused) {
-      this.#aside.add(seat);
+      this.#aside.add(placement);
       this.#offerAgain();
     } else {
-      this.#lines.add(seat);
+      this.#lines.add(placement);
       this.#watch();
     }
     return false;
   }
 
   /** Takes the place where the log says that an attempt runs, whatever else is there; false when there is no such node. */
-  goOnAt(seat: StepSeat, replicaId: number): boolean {
+  goOnAt(placement: StepPlacement, replicaId: number): boolean {
     const { steps } = this.#options;
     if (this.#term === null || steps === null) return false;
     const isHere = replicaId === steps.replicaId();
     const place = isHere ? this.#ownPlace(steps, this.#term) : this.#others.get(replicaId);
     if (place?.replicaId !== replicaId) return false;
-    this.#sit(seat, place);
+    this.#sit(placement, place);
     return true;
   }
 
   /** An attempt on this node goes on whoever leads. Gives its place; null when nobody else can lead. */
-  carryOn(seat: StepSeat, own: OwnAttempt): NodePlace | null {
+  carryOn(placement: StepPlacement, own: OwnAttempt): RemoteWorker | null {
     const { steps, carryOn } = this.#options;
     if (this.#term === null || steps === null || this.#others.size === 0) return null;
     const place = this.#ownPlace(steps, this.#term);
-    if (seat.place !== null) seat.place.count -= 1;
-    seat.place = place;
+    if (placement.place !== null) placement.place.count -= 1;
+    placement.place = place;
     place.count += 1;
     carryOn(own);
     return place;
   }
 
   /** The attempt has ended, or the step is over. */
-  leave(seat: StepSeat | null): void {
-    if (seat === null) return;
-    if (seat.isWaiting) {
-      this.#waitsNoMore(seat);
-      if (!this.#aside.delete(seat)) this.#lines.remove(seat);
+  leave(placement: StepPlacement | null): void {
+    if (placement === null) return;
+    if (placement.isWaiting) {
+      this.#waitsNoMore(placement);
+      if (!this.#aside.delete(placement)) this.#lines.remove(placement);
     }
-    seat.refusedBy = null;
-    this.#vacate(seat);
+    placement.refusedBy = null;
+    this.#vacate(placement);
   }
 
   /** The place has not begun the step: it is offered to another one. */
-  refused(seat: StepSeat, why: NotBegun): void {
-    const { place } = seat;
+  refused(placement: StepPlacement, why: NotBegun): void {
+    const { place } = placement;
     if (place === null) return;
     // One that only has too much to do may well be the next again, if there are no others that can take the step.
-    if (why !== "late" || seat.runOn === "any") {
-      seat.refusedBy ??= new Map();
-      seat.refusedBy.set(place, why);
+    if (why !== "late" || placement.runOn === "any") {
+      placement.refusedBy ??= new Map();
+      placement.refusedBy.set(place, why);
     }
-    this.#vacate(seat);
+    this.#vacate(placement);
   }
 
   /** No step begins any more: whoever leads next is told of those that wait. */
-  noteUnbegun(): void {
-    for (const line of this.#lines) for (const { drive } of line) drive.noteUnbegun();
-    for (const { drive } of this.#aside) drive.noteUnbegun();
+  noteNotStarted(): void {
+    for (const line of this.#lines) for (const { task } of line) task.noteNotStarted();
+    for (const { task } of this.#aside) task.noteNotStarted();
   }
 
   // ---- inside
 
   /** This node as one that carries out attempts for whoever leads. */
-  #ownPlace(steps: StepSurroundings, term: number): NodePlace {
+  #ownPlace(steps: StepDependencies, term: number): RemoteWorker {
     const { nodeId } = this.#options.self;
     return (this.#own ??= this.#place(steps, { nodeId, replicaId: steps.replicaId(), term }));
   }
 
   #place(
-    { link, appliedIndex, replicaId: leaderId }: StepSurroundings,
-    node: Pick<NodePlaceOptions, "nodeId" | "replicaId" | "term">,
-  ): NodePlace {
+    { link, appliedIndex, replicaId: leaderId }: StepDependencies,
+    node: Pick<RemoteWorkerOptions, "nodeId" | "replicaId" | "term">,
+  ): RemoteWorker {
     const { log, scheduler, logger } = this.#options;
-    return new NodePlace({
+    return new RemoteWorker({
       ...node,
       link,
       scheduler,
@@ -272,9 +275,9 @@ export class StepPlaces {
     if (this.#refused !== null) return;
     this.#refused = this.#options.scheduler.setTimeout(() => {
       this.#refused = null;
-      for (const seat of this.#aside) {
-        seat.refusedBy = null;
-        this.#lines.add(seat);
+      for (const placement of this.#aside) {
+        placement.refusedBy = null;
+        this.#lines.add(placement);
       }
       this.#aside.clear();
       this.#room();
@@ -282,37 +285,38 @@ export class StepPlaces {
     }, REFUSED_MS);
   }
 
-  #vacate(seat: StepSeat): void {
-    const { place } = seat;
+  #vacate(placement: StepPlacement): void {
+    const { place } = placement;
     if (place === null) return;
-    seat.place = null;
+    placement.place = null;
     place.count -= 1;
-    this.#queues.leave(seat.queues);
+    this.#queues.leave(placement.queues);
     if (!this.#lines.isEmpty) this.#room();
   }
 
-  #seated(seat: StepSeat): boolean {
-    const { queues } = seat;
+  #assigned(placement: StepPlacement): boolean {
+    const { queues } = placement;
     if (queues.length > 0 && !this.#unmet.isEmpty) return false;
-    if (queues.length > 0 && !this.#queues.hasRoom(queues, this.#options.scheduler.now()))
+    if (queues.length > 0 && !this.#queues.hasCapacity(queues, this.#options.scheduler.now()))
       return false;
-    const place = this.#choose(seat);
+    const place = this.#choose(placement);
     if (place === null) return false;
-    this.#sit(seat, place);
+    this.#sit(placement, place);
     return true;
   }
 
-  #sit(seat: StepSeat, place: StepPlace): void {
+  #sit(placement: StepPlacement, place: StepWorker): void {
     place.count += 1;
-    seat.place = place;
-    if (seat.queues.length > 0) this.#queues.enter(seat.queues, this.#options.scheduler.now());
+    placement.place = place;
+    if (placement.queues.length > 0)
+      this.#queues.enter(placement.queues, this.#options.scheduler.now());
     if (!place.isHere) this.#watch();
   }
 
-  #choose({ runOn, refusedBy }: StepSeat): StepPlace | null {
+  #choose({ runOn, refusedBy }: StepPlacement): StepWorker | null {
     const home = this.#home;
-    const mayTake = (place: StepPlace): boolean => refusedBy?.has(place) !== true;
-    if (runOn === "leader") return home.hasRoom ? home : null;
+    const mayTake = (place: StepWorker): boolean => refusedBy?.has(place) !== true;
+    if (runOn === "leader") return home.hasCapacity ? home : null;
     const others = [...this.#others.values()];
     if (runOn === "any") return leastBusy([home, ...others].filter(mayTake));
     if (runOn !== "others") {
@@ -320,36 +324,36 @@ export class StepPlaces {
       return leastBusy(labelled.filter(mayTake));
     }
     // Who has not answered yet may be able to, and who is busy will be.
-    const isAble = (place: NodePlace): boolean =>
+    const isAble = (place: RemoteWorker): boolean =>
       place.isUnknown || (place.isOpen && !place.isPaused && refusedBy?.get(place) !== "unable");
     if (others.some(isAble)) return leastBusy(others.filter(mayTake));
-    return home.hasRoom ? home : null;
+    return home.hasCapacity ? home : null;
   }
 
-  #endIn(seat: StepSeat, leftMs: number | null): void {
+  #endIn(placement: StepPlacement, leftMs: number | null): void {
     const { scheduler, inTurn } = this.#options;
-    if (seat.timer !== null) scheduler.clearTimeout(seat.timer);
-    seat.timer = null;
+    if (placement.timer !== null) scheduler.clearTimeout(placement.timer);
+    placement.timer = null;
     if (leftMs === null) return;
-    seat.timer = scheduler.setTimeout(() => {
-      seat.timer = null;
-      inTurn(seat.drive.slot, () => {
-        seat.drive.begin();
+    placement.timer = scheduler.setTimeout(() => {
+      placement.timer = null;
+      inTurn(placement.task.slot, () => {
+        placement.task.begin();
       });
     }, leftMs);
   }
 
-  #waitsNoMore(seat: StepSeat): void {
-    seat.isWaiting = false;
-    this.#endIn(seat, null);
+  #waitsNoMore(placement: StepPlacement): void {
+    placement.isWaiting = false;
+    this.#endIn(placement, null);
   }
 
   /** Those who wait take what there is. */
   #room(): void {
-    for (const seat of this.#lines.go((one) => this.#seated(one))) {
-      this.#waitsNoMore(seat);
-      this.#options.inTurn(seat.drive.slot, () => {
-        seat.drive.begin();
+    for (const placement of this.#lines.go((one) => this.#assigned(one))) {
+      this.#waitsNoMore(placement);
+      this.#options.inTurn(placement.task.slot, () => {
+        placement.task.begin();
       });
     }
   }
@@ -369,13 +373,13 @@ export class StepPlaces {
     this.#looking = this.#options.housekeeping.setTimeout(() => {
       this.#looking = null;
       this.#look();
-    }, LOOK_MS);
+    }, CHECK_INTERVAL_MS);
   }
 
-  #maybeWarn(line: StepLine, now: number): void {
+  #maybeWarn(line: WaitingStepQueue, now: number): void {
     const { oldest } = line;
     if (oldest === undefined || typeof oldest.runOn === "string") return;
-    const { runOn, drive } = oldest;
+    const { runOn, task } = oldest;
     const places = [this.#home, ...this.#others.values()];
     if (places.some((place) => place.hasLabel(runOn.label))) {
       line.hopelessSince = null;
@@ -384,7 +388,7 @@ export class StepPlaces {
     line.hopelessSince ??= now;
     if (line.isWarned || now - line.hopelessSince < WARN_MS) return;
     line.isWarned = true;
-    const first = { workflowId: drive.slot.run.workflowId, key: drive.operation.key };
+    const first = { workflowId: task.slot.run.workflowId, key: task.operation.key };
     this.#options.logger.warn(
       { label: runOn.label, steps: line.size, ...first },
       "steps wait for a node with a label that no node has",
@@ -392,10 +396,10 @@ export class StepPlaces {
   }
 }
 
-// StepPlace is where attempts of steps can run, as their leader sees it: the node itself, or another one.
+// StepWorker is where attempts of steps can run, as their leader sees it: the node itself, or another one.
 
 /** One node. */
-export interface StepPlace {
+export interface StepWorker {
   /** This node, which leads. */
   readonly isHere: boolean;
   /** Attempts that the leader has given it and that have not ended. */
@@ -403,7 +407,7 @@ export interface StepPlace {
   /** What it has to do, compared with other places. */
   readonly load: number;
   /** Whether it takes one more. */
-  readonly hasRoom: boolean;
+  readonly hasCapacity: boolean;
   hasLabel(label: string): boolean;
 }
 
@@ -411,43 +415,43 @@ export interface StepPlace {
 const HOME_STEPS = 16;
 
 /** The place with the least to do that has room; null when none has. */
-function leastBusy<P extends StepPlace>(places: Iterable<P>): P | null {
+function leastBusy<P extends StepWorker>(places: Iterable<P>): P | null {
   let best: P | null = null;
   let least = Infinity;
   for (const place of places) {
     const { load } = place;
-    if (load >= least || !place.hasRoom) continue;
+    if (load >= least || !place.hasCapacity) continue;
     best = place;
     least = load;
   }
   return best;
 }
 
-// StepSeat is the place of one step: where its next attempt runs, or that it waits for one.
+// StepPlacement is the place of one step: where its next attempt runs, or that it waits for one.
 
 /** The seat of one step. */
-export class StepSeat {
-  readonly drive: Drive;
+export class StepPlacement {
+  readonly task: Task;
   readonly runOn: RunOn;
   readonly queues: readonly StepQueue[];
   readonly priority: number;
   /** Who has the lower one was called first. */
   readonly number: number;
   /** Null while it has none. */
-  place: StepPlace | null = null;
+  place: StepWorker | null = null;
   /** It is in line for one. */
   isWaiting = false;
   /** Ends its waiting when the time of the step is over; null when that has none, or does not wait. */
   timer: TimerHandle | null = null;
   /** Places that have not begun it when they were asked, and why. */
-  refusedBy: Map<StepPlace, NotBegun> | null = null;
+  refusedBy: Map<StepWorker, NotBegun> | null = null;
 
   constructor(
-    drive: Drive,
+    task: Task,
     { runOn, queues, priority }: Pick<StepWork, "runOn" | "queues" | "priority">,
     number: number,
   ) {
-    this.drive = drive;
+    this.task = task;
     this.runOn = runOn;
     this.queues = queues;
     this.priority = priority;
@@ -455,8 +459,8 @@ export class StepSeat {
   }
 
   /** The other node that it is to run on; null when that is this one. */
-  get elsewhere(): NodePlace | null {
-    return this.place === null || this.place.isHere ? null : (this.place as NodePlace);
+  get elsewhere(): RemoteWorker | null {
+    return this.place === null || this.place.isHere ? null : (this.place as RemoteWorker);
   }
 
   /** What it waits for, in words; null when it does not. */
@@ -477,7 +481,7 @@ export class StepSeat {
   }
 }
 
-// StepLines has the steps that wait for a place or for room in a queue. Those that wait for the same stand in one line.
+// WaitingSteps has the steps that wait for a place or for room in a queue. Those that wait for the same stand in one line.
 //
 // The highest priority goes first; within one, runs take turns, so that a run with thousands of steps delays nobody; within a run, who
 // was called first. Every tenth is the one that waits longest, whatever its priority: nobody waits for ever.
@@ -485,14 +489,14 @@ export class StepSeat {
 const OLDEST_EVERY = 10;
 
 /** Steps of one priority, by run. */
-type Level = Map<RunSlot, StepSeat[]>;
+type Level = Map<RunSlot, StepPlacement[]>;
 
 /** Steps that wait for the same. */
-class StepLine {
+class WaitingStepQueue {
   /** By priority. */
   readonly #levels = new Map<number, Level>();
   /** In the order in which they came. */
-  readonly #all = new Set<StepSeat>();
+  readonly #all = new Set<StepPlacement>();
   /** Since when no node has been there that could ever take them, by the monotonic clock; null when there is one. */
   hopelessSince: number | null = null;
   isWarned = false;
@@ -502,71 +506,72 @@ class StepLine {
   }
 
   /** The one that waits longest. */
-  get oldest(): StepSeat | undefined {
+  get oldest(): StepPlacement | undefined {
     return this.#all.values().next().value;
   }
 
   /** The one whose turn it is. */
-  get next(): StepSeat | undefined {
+  get next(): StepPlacement | undefined {
     let highest = -Infinity;
     for (const priority of this.#levels.keys()) if (priority > highest) highest = priority;
     return this.#levels.get(highest)?.values().next().value?.[0];
   }
 
-  [Symbol.iterator](): Iterator<StepSeat> {
+  [Symbol.iterator](): Iterator<StepPlacement> {
     return this.#all.values();
   }
 
-  add(seat: StepSeat): void {
-    const level: Level = this.#levels.get(seat.priority) ?? new Map<RunSlot, StepSeat[]>();
-    if (level.size === 0) this.#levels.set(seat.priority, level);
-    const steps = level.get(seat.drive.slot);
-    if (steps === undefined) level.set(seat.drive.slot, [seat]);
-    else steps.push(seat);
-    this.#all.add(seat);
+  add(placement: StepPlacement): void {
+    const level: Level =
+      this.#levels.get(placement.priority) ?? new Map<RunSlot, StepPlacement[]>();
+    if (level.size === 0) this.#levels.set(placement.priority, level);
+    const steps = level.get(placement.task.slot);
+    if (steps === undefined) level.set(placement.task.slot, [placement]);
+    else steps.push(placement);
+    this.#all.add(placement);
   }
 
   /** It waits no more. Its run goes behind the others. */
-  remove(seat: StepSeat): void {
-    const level = this.#levels.get(seat.priority);
-    const { slot } = seat.drive;
+  remove(placement: StepPlacement): void {
+    const level = this.#levels.get(placement.priority);
+    const { slot } = placement.task;
     const steps = level?.get(slot);
-    if (!this.#all.delete(seat) || level === undefined || steps === undefined) return;
-    steps.splice(steps.indexOf(seat), 1);
+    if (!this.#all.delete(placement) || level === undefined || steps === undefined) return;
+    steps.splice(steps.indexOf(placement), 1);
     level.delete(slot);
     if (steps.length > 0) level.set(slot, steps);
-    if (level.size === 0) this.#levels.delete(seat.priority);
+    if (level.size === 0) this.#levels.delete(placement.priority);
   }
 }
 
 /** All lines of one group. */
-export class StepLines implements Iterable<StepLine> {
-  readonly #lines = new Map<string, StepLine>();
+export class WaitingSteps implements Iterable<WaitingStepQueue> {
+  readonly #lines = new Map<string, WaitingStepQueue>();
   #starts = 0;
 
   get isEmpty(): boolean {
     return this.#lines.size === 0;
   }
 
-  [Symbol.iterator](): Iterator<StepLine> {
+  [Symbol.iterator](): Iterator<WaitingStepQueue> {
     return this.#lines.values();
   }
 
   /** Whether others wait for the same. */
-  hasOthers({ line }: StepSeat): boolean {
+  hasOthers({ line }: StepPlacement): boolean {
     return this.#lines.has(line);
   }
 
-  add(seat: StepSeat): void {
-    const line = this.#lines.get(seat.line) ?? new StepLine();
-    this.#lines.set(seat.line, line);
-    line.add(seat);
+  add(placement: StepPlacement): void {
+    const line = this.#lines.get(placement.line) ?? new WaitingStepQueue();
+    this.#lines.set(placement.line, line);
+    line.add(placement);
   }
 
-  remove(seat: StepSeat): void {
-    const line = this.#lines.get(seat.line);
-    line?.remove(seat);
-    if (line?.size === 0) this.#lines.delete(seat.line);
+  remove(placement: StepPlacement): void {
+    const line = this.#lines.get(placement.line);
+    line?.remove(placement);
+    if (line?.size === 0) this.#lines.delete(placement.line);
   }
 
   clear(): void {
@@ -574,33 +579,33 @@ export class StepLines implements Iterable<StepLine> {
   }
 
   /** Lets them go, one after the other, as long as there is anything for them. `seated`: whether one has got what it waits for. */
-  *go(seated: (seat: StepSeat) => boolean): Iterable<StepSeat> {
+  *go(assigned: (placement: StepPlacement) => boolean): Iterable<StepPlacement> {
     const blocked = new Set<string>();
     for (;;) {
       const isOldest = this.#starts % OLDEST_EVERY === OLDEST_EVERY - 1;
-      const seat = this.#first(blocked, isOldest);
-      if (seat === null) return;
+      const placement = this.#first(blocked, isOldest);
+      if (placement === null) return;
       // Whoever stands behind it in its line waits for the same.
-      if (!seated(seat)) blocked.add(seat.line);
+      if (!assigned(placement)) blocked.add(placement.line);
       else {
         this.#starts += 1;
-        this.remove(seat);
-        yield seat;
+        this.remove(placement);
+        yield placement;
       }
     }
   }
 
-  #first(blocked: ReadonlySet<string>, isOldest: boolean): StepSeat | null {
-    let first: StepSeat | null = null;
+  #first(blocked: ReadonlySet<string>, isOldest: boolean): StepPlacement | null {
+    let first: StepPlacement | null = null;
     for (const [name, line] of this.#lines) {
-      const seat = blocked.has(name) ? undefined : isOldest ? line.oldest : line.next;
-      if (seat === undefined) continue;
+      const placement = blocked.has(name) ? undefined : isOldest ? line.oldest : line.next;
+      if (placement === undefined) continue;
       const isBefore =
         first === null ||
-        (isOldest || seat.priority === first.priority
-          ? seat.number < first.number
-          : seat.priority > first.priority);
-      if (isBefore) first = seat;
+        (isOldest || placement.priority === first.priority
+          ? placement.number < first.number
+          : placement.priority > first.priority);
+      if (isBefore) first = placement;
     }
     return first;
   }
@@ -635,7 +640,7 @@ class UnmetSteps {
       const { runId } = run;
       for (const operation of run.pendingOperations()) {
         const { key } = operation;
-        if (lastingAttempt(operation) !== null) this.#ids.add(attemptId({ runId, key }));
+        if (longRunningAttempt(operation) !== null) this.#ids.add(attemptId({ runId, key }));
       }
     }
     if (!this.isEmpty) this.#after(WAIT_MS);

@@ -113,8 +113,8 @@ export class RunExecutor implements TurnTaker {
 
   /** What the function does is new, and this node leads: the run is driven live, or comes back for an event. */
   get isLive(): boolean {
-    const { isLive, driveFrom, freshFrom } = this.lead;
-    return isLive || (driveFrom !== null && this.consumedThrough >= freshFrom);
+    const { isLive, dispatchFrom, freshFrom } = this.lead;
+    return isLive || (dispatchFrom !== null && this.consumedThrough >= freshFrom);
   }
 
   /** Writes what is new. */
@@ -175,9 +175,9 @@ export class RunExecutor implements TurnTaker {
    * they are forgotten, which does not mean that nobody needs what the state has of them.
    */
   get mayGoLive(): boolean {
-    const { isLive, driveFrom } = this.lead;
-    if (isLive || driveFrom === null || this.#halted || this.isInTurn) return false;
-    return this.consumedThrough >= driveFrom;
+    const { isLive, dispatchFrom } = this.lead;
+    if (isLive || dispatchFrom === null || this.#halted || this.isInTurn) return false;
+    return this.consumedThrough >= dispatchFrom;
   }
 
   /** Neither ended nor waiting for anything that the log could bring. */
@@ -454,7 +454,7 @@ function toError(error: unknown): Error {
 /** Notes on one executor. */
 class Lead {
   /** Seq through which the run must have consumed before its operations are driven; null: this node does not lead. */
-  driveFrom: number | null = null;
+  dispatchFrom: number | null = null;
   /** Seq of the first event that a function of this run was never given in this term: what it logs from there on is new. */
   freshFrom: number = Infinity;
   /** True once pending operations have been driven in this term. */

@@ -39,7 +39,7 @@ export class FunctionCall {
   #storedBytes = 0;
   #parent: ParentRef | null = null;
   #scheduledTime: number | null = null;
-  #earlierDice: readonly EarlierDice[] = [];
+  #earlierRandom: readonly EarlierDice[] = [];
   #keepsIds = false;
   #isCalled = false;
   /** What the function did. */
@@ -93,17 +93,17 @@ export class FunctionCall {
   }
 
   /** The run whose dice the function is given now, when that is another one: events of that are replayed in a fork. */
-  get earlierDice(): Uint8Array | null {
-    if (this.#earlierDice.length === 0) return null;
+  get earlierRandom(): Uint8Array | null {
+    if (this.#earlierRandom.length === 0) return null;
     const { consumedThrough } = this.#executor;
-    return this.#earlierDice.find(({ before }) => consumedThrough < before)?.runId ?? null;
+    return this.#earlierRandom.find(({ before }) => consumedThrough < before)?.runId ?? null;
   }
 
   /** Id of the run that made the event consumed last, if this run is a fork that copied it and keeps its ids; otherwise null. */
   get copiedFrom(): Uint8Array | null {
     if (!this.#keepsIds) return null;
     const { consumedThrough } = this.#executor;
-    return this.#earlierDice.find(({ before }) => consumedThrough <= before)?.runId ?? null;
+    return this.#earlierRandom.find(({ before }) => consumedThrough <= before)?.runId ?? null;
   }
 
   /** What its history is measured by: the same on all nodes. */
@@ -132,7 +132,7 @@ export class FunctionCall {
     this.#parent = start.parent ?? null;
     this.attributes.started(start);
     this.#scheduledTime = start.scheduledTime ?? null;
-    this.#earlierDice = start.forkedFrom?.dice ?? [];
+    this.#earlierRandom = start.forkedFrom?.dice ?? [];
     this.#keepsIds = start.forkedFrom?.keepsIds === true;
     if (beginsAtOnce(start)) this.call();
   }

@@ -39,7 +39,7 @@ import { handleQueries } from "./queries.ts";
 import { openVariable } from "./replicated-var.ts";
 import { getOther, startChild, startOther } from "./run-calls.ts";
 import { runSaga, type SagaRun } from "./saga.ts";
-import { countedAs, type Dice, handlersAround, type Scope } from "./scope.ts";
+import { countedAs, handlersAround, type RunRandom, type Scope } from "./scope.ts";
 import { assertFunction, ScopeCalls } from "./scope-calls.ts";
 import { concurrencyOf, itemsOf, runMap, runScope, scopeBounds } from "./scoped-calls.ts";
 import { checkUpdateHandler, handleUpdates, type UpdateFunctions } from "./updates.ts";
@@ -353,9 +353,9 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return this.#executor.continuation.ask(this.#scope, input, options);
   }
 
-  #dice(): Dice {
-    const { earlierDice } = this.#executor.call;
-    const runId = earlierDice === null ? this.runId : Buffer.from(earlierDice).toString("hex");
+  #dice(): RunRandom {
+    const { earlierRandom } = this.#executor.call;
+    const runId = earlierRandom === null ? this.runId : Buffer.from(earlierRandom).toString("hex");
     return this.#scope.dice(runId);
   }
 

@@ -31,7 +31,7 @@ import type { RunExecutor } from "./executor.ts";
 import { isHeard } from "./hearing.ts";
 import type { Operation } from "./operation.ts";
 import { handlersAround, type Scope } from "./scope.ts";
-import type { EventPlace } from "./signals.ts";
+import type { EventPosition } from "./signals.ts";
 import { giveMessage } from "./waits.ts";
 
 /** The command that ends a run. */
@@ -168,7 +168,7 @@ interface NextRun {
 }
 
 /** What this run has not taken. */
-interface SetAside extends EventPlace {
+interface SetAside extends EventPosition {
   /** Null for a Cancel. */
   readonly message: Signal | Update | null;
 }
@@ -221,14 +221,14 @@ export class Continuation {
   }
 
   /** Keeps a signal or an update for the next run; false when this one is to take it. */
-  setAside(message: Signal | Update, place: EventPlace): boolean {
+  setAside(message: Signal | Update, place: EventPosition): boolean {
     if (!this.setsAside) return false;
     this.#aside.push({ ...place, message });
     return true;
   }
 
   /** Keeps a Cancel for the next run: who cancels gets a run that ends cancelled. False when this one is to end by it. */
-  setAsideCancel(place: EventPlace): boolean {
+  setAsideCancel(place: EventPosition): boolean {
     if (this.#next === null) return false;
     this.#aside.push({ ...place, message: null });
     return true;
@@ -246,7 +246,7 @@ export class Continuation {
 
   /** Events for the next run, in ascending order. */
   kept(): SeqRange[] {
-    const places: EventPlace[] = [...this.#aside, ...this.#executor.signals.untaken()];
+    const places: EventPosition[] = [...this.#aside, ...this.#executor.signals.untaken()];
     const ranges: { from: number; through: number }[] = [];
     for (const { seq, behind } of places.toSorted((one, other) => one.seq - other.seq)) {
       const last = ranges.at(-1);

@@ -24,7 +24,7 @@ export interface RunGuard {
    * After unclean ends, and for so long that another one would count: runs come into memory one at a time, and `hydrating` is told of
    * each before it does.
    */
-  readonly isCareful: boolean;
+  readonly isRecovering: boolean;
   /** The last unclean end came while this run was coming back. That may be chance: it comes back last, and then it shows. */
   isAccused(run: RunName): boolean;
   /** The run that comes back now; null when all have. Durable against the death of the process when it returns. */
@@ -37,7 +37,7 @@ export const noGuard: RunGuard = {
   turnEnded: () => {},
   suspicionOf: () => null,
   acquit: () => {},
-  isCareful: false,
+  isRecovering: false,
   isAccused: () => false,
   hydrating: () => {},
 };

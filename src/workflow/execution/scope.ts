@@ -73,7 +73,7 @@ export class Scope {
   #variables: Set<string> | null = null;
   #cancelledBy: Error | null = null;
   #controller: AbortController | null = null;
-  #dice: Dice | null = null;
+  #dice: RunRandom | null = null;
 
   /** The scope of the run itself without arguments. */
   constructor(parent: Scope | null = null, making?: ScopeMaking) {
@@ -105,8 +105,8 @@ export class Scope {
   }
 
   /** Dice of this scope; the run id in hexadecimal seeds them. Another id than before means new ones. */
-  dice(runId: string): Dice {
-    if (this.#dice?.runId !== runId) this.#dice = new Dice(runId, this.path);
+  dice(runId: string): RunRandom {
+    if (this.#dice?.runId !== runId) this.#dice = new RunRandom(runId, this.path);
     return this.#dice;
   }
 
@@ -452,7 +452,7 @@ function hasSame<V>(
 const BLOCK_BYTES = 32;
 
 /** Dice of one scope of one run. */
-export class Dice {
+export class RunRandom {
   /** The run id that seeds them. */
   readonly runId: string;
   readonly #seed: string;

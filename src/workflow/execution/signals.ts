@@ -12,14 +12,14 @@ import type { Operation } from "./operation.ts";
 import { countedAs, type Scope } from "./scope.ts";
 
 /** Where an event stands among those that were sent to the run. */
-export interface EventPlace {
+export interface EventPosition {
   readonly seq: number;
   /** Seq of the one before it; -1 for the first. */
   readonly behind: number;
 }
 
 /** One signal or update that has been received. */
-export interface ReceivedSignal extends EventPlace {
+export interface ReceivedSignal extends EventPosition {
   readonly name: string;
   /** Counts the signals of that name in this run, from 0. */
   readonly number: number;
@@ -85,7 +85,10 @@ export class Signals {
   }
 
   /** Takes the next signal of the history; gives the wait that it settles. */
-  receive(signal: Pick<ReceivedSignal, "name" | "payload">, place: EventPlace): Operation | null {
+  receive(
+    signal: Pick<ReceivedSignal, "name" | "payload">,
+    place: EventPosition,
+  ): Operation | null {
     const { name, payload } = signal;
     const box = this.#box(name);
     const received = { name, payload, ...place, ...this.#count(box) };
@@ -98,7 +101,7 @@ export class Signals {
   /** Takes the next update of the history. */
   receiveUpdate(
     { name, payload, requestId }: Pick<ReceivedSignal, "name" | "payload" | "requestId">,
-    place: EventPlace,
+    place: EventPosition,
   ): void {
     const box = this.#box(name, "update");
     const update = { name, payload, requestId, ...place, ...this.#count(box) };

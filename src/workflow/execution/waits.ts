@@ -11,7 +11,7 @@ import { whenHeardAgain } from "./hearing.ts";
 import { NEVER, type Operation } from "./operation.ts";
 import { countedAs, type Scope } from "./scope.ts";
 import { assertFunction, type ScopeCalls, waitWork } from "./scope-calls.ts";
-import type { EventPlace, ReceivedSignal } from "./signals.ts";
+import type { EventPosition, ReceivedSignal } from "./signals.ts";
 
 /** `ctx.condition`. */
 export function waitForCondition(
@@ -78,7 +78,7 @@ export function waitForSignal<P>(
 export function giveMessage(
   executor: RunExecutor,
   message: Signal | Update,
-  place: EventPlace,
+  place: EventPosition,
 ): void {
   if (message.type === "Update") {
     executor.signals.receiveUpdate(message, place);

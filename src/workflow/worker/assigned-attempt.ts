@@ -21,7 +21,7 @@ import { failedOutcome, stepOutcome } from "../dispatch/task.ts";
 import type { Operation, StepWork } from "../execution/operation.ts";
 
 /** What attempts of all steps go by. */
-export interface AttemptSurroundings extends StepNode {
+export interface AttemptDependencies extends StepNode {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
@@ -39,7 +39,7 @@ export interface AskingLeader {
 
 /** What an attempt is made of. */
 export interface AssignedAttemptOptions {
-  readonly surroundings: AttemptSurroundings;
+  readonly dependencies: AttemptDependencies;
   readonly assignment: StepAssignment;
   readonly leader: AskingLeader;
   /** Until when it may begin, by the monotonic clock; Infinity for one that has. */
@@ -73,7 +73,7 @@ export class AssignedAttempt implements StepRunHost {
   /** Refuses it when it is too late to begin. */
   #late: TimerHandle | null = null;
   /** The leader was told that it lasts. */
-  #isLasting = false;
+  #isLongRunning = false;
   /**
    * Since when nobody can ask for it any more, by the monotonic clock; Infinity before. What has begun is over when the state says so: a
    * leader that has heard of its end may lose its place before the log has it.
@@ -81,8 +81,8 @@ export class AssignedAttempt implements StepRunHost {
   overSince: number = Infinity;
 
   constructor(options: AssignedAttemptOptions) {
-    const { surroundings, untilMs } = options;
-    const { scheduler } = surroundings;
+    const { dependencies, untilMs } = options;
+    const { scheduler } = dependencies;
     this.#options = options;
     this.#assignment = options.assignment;
     this.#leader = options.leader;
@@ -114,7 +114,7 @@ export class AssignedAttempt implements StepRunHost {
 
   /** It is too late to begin. */
   get isLate(): boolean {
-    return this.#options.surroundings.scheduler.now() > this.#options.untilMs;
+    return this.#options.dependencies.scheduler.now() > this.#options.untilMs;
   }
 
   /** Whether an assignment is the one that this attempt is of. */
@@ -132,15 +132,15 @@ export class AssignedAttempt implements StepRunHost {
 
   /** Calls the function of its step. */
   begin(slot: RunSlot, operation: Operation, work: StepWork): void {
-    const { surroundings } = this.#options;
-    const { scheduler } = surroundings;
+    const { dependencies } = this.#options;
+    const { scheduler } = dependencies;
     const { key, attempt } = this.assignment;
     this.#begunAt = scheduler.now();
     this.#inTime();
     this.#operation = operation;
     const under = new StepAttempt({
-      ...surroundings,
-      node: surroundings,
+      ...dependencies,
+      node: dependencies,
       run: slot.run,
       key,
       stepName: operation.name,
@@ -160,9 +160,9 @@ export class AssignedAttempt implements StepRunHost {
 
   /** Goes on with an attempt that this node has begun as the leader. */
   carryOn({ attempt, slot, operation, work, assignment }: OwnAttempt): void {
-    this.#begunAt = this.#options.surroundings.scheduler.now() - attempt.tookMs;
+    this.#begunAt = this.#options.dependencies.scheduler.now() - attempt.tookMs;
     this.#inTime();
-    this.#isLasting = true;
+    this.#isLongRunning = true;
     this.#operation = operation;
     this.#attempt = attempt;
     if (assignment.lastHeartbeat !== null) {
@@ -184,7 +184,7 @@ export class AssignedAttempt implements StepRunHost {
 
   /** Nobody waits for it any more, and whoever did knows why. */
   over(reason: Error): void {
-    this.overSince = Math.min(this.overSince, this.#options.surroundings.scheduler.now());
+    this.overSince = Math.min(this.overSince, this.#options.dependencies.scheduler.now());
     if (this.hasEnded) return;
     const attempt = this.#attempt;
     this.#attempt = null;
@@ -219,9 +219,9 @@ export class AssignedAttempt implements StepRunHost {
 
   /** Tells the leader once that it lasts. */
   maybeLasts(): void {
-    const now = this.#options.surroundings.scheduler.now();
-    if (this.#isLasting || this.hasEnded || now - (this.#begunAt ?? now) < LASTS_MS) return;
-    this.#isLasting = true;
+    const now = this.#options.dependencies.scheduler.now();
+    if (this.#isLongRunning || this.hasEnded || now - (this.#begunAt ?? now) < LASTS_MS) return;
+    this.#isLongRunning = true;
     this.#options.tell(this, { type: "lasts" }, 0);
   }
 
@@ -231,7 +231,7 @@ export class AssignedAttempt implements StepRunHost {
     const under = this.#attempt;
     const operation = this.#operation;
     if (under?.step !== step || operation?.work.type !== "step") return;
-    const { payloadBytesMax, scheduler } = this.#options.surroundings;
+    const { payloadBytesMax, scheduler } = this.#options.dependencies;
     this.#heartbeats ??= new Heartbeats();
     const told = this.#heartbeats.take({
       details,
@@ -254,7 +254,7 @@ export class AssignedAttempt implements StepRunHost {
     this.#attempt = null;
     const operation = this.#operation;
     if (this.hasEnded || operation === null) return;
-    const { payloadBytesMax } = this.#options.surroundings;
+    const { payloadBytesMax } = this.#options.dependencies;
     if (end.type === "returned") {
       const outcome = stepOutcome(operation, end.value, payloadBytesMax);
       this.#ends({ type: "outcome", outcome });
@@ -266,7 +266,7 @@ export class AssignedAttempt implements StepRunHost {
   #judged(operation: Operation, { run, work }: Begun, error: unknown): ReportedEnd {
     const { attempt } = this.assignment;
     const failure = failureOf(error);
-    const retries = new StepRetries(this.#options.surroundings, operation);
+    const retries = new StepRetries(this.#options.dependencies, operation);
     const elapsedMs = this.#elapsedMs();
     const decision = retries.decide(work, { run, attempt, error, failure, elapsedMs });
     if (decision.type === "fail") return this.#failed(operation, error);
@@ -287,7 +287,7 @@ export class AssignedAttempt implements StepRunHost {
   }
 
   #close(end: ReportedEnd): void {
-    const now = this.#options.surroundings.scheduler.now();
+    const now = this.#options.dependencies.scheduler.now();
     this.#end = end;
     this.#tookMs = this.#begunAt === null ? 0 : Math.round(now - this.#begunAt);
     this.#inTime();
@@ -296,13 +296,13 @@ export class AssignedAttempt implements StepRunHost {
 
   /** Nobody has to look any more whether it is too late to begin. */
   #inTime(): void {
-    if (this.#late !== null) this.#options.surroundings.scheduler.clearTimeout(this.#late);
+    if (this.#late !== null) this.#options.dependencies.scheduler.clearTimeout(this.#late);
     this.#late = null;
   }
 
   /** Since the step was called, in ms. */
   #elapsedMs(): number {
-    const { scheduler } = this.#options.surroundings;
+    const { scheduler } = this.#options.dependencies;
     return this.#options.assignment.elapsedMs + Math.floor(scheduler.now() - this.#arrivedAt);
   }
 }

@@ -22,17 +22,17 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
 import type { StepLink } from "../dispatch/step-link.ts";
 import type { OwnAttempt } from "../dispatch/step-task.ts";
-import type { PlaceSettings } from "../dispatch/workers.ts";
+import type { WorkerSettings } from "../dispatch/workers.ts";
 import type { TurnWork } from "../execution/executor-host.ts";
 import {
   type AskingLeader,
   AssignedAttempt,
-  type AttemptSurroundings,
+  type AttemptDependencies,
 } from "./assigned-attempt.ts";
 
 /** What it stands on. */
-interface AssignedStepsOptions extends AttemptSurroundings {
-  readonly self: PlaceSettings;
+interface AssignedStepsOptions extends AttemptDependencies {
+  readonly self: WorkerSettings;
   readonly link: StepLink;
   /** Random bytes of this process. */
   readonly life: Uint8Array;
@@ -53,7 +53,7 @@ interface AssignedStepsOptions extends AttemptSurroundings {
 }
 
 /** Attempts are looked at so often, in ms. */
-const LOOK_MS = 100;
+const CHECK_INTERVAL_MS = 100;
 /** What is over is remembered for so long, in ms: no assignment of before can begin by then. */
 const REMEMBERED_MS = 1000;
 /** A node that has heard of no leader for so long does nothing for the one before, in ms. */
@@ -72,8 +72,8 @@ interface Said {
 /** What this node does for leaders elsewhere. */
 export class AssignedSteps {
   readonly #options: AssignedStepsOptions;
-  readonly #quotes: QuoteBook;
-  readonly #attempts = new AttemptBook();
+  readonly #leaseTokens: LeaseTokens;
+  readonly #attempts = new AttemptTable();
   #reporter: StepReporter | null = null;
   /** Newest term that is known here, and who leads in it; 0 for nobody. */
   #term = 0;
@@ -90,7 +90,7 @@ export class AssignedSteps {
 
   constructor(options: AssignedStepsOptions) {
     this.#options = options;
-    this.#quotes = new QuoteBook(options.life, options.scheduler);
+    this.#leaseTokens = new LeaseTokens(options.life, options.scheduler);
   }
 
   /** Attempts that it knows of, over or not. */
@@ -101,11 +101,11 @@ export class AssignedSteps {
   /** Takes assignments and answers them. @throws {MalformedBytesError} */
   assigned(payload: Uint8Array): Uint8Array {
     const assignments = decodeStepAssignments(payload);
-    const untilMs = this.#quotes.untilOf(assignments);
+    const untilMs = this.#leaseTokens.untilOf(assignments);
     for (const step of assignments.steps) this.#take(step, assignments, untilMs);
     const { self, life } = this.#options;
     return encodeAssignmentsAnswer({
-      quote: this.#quotes.next(),
+      quote: this.#leaseTokens.next(),
       life,
       labels: self.labels,
       concurrency: self.stepConcurrency === Infinity ? null : self.stepConcurrency,
@@ -239,7 +239,7 @@ export class AssignedSteps {
   ): AssignedAttempt {
     this.#attempts.get(assignment.runId, assignment.key)?.over(this.#deposed());
     const attempt = new AssignedAttempt({
-      surroundings: this.#options,
+      dependencies: this.#options,
       assignment,
       leader,
       untilMs,
@@ -372,7 +372,7 @@ export class AssignedSteps {
         else attempt.maybeLasts();
       }
       if (this.#attempts.size > 0) this.#look();
-    }, LOOK_MS);
+    }, CHECK_INTERVAL_MS);
   }
 
   #checkDrained(): void {
@@ -383,10 +383,10 @@ export class AssignedSteps {
   }
 }
 
-// AttemptBook has the attempts that a node carries out for others, by run and step: a step has one at a time.
+// AttemptTable has the attempts that a node carries out for others, by run and step: a step has one at a time.
 
 /** Attempts, those that have ended and are remembered among them. */
-class AttemptBook implements Iterable<AssignedAttempt> {
+class AttemptTable implements Iterable<AssignedAttempt> {
   readonly #runs = new ChurnMap<string, Map<string, AssignedAttempt>>();
   #size = 0;
 
@@ -434,14 +434,14 @@ function nameOf(runId: Uint8Array): string {
   return Buffer.from(runId.buffer, runId.byteOffset, runId.length).toString("latin1");
 }
 
-// QuoteBook makes and reads quotes: a node's own monotonic time, given to a leader and sent back with the time for which that may count on
+// LeaseTokens makes and reads quotes: a node's own monotonic time, given to a leader and sent back with the time for which that may count on
 // a majority. So a node knows until when it may begin what comes with it, however long the message took, and no clock is shared.
 
 /** Bytes of a time. */
 const TIME_BYTES = 8;
 
 /** The quotes of one process. */
-class QuoteBook {
+class LeaseTokens {
   readonly #life: Uint8Array;
   readonly #scheduler: Scheduler;
 

@@ -8,7 +8,7 @@ import { promisify } from "node:util";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { LogEvent } from "../../../src/model/replicated-log.ts";
-import type { LinePort } from "../../../src/runtime/thread/channel.ts";
+import type { ChannelPort } from "../../../src/runtime/thread/channel.ts";
 import { packEvents, packProposals, unpackEvents } from "../../../src/runtime/thread/records.ts";
 import {
   decodeToHost,
@@ -128,7 +128,7 @@ function way(): {
   const [out, back] = [new ThreadRing(), new ThreadRing()];
   const ports = new PumpedPorts();
   const loop = new LoopScheduler();
-  const end = (port: LinePort, send: ThreadRing, take: ThreadRing): RingPort =>
+  const end = (port: ChannelPort, send: ThreadRing, take: ThreadRing): RingPort =>
     new RingPort({
       port,
       out: { ring: new ThreadRing(send.buffer), encode },

@@ -54,7 +54,7 @@ export function defineFamily(
 type Context = TypedWorkflowContext<ProgramInput, {}, {}, {}>;
 
 async function one(ctx: Context, random: SeededRandom, at: number): Promise<unknown> {
-  const lasting = { depth: 0, ms: null };
+  const longRunning = { depth: 0, ms: null };
   const short = (): KinInput => ({ depth: random.below(3), ms: random.below(40) });
   switch (random.below(7)) {
     case 0:
@@ -67,7 +67,7 @@ async function one(ctx: Context, random: SeededRandom, at: number): Promise<unkn
     }
     case 2: {
       const parentClosePolicy = random.below(2) === 0 ? "terminate" : "cancel";
-      await ctx.startChild(kin, lasting, { parentClosePolicy });
+      await ctx.startChild(kin, longRunning, { parentClosePolicy });
       return "left behind";
     }
     case 3: {
@@ -75,7 +75,7 @@ async function one(ctx: Context, random: SeededRandom, at: number): Promise<unkn
       const cancellation = choices[random.below(3)];
       const options: ChildOptions = { cancellation };
       const timeout = random.below(60);
-      const run = (scoped: Context): Promise<number> => scoped.runChild(kin, lasting, options);
+      const run = (scoped: Context): Promise<number> => scoped.runChild(kin, longRunning, options);
       return told(ctx.scope("short", run, { timeout }));
     }
     case 4:

@@ -10,7 +10,7 @@ import {
   type FoundEntry,
   type FoundPart,
   isWhole,
-  type LogPlace,
+  type LogPosition,
   readFrame,
 } from "../../../src/storage/journal/journal-record.ts";
 import type { MemoryDisk } from "../../../src/storage/memory-disk.ts";
@@ -23,7 +23,7 @@ const VIEWS = new WeakMap<MemoryDisk, JournalView>();
 interface KnownLog {
   hardState: HardState;
   /** Behind this place it began. */
-  origin: LogPlace;
+  origin: LogPosition;
   /** Behind the origin, without a gap. */
   readonly entries: FoundEntry[];
 }
@@ -59,12 +59,12 @@ export class JournalView {
   }
 
   /** The log's last entry; null while there is no log. */
-  get last(): LogPlace | null {
+  get last(): LogPosition | null {
     return this.#log === null ? null : (this.#log.entries.at(-1) ?? this.#log.origin);
   }
 
   /** Index and term of an entry, or of the origin, as it was written last; null when the log has none there. */
-  known(index: number): LogPlace | null {
+  known(index: number): LogPosition | null {
     const log = this.#log;
     if (log === null) return null;
     return index === log.origin.index ? log.origin : (this.#found(index) ?? null);
@@ -84,7 +84,7 @@ export class JournalView {
   }
 
   /** Whether the log goes on behind an entry on files that are all there. */
-  goesOnBehind({ index, term }: LogPlace): boolean {
+  goesOnBehind({ index, term }: LogPosition): boolean {
     if (this.known(index)?.term !== term) return false;
     const next = this.#found(index + 1);
     if (next === undefined) return true;

@@ -58,8 +58,8 @@ export class LogTap implements ReplicatedLog {
     this.#log.propose(proposal);
   }
 
-  hasRoom(source: ProposalSource): boolean {
-    return this.#log.hasRoom(source);
+  hasCapacity(source: ProposalSource): boolean {
+    return this.#log.hasCapacity(source);
   }
 
   machineTimeNow(): number {
@@ -70,8 +70,8 @@ export class LogTap implements ReplicatedLog {
     return this.#log.contactLeftMs;
   }
 
-  hasContact(): boolean {
-    return this.#log.hasContact();
+  hasLease(): boolean {
+    return this.#log.hasLease();
   }
 
   applied(position: AppliedPosition): void {

@@ -65,7 +65,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   mutant("leaders count on their own patience", "a majority has said less", {
     file: "src/raft/reads.ts",
     original: `Math.max(electionTicks, promisedTicks)`,
-    replacement: `Math.max(electionTicks, promisedTicks, peer.patience.ticks)`,
+    replacement: `Math.max(electionTicks, promisedTicks, peer.adaptiveTimeout.ticks)`,
   }),
   mutant("transfer never given up", "proposals are dropped for ever", {
     file: "src/raft/step.ts",

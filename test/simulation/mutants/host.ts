@@ -110,8 +110,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     },
     {
       file: "src/workflow/dispatch/dispatcher.ts",
-      original: `if (drive.term !== this.term || this.#own.propose`,
-      replacement: `if (drive.term === 0 || this.#own.propose`,
+      original: `if (task.term !== this.term || this.#own.propose`,
+      replacement: `if (task.term === 0 || this.#own.propose`,
     },
   ]),
   hostPatch(
@@ -263,9 +263,9 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       {
         file: "src/workflow/dispatch/workers.ts",
         original: `    if (place?.replicaId !== replicaId) return false;
-    this.#sit(seat, place);`,
+    this.#sit(placement, place);`,
         replacement: `    if (place?.replicaId !== replicaId) return false;
-    this.#sit(Object.assign(seat, { queues: [] }), place);`,
+    this.#sit(Object.assign(placement, { queues: [] }), place);`,
         scenario: "a queue takes no more steps when its leader dies",
       },
     ),
@@ -279,8 +279,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   {
     ...mutant("host: room of a lost node kept", "a dead node's steps hold their queue up", {
       file: "src/workflow/dispatch/workers.ts",
-      original: "    this.#queues.leave(seat.queues);",
-      replacement: "    if (place.hasRoom) this.#queues.leave(seat.queues);",
+      original: "    this.#queues.leave(placement.queues);",
+      replacement: "    if (place.hasCapacity) this.#queues.leave(placement.queues);",
       scenario: "a queue has room again when the node of its step has died",
     }),
     simulator: "host",

@@ -291,12 +291,12 @@ describe("taking", () => {
 
   test("gives the rows of a tail, but not those that were dropped in time", () => {
     const overlay = new Overlay(readerOf(new MemoryTable()));
-    const [lasting, short] = [new Growing("l/"), new Growing("s/")];
+    const [longRunning, short] = [new Growing("l/"), new Growing("s/")];
     const tails: RowTail[] = [];
-    for (const growing of [lasting, short]) growing.push("1", tails);
+    for (const growing of [longRunning, short]) growing.push("1", tails);
     overlay.apply(changesOf([], tails), 5);
     expect(taken(overlay)).toEqual(["l/10=1", "s/10=1"]);
-    for (const growing of [lasting, short]) growing.push("2", []);
+    for (const growing of [longRunning, short]) growing.push("2", []);
     expect(short.tail?.drop()).toBe(1);
     overlay.apply(
       changesOf([

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
-import { CarefulReturn } from "../../../src/workflow/cache/cached-runs.ts";
+import { CrashLoopRecovery } from "../../../src/workflow/cache/cached-runs.ts";
 import { RunSlot } from "../../../src/workflow/dispatch/run-slot.ts";
 
 test("a run that is replayed before it has settled goes on; those behind it come after it, accused ones last", async () => {
@@ -14,7 +14,7 @@ test("a run that is replayed before it has settled goes on; those behind it come
   const settle = (slot: RunSlot): void => {
     slot.tellSettled(() => true);
   };
-  const careful = new CarefulReturn({
+  const careful = new CrashLoopRecovery({
     scheduler,
     hydrating: (run) => told.push(`named ${run?.workflowId ?? "nobody"}`),
     hydrate: ({ run }) => told.push(`hydrates ${run.workflowId}`),

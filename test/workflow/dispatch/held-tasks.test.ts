@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
-import { type HeldDrive, HeldDrives } from "../../../src/workflow/dispatch/held-tasks.ts";
+import { type HeldTask, HeldTasks } from "../../../src/workflow/dispatch/held-tasks.ts";
 import { Proposals } from "../../../src/workflow/dispatch/proposals.ts";
 import { RunSlot } from "../../../src/workflow/dispatch/run-slot.ts";
 import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
@@ -14,7 +14,7 @@ import { Harness } from "../harness.ts";
 class Line {
   readonly scheduler = new VirtualScheduler();
   readonly log = new FakeLog(new FakeDisk(), this.scheduler);
-  readonly held: HeldDrives;
+  readonly held: HeldTasks;
   /** Steps that have begun, in order. */
   readonly begun: number[] = [];
   /** Steps whose run has been cancelled meanwhile. */
@@ -31,7 +31,7 @@ class Line {
         }
       },
     });
-    this.held = new HeldDrives({
+    this.held = new HeldTasks({
       log: this.log,
       proposals: this.#proposals,
       scheduler: this.scheduler,
@@ -46,17 +46,17 @@ class Line {
   /** A step comes, and begins if it may. */
   come(step: number): void {
     const slot = new RunSlot({ workflowId: `run-${step}`, runNumber: 1 } as ActiveRun);
-    const drive: HeldDrive = {
+    const task: HeldTask = {
       slot,
-      isAnnounced: false,
-      noteUnbegun: () => {},
+      isStartRecorded: false,
+      noteNotStarted: () => {},
       begin: () => {
-        if (this.abandoned.has(step) || !this.held.mayStart(drive)) return;
+        if (this.abandoned.has(step) || !this.held.mayStart(task)) return;
         expect(this.isOpen).toBe(true);
         this.begun.push(step);
       },
     };
-    drive.begin();
+    task.begin();
   }
 
   /** The run whose turn it is has it. */

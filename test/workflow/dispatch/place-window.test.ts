@@ -1,22 +1,22 @@
 // Goal: a node gets as many steps at a time as it gets to. Method: the window is told what the node says; times are given.
 import { expect, test } from "vitest";
-import { PlaceWindow } from "../../../src/workflow/dispatch/remote-worker.ts";
+import { AssignmentWindow } from "../../../src/workflow/dispatch/remote-worker.ts";
 
 /** How many the node is given when it has none. */
-function room(window: PlaceWindow, now: number): number {
+function room(window: AssignmentWindow, now: number): number {
   let count = 0;
-  while (count < 1000 && window.hasRoom(count, now)) count += 1;
+  while (count < 1000 && window.hasCapacity(count, now)) count += 1;
   return count;
 }
 
 test("a node that begins what it gets has no bound", () => {
-  const window = new PlaceWindow();
+  const window = new AssignmentWindow();
   window.served();
   expect(room(window, 0)).toBe(1000);
 });
 
 test("one that is late gets half as much each time, and more with each that it begins", () => {
-  const window = new PlaceWindow();
+  const window = new AssignmentWindow();
   // All that it had are refused together.
   for (let count = 40; count > 30; count -= 1) window.late(count, 0);
   expect(room(window, 1)).toBe(20);
@@ -28,7 +28,7 @@ test("one that is late gets half as much each time, and more with each that it b
 });
 
 test("one that cannot begin a single step gets none for a moment, then one", () => {
-  const window = new PlaceWindow();
+  const window = new AssignmentWindow();
   window.late(1, 1000);
   expect(window.isPaused(1001)).toBe(true);
   expect(room(window, 1249)).toBe(0);

@@ -1,27 +1,27 @@
 import { expect, test } from "vitest";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
-import { SendDrive } from "../../../src/workflow/dispatch/proposal-tasks.ts";
-import type { DriveOptions } from "../../../src/workflow/dispatch/task.ts";
+import { SendTask } from "../../../src/workflow/dispatch/proposal-tasks.ts";
+import type { TaskOptions } from "../../../src/workflow/dispatch/task.ts";
 
 test("a start that waits for a run to end asks the log less and less often, and leaves no timer behind", async () => {
   const scheduler = new VirtualScheduler();
   let proposed = 0;
   const propose = (): void => {
     proposed += 1;
-    drive.proposalSettled({ type: "committed", result: { type: "ignored", reason: "notReached" } });
+    task.proposalSettled({ type: "committed", result: { type: "ignored", reason: "notReached" } });
   };
   const slot = { run: { workflowId: "parent", runId: "1" } };
   const given = { slot, operation: { key: "start:0" }, term: 1, host: { scheduler, propose } };
   const call = { type: "Start" };
   const work = { prepare: () => Promise.resolve(call), child: undefined };
-  const drive = new SendDrive(
-    given as unknown as DriveOptions,
-    work as unknown as ConstructorParameters<typeof SendDrive>[1],
+  const task = new SendTask(
+    given as unknown as TaskOptions,
+    work as unknown as ConstructorParameters<typeof SendTask>[1],
   );
-  drive.begin();
+  task.begin();
   await scheduler.run({ untilMs: scheduler.now() + 60_000 });
   expect(proposed).toBeGreaterThan(30);
   expect(proposed).toBeLessThan(40);
-  drive.abandon(new Error("the node closes"));
+  task.abandon(new Error("the node closes"));
   expect(scheduler.waiting).toBe(0);
 });

@@ -1,7 +1,7 @@
 /** Goal: waiting runs take little memory in their line, however many keys they have. Method: the heap, without the runs themselves. */
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
-import { StartLine } from "../../../src/workflow/dispatch/start-queues.ts";
+import { WaitingRuns } from "../../../src/workflow/dispatch/start-queues.ts";
 import { heapUsed } from "../../runtime/measured-core.ts";
 
 const RUNS = 200_000;
@@ -13,7 +13,7 @@ function bytesWith(keys: number): number {
     (_, at) => ({ workflowId: `w-${at}`, startedAt: at }) as ActiveRun,
   );
   const names = Array.from({ length: keys }, (_, at) => `customer-${at}`);
-  const line = new StartLine(() => true);
+  const line = new WaitingRuns(() => true);
   const before = heapUsed();
   for (const [at, run] of runs.entries()) {
     line.add(run, { key: names[at % keys] ?? "", priority: 0 });

@@ -1,11 +1,11 @@
 /** Goal: runs of a queue go in their order, however many there are. Method: runs that are names with a time. */
 import { describe, expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
-import { StartLine } from "../../../src/workflow/dispatch/start-queues.ts";
+import { WaitingRuns } from "../../../src/workflow/dispatch/start-queues.ts";
 
 class Bench {
   readonly gone = new Set<string>();
-  readonly line = new StartLine((run) => !this.gone.has(run.workflowId));
+  readonly line = new WaitingRuns((run) => !this.gone.has(run.workflowId));
   #time = 0;
 
   add(workflowId: string, key = "", priority = 0, startedAt = (this.#time += 1)): void {

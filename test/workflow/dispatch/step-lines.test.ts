@@ -2,33 +2,33 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { RunSlot } from "../../../src/workflow/dispatch/run-slot.ts";
-import type { Drive } from "../../../src/workflow/dispatch/task.ts";
-import { StepLines, StepSeat } from "../../../src/workflow/dispatch/workers.ts";
+import type { Task } from "../../../src/workflow/dispatch/task.ts";
+import { StepPlacement, WaitingSteps } from "../../../src/workflow/dispatch/workers.ts";
 
 class Waiting {
-  readonly lines = new StepLines();
+  readonly lines = new WaitingSteps();
   readonly #slots = new Map<string, RunSlot>();
-  readonly #names = new Map<StepSeat, string>();
+  readonly #names = new Map<StepPlacement, string>();
 
   add(run: string, priority = 0, label = "any"): void {
     const slot = this.#slots.get(run) ?? ({} as RunSlot);
     this.#slots.set(run, slot);
     const runOn = label === "any" ? "any" : { label };
     const number = this.#names.size + 1;
-    const seat = new StepSeat({ slot } as Drive, { runOn, queues: [], priority }, number);
-    this.#names.set(seat, `${run}${number}`);
-    this.lines.add(seat);
+    const placement = new StepPlacement({ slot } as Task, { runOn, queues: [], priority }, number);
+    this.#names.set(placement, `${run}${number}`);
+    this.lines.add(placement);
   }
 
   /** Names of those that go when there is room for so many. */
-  go(room: number, isOpen: (seat: StepSeat) => boolean = () => true): string[] {
+  go(room: number, isOpen: (placement: StepPlacement) => boolean = () => true): string[] {
     let left = room;
-    const gone = this.lines.go((seat) => {
-      if (left === 0 || !isOpen(seat)) return false;
+    const gone = this.lines.go((placement) => {
+      if (left === 0 || !isOpen(placement)) return false;
       left -= 1;
       return true;
     });
-    return [...gone].map((seat) => this.#names.get(seat) ?? "");
+    return [...gone].map((placement) => this.#names.get(placement) ?? "");
   }
 }
 

@@ -10,9 +10,9 @@ test.each<[string, StepQueue["rate"]]>([
   const queues = new StepQueues();
   for (let now = 0; now < 10_000; now += 1) {
     const queue = [{ name: `customer-${now}`, concurrency: 1, rate }];
-    expect(queues.hasRoom(queue, now)).toBe(true);
+    expect(queues.hasCapacity(queue, now)).toBe(true);
     queues.enter(queue, now);
-    expect(queues.hasRoom(queue, now)).toBe(false);
+    expect(queues.hasCapacity(queue, now)).toBe(false);
     queues.leave(queue);
   }
   expect(queues.size).toBeLessThan(3000);
@@ -29,7 +29,7 @@ test("a rate holds while its queue is idle", () => {
   for (let now = 100; now < 999; now += 1) {
     queues.enter(other, now);
     queues.leave(other);
-    expect(queues.hasRoom(one, now)).toBe(false);
+    expect(queues.hasCapacity(one, now)).toBe(false);
   }
-  expect(queues.hasRoom(one, 1000)).toBe(true);
+  expect(queues.hasCapacity(one, 1000)).toBe(true);
 });
