@@ -13,7 +13,7 @@ import { DueTimers, type Timer, TimerHeap } from "../../src/workflow/dispatch/ti
 import { EventQueue } from "../../src/workflow/execution/checkpoint-queue.ts";
 import { VariableCell } from "../../src/workflow/execution/replicated-var.ts";
 import { noGuard } from "../../src/workflow/execution/run-guard.ts";
-import { Dice } from "../../src/workflow/execution/scope.ts";
+import { RunRandom } from "../../src/workflow/execution/scope.ts";
 import { Signals } from "../../src/workflow/execution/signals.ts";
 import { TurnQueue, type TurnTaker } from "../../src/workflow/execution/turn-queue.ts";
 import { LoopScheduler } from "../support/loop-scheduler.ts";
@@ -281,7 +281,7 @@ test("a timer far ahead is on time when a real machine was suspended meanwhile",
 
 test("dice of two scopes of a run differ, those of the same scope do not", () => {
   const roll = (scope: string): number[] => {
-    const dice = new Dice("00ff", scope);
+    const dice = new RunRandom("00ff", scope);
     return Array.from({ length: 9 }, () => dice.random());
   };
   expect(roll("")).toEqual(roll(""));

@@ -26,7 +26,7 @@ describe("a call site", () => {
         const file = frame
           .getFileName()
           ?.replace(
-            /^.*\/workflow\/execution\/(?=call-site\.ts)/,
+            /^.*\/workflow\/execution\/(?=run-inspector\.ts)/,
             "/pkg/mapped/workflow/execution/",
           );
         return `    at f (${file}:${frame.getLineNumber()}:${frame.getColumnNumber()})`;
