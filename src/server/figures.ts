@@ -3,6 +3,7 @@
 import { listRequest } from "../api/list-request.ts";
 import type { ActiveRun, RunEndedEffect } from "../machine/effects.ts";
 import type { RunEvent } from "../model/history-event.ts";
+import type { RunName } from "../model/state-keys.ts";
 import type { RunWatcher } from "../workflow/calls/run-waits.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
 import type { FiguresAnswer } from "./answers.ts";
@@ -23,7 +24,7 @@ export class Figures {
     const { group } = node.core;
     this.#seen = new SeenRuns(group);
     this.#stopSeeing = group.watchers.add(this.#seen);
-    this.#earlier = new EarlierRuns(node, this.#seen.figures);
+    this.#earlier = new EarlierRuns(node, this.#seen);
     this.shapes = new RunShapes(node);
     this.cluster = new ClusterFigures(node, this.#seen);
   }
@@ -53,18 +54,27 @@ export class SeenRuns implements RunWatcher {
   /** How long commits took of late. */
   readonly lengths: CommitLengths;
   readonly #reader: WorkflowGroup["reader"];
+  readonly #openedAt: number;
+  /** Runs that ended after counting started, but with an earlier or equal time in the log. */
+  readonly #endedAtOpening = new Set<string>();
   #committed = 0;
 
   constructor(group: Pick<WorkflowGroup, "leads" | "machineTimeNow" | "reader">) {
     this.#reader = group.reader;
     const now = (): number => group.machineTimeNow();
-    this.figures = new WorkflowFigures(now());
+    this.#openedAt = now();
+    this.figures = new WorkflowFigures(this.#openedAt);
     this.lengths = new CommitLengths({ leads: () => group.leads, now });
   }
 
   /** Events of runs that were committed. */
   get committed(): number {
     return this.#committed;
+  }
+
+  /** True if the end of this run has been counted. */
+  hasCounted({ workflowId, runNumber }: RunName, closedAt: number): boolean {
+    return closedAt > this.#openedAt || this.#endedAtOpening.has(`${runNumber}/${workflowId}`);
   }
 
   runStarted(): void {
@@ -83,6 +93,7 @@ export class SeenRuns implements RunWatcher {
     this.#committed += 1;
     const { workflowName, workflowVersion, startedAt } = run;
     const closedAt = event.machineTime;
+    if (closedAt <= this.#openedAt) this.#endedAtOpening.add(`${run.runNumber}/${run.workflowId}`);
     const waitMs = this.#reader.waitMsAtEnd(ended);
     this.figures.runEnded({ workflowName, workflowVersion, status, startedAt, closedAt, waitMs });
   }
@@ -100,15 +111,17 @@ const DAY_MS = 24 * 60 * 60_000;
 /** The runs that one node had when its server opened. */
 class EarlierRuns {
   readonly #node: ServedNode;
+  readonly #seen: SeenRuns;
   readonly #figures: WorkflowFigures;
   /** Time of the cluster from which on all is counted anyway. */
   readonly #before: number;
   #adding: Promise<void> | null = null;
 
-  constructor(node: ServedNode, figures: WorkflowFigures) {
+  constructor(node: ServedNode, seen: SeenRuns) {
     this.#node = node;
-    this.#figures = figures;
-    this.#before = figures.since;
+    this.#seen = seen;
+    this.#figures = seen.figures;
+    this.#before = seen.figures.since;
   }
 
   /** Resolves when they are in the figures. */
@@ -133,7 +146,7 @@ class EarlierRuns {
       if (bytes >= BYTES_MAX) break;
       const found = reader.glance(run);
       const { closedAt = null } = found ?? {};
-      if (found === null || closedAt === null || closedAt >= this.#before) continue;
+      if (found === null || closedAt === null || this.#seen.hasCounted(run, closedAt)) continue;
       const attempts: StepAttempt[] = [];
       let readBytes = 0;
       const end = Math.min(found.historyLength, EVENTS_MAX);

@@ -9,6 +9,7 @@ import { figuresAnswer } from "../../src/server/answer-schemas.ts";
 import { ClusterFigures, CommitLengths, SeenRuns } from "../../src/server/figures.ts";
 import { ServedNode } from "../../src/server/served-node.ts";
 import { WorkflowFigures } from "../../src/server/workflow-figures.ts";
+import { WorkflowGroup } from "../../src/workflow/group.ts";
 import { TestCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
 
@@ -72,8 +73,12 @@ test("a server knows the runs that ended before it opened, once", async () => {
   await using served = await openServed([hello]);
   const { runtime } = served;
   await runtime.runWorkflow(hello);
-  await runtime.runWorkflow(hello);
-  await using late = await serve(runtime, { port: 0 });
+  const second = await runtime.startWorkflow(hello);
+  await second.waitForCompletion();
+  // The server opens in the millisecond in which the second run has ended.
+  const now = vi.spyOn(WorkflowGroup.prototype, "machineTimeNow");
+  now.mockReturnValue(Number((await second.describe()).closedAt));
+  await using late = await serve(runtime, { port: 0 }).finally(() => now.mockRestore());
   await runtime.runWorkflow(hello);
   for (const _time of [1, 2]) {
     const { body } = await got<WorkflowsAnswer>(`${late.url}api/v1/workflows`);
