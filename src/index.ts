@@ -2,9 +2,9 @@
  * Raftwork: durable execution inside your own Node.js processes. Everything a user imports comes from here.
  */
 
-/** Attributes by which runs are found. */
+/** Searchable attributes of runs. */
 export type { AttributeCalls, AttributeChanges, AttributeValue } from "./api/attributes.ts";
-/** Many runs at once. */
+/** Bulk operations on runs. */
 export type {
   BulkFailure,
   BulkProgress,
@@ -12,9 +12,9 @@ export type {
   ForEachRunOptions,
   RunAction,
 } from "./api/bulk.ts";
-/** The calls on runs; names that can be started. */
+/** The client, and the types for starting workflows by name. */
 export * from "./api/client.ts";
-/** The cluster as a node sees it. */
+/** Cluster status and membership. */
 export type {
   BrokenLink,
   ClusterAdmin,
@@ -26,7 +26,7 @@ export type {
   MemberStats,
   TransferOptions,
 } from "./api/cluster.ts";
-/** What a workflow's function is given, and what steps are given. */
+/** Workflow and step contexts. */
 /** Calls of a context that reach other runs, or are reached from outside. */
 export type {
   FencingToken,
@@ -52,7 +52,7 @@ export {
   type WorkflowDefinition,
   type WorkflowOptions,
 } from "./api/definition.ts";
-/** What can be told of runs. */
+/** Descriptions and listings of runs. */
 export type {
   ForkedRun,
   HistoryEvent,
@@ -70,7 +70,7 @@ export type {
 } from "./api/description.ts";
 /** Events of a runtime. */
 export type { EventSource, RunEnd, RuntimeEvents } from "./api/events.ts";
-/** Graph workflows: nodes that name the next nodes. */
+/** Graph workflows. */
 export type {
   AnyNextNode,
   GraphConflict,
@@ -106,9 +106,9 @@ export {
   type UpdateType,
   update,
 } from "./api/messages.ts";
-/** Commands for all nodes, and what each has made of them. */
+/** Commands broadcast to all nodes, and their outcomes. */
 export type { CommandBroadcast, CommandHandler, CommandOutcome } from "./api/node-commands.ts";
-/** Other runs, as a workflow's function reaches them. */
+/** Child workflows and calls to other runs. */
 export type {
   ChildOptions,
   ChildRun,
@@ -118,7 +118,7 @@ export type {
   RunCalls,
   StartedRun,
 } from "./api/other-runs.ts";
-/** Promises that are settled from outside of a run. */
+/** Durable promises. */
 export type { DurablePromise, PromiseCalls } from "./api/promise.ts";
 export {
   defineQueue,
@@ -128,7 +128,7 @@ export {
   type RateOptions,
 } from "./api/queue.ts";
 export type { QueueDescription, QueueKeyDescription, WorkflowQueue } from "./api/queue-handle.ts";
-/** Runs: how they are started, and the handle on one. */
+/** Start options and run handles. */
 export type {
   CallOptions,
   DescribeOptions,
@@ -146,7 +146,7 @@ export type {
   WaitOptions,
   WorkflowRun,
 } from "./api/run.ts";
-/** What runs are listed and counted by. */
+/** Filters and grouping for listing and counting runs. */
 export type {
   CountOptions,
   RunCounts,
@@ -155,11 +155,11 @@ export type {
   WantedRange,
   WantedValue,
 } from "./api/run-filter.ts";
-/** Updates that a run has taken. */
+/** Update handles. */
 export type { UpdateRun, UpdateWaitOptions } from "./api/run-handle.ts";
-/** Sagas: parts of a workflow that undo what they have done when they fail. */
+/** Sagas and compensations. */
 export type { Saga, SagaCalls, SagaStepOptions } from "./api/saga.ts";
-/** Schedules: runs that are started again and again. */
+/** Schedules. */
 export type {
   BackfillOptions,
   OverlapPolicy,
@@ -173,9 +173,9 @@ export type {
   ScheduleOptions,
   SchedulePage,
 } from "./api/schedule.ts";
-/** The interface of schemas. */
+/** The Standard Schema interface. */
 export type { StandardResult, StandardSchemaV1 } from "./api/standard-schema.ts";
-/** What steps tell while they work. */
+/** Streams that steps write while they run. */
 export type { StreamOptions, StreamPart, StreamWriter } from "./api/streams.ts";
 /** The context of one definition. */
 export type {
@@ -186,7 +186,7 @@ export type {
   WaitForAnySignal,
   WaitForSignal,
 } from "./api/typed-context.ts";
-/** Sources of nodes that may be there. */
+/** Node discovery. */
 export type { DiscoveryChoice } from "./cluster/discovery/options.ts";
 export type { Candidate, DiscoveringNode, Discovery } from "./cluster/discovery/source.ts";
 /** Every public error, each with a stable code. */
@@ -201,7 +201,7 @@ export { RetryAfter, type RetryPolicy } from "./model/retry-policy.ts";
 export type { RuntimeOptions } from "./runtime/options.ts";
 /** A node that runs workflows. */
 export { WorkflowRuntime } from "./runtime/workflow-runtime.ts";
-/** A network of the user's own. */
+/** Custom transports. */
 export {
   NeverConnectedError,
   type Wire,
@@ -212,9 +212,9 @@ export {
   type WireMethod,
   type WireStream,
 } from "./transport/wire.ts";
-/** A broken invariant: a bug of ours, never an operating error. */
+/** A broken invariant: a bug in Raftwork, never an operating error. */
 export { InvariantError } from "./util/assert.ts";
 /** Milliseconds, or a number with a unit. */
 export type { Duration } from "./util/duration.ts";
-/** The logger that a runtime takes. */
+/** The logger interface of a runtime. */
 export type { Logger } from "./util/logger.ts";

@@ -1,4 +1,4 @@
-/** Attributes of a run: values by which it is found in listings. */
+/** Attributes of a run: values that listings can filter by. */
 import { InvalidArgumentError } from "../errors/index.ts";
 import { type Attribute, type AttributeValue, attributeProblem } from "../model/attribute.ts";
 import { assertWellFormed } from "../model/names.ts";
@@ -6,19 +6,19 @@ import { describeValue } from "./options.ts";
 
 export type { AttributeValue } from "../model/attribute.ts";
 
-/** New values by the names of attributes; null removes one. */
+/** New values by attribute name; null removes the attribute. */
 export type AttributeChanges = Readonly<Record<string, AttributeValue | null | undefined>>;
 
-/** The call of a context that changes attributes. */
+/** The context call that changes attributes. */
 export interface AttributeCalls {
   /**
-   * Changes attributes of the run, by which `runtime.listRuns` finds it. Others stay as they are, and
-   * null removes one. A run that continues as new keeps them, and they stay after its end.
+   * Sets attributes of the run, which `runtime.listRuns` can filter by. Null removes an attribute, and omitted ones are unchanged.
+   * Attributes carry over when the run continues as new, and remain after it ends.
    *
-   * A value is a string of at most 256 bytes, a finite number, a boolean, a Date, or a list of at most
-   * 16 strings. A run has at most 32 attributes, with at most 16 KiB in all.
-   *
+   * A value is a string of at most 256 bytes, a finite number, a boolean, a Date, or a list of at most 16 strings. A run has at most 32
+   * attributes, with at most 16 KiB in total.
    * @throws {InvalidArgumentError} naming the attribute, the limit and the value.
+   *
    * @example
    * ```ts
    * await ctx.setAttributes({ stage: "packed", total: 12, tags: ["gift"], hold: null });
@@ -27,7 +27,7 @@ export interface AttributeCalls {
   setAttributes(changes: AttributeChanges): Promise<void>;
 }
 
-/** The changes as a list. Those that are undefined are not there. @throws {InvalidArgumentError} */
+/** Validates the changes and returns them as a list, omitting undefined values. @throws {InvalidArgumentError} */
 export function checkAttributes(field: string, given: AttributeChanges): readonly Attribute[] {
   const changes: unknown = given;
   if (typeof changes !== "object" || changes === null || Array.isArray(changes)) {
@@ -41,7 +41,7 @@ export function checkAttributes(field: string, given: AttributeChanges): readonl
   });
 }
 
-/** A copy of a value, which nobody changes. @throws {InvalidArgumentError} when it is none by which runs are found. */
+/** Returns a private copy of an attribute value. @throws {InvalidArgumentError} if the value is not searchable. */
 export function checkAttribute(field: string, value: AttributeValue): AttributeValue {
   const problem = attributeProblem(value);
   if (problem !== null) throw new InvalidArgumentError({ field, ...problem });

@@ -1,9 +1,9 @@
 /**
- * Many runs at once: runs are found page by page, and something is done to several of them at a time. There is no more behind it than
- * the calls on each run, so it may be done again.
+ * Bulk operations: lists runs page by page and applies an action to several at a time. It uses only the ordinary calls on each run, so it
+ * can be repeated.
  *
- * Each run is taken once: a listing has the newest first, and what starts meanwhile stands above all that is still to come. A run that
- * continues as new before its turn would be missed there, so it is still looked for where it was.
+ * Each run is visited once: listings are newest first, so runs that start meanwhile sort before the cursor. That would miss a run that
+ * continues as new before it is visited, so such a run is found by its old entry and followed.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { RunQuery } from "../model/run-listing.ts";
@@ -15,26 +15,26 @@ import { type HandleDependencies, RunHandle } from "./run-handle.ts";
 import type { ListAnswer } from "./service.ts";
 import { checkedSignal } from "./start-request.ts";
 
-/** Something that is done to each run. What it throws is the failure of that run. */
+/** Action to apply to each run. An error that it throws is recorded as the failure for that run. */
 export type RunAction = (run: WorkflowRun, summary: RunSummary) => unknown;
 
-/** How far `forEachRun` has come. */
+/** Progress of `forEachRun`. */
 export interface BulkProgress {
-  /** Runs that it has found so far. */
+  /** Number of runs found so far. */
   readonly matched: number;
-  /** Runs for which the action has succeeded… */
+  /** Number of runs for which the action has succeeded. */
   readonly done: number;
-  /** …and for which it has failed. */
+  /** Number of runs for which the action has failed. */
   readonly failed: number;
 }
 
 /** Options of `forEachRun`. */
 export interface ForEachRunOptions {
-  /** Runs at a time, from 1 to 1000. @defaultValue 32 */
+  /** Number of runs processed at a time, from 1 to 1000. @defaultValue 32 */
   concurrency?: number | undefined;
-  /** Called whenever the action has ended for a run. */
+  /** Called each time the action has finished for a run. */
   onProgress?: ((progress: BulkProgress) => void) | undefined;
-  /** Aborted, it takes no other run and rejects with the signal's reason. */
+  /** When aborted, `forEachRun` starts no more actions and rejects with the signal's reason. */
   abortSignal?: AbortSignal | undefined;
 }
 
@@ -45,16 +45,16 @@ export interface BulkFailure {
   readonly error: unknown;
 }
 
-/** What became of all runs. */
+/** Result of `forEachRun`. */
 export interface BulkResult {
-  /** Runs that the filter has found. */
+  /** Number of runs that matched the filter. */
   readonly matched: number;
-  /** Runs for which the action has succeeded. */
+  /** Number of runs for which the action succeeded. */
   readonly done: number;
   readonly failures: readonly BulkFailure[];
 }
 
-/** What it works with. */
+/** Dependencies of `forEachRun`. */
 export interface BulkCalls {
   readonly list: (query: RunQuery) => Promise<ListAnswer>;
   readonly frame: HandleDependencies;
@@ -63,20 +63,20 @@ export interface BulkCalls {
 const CONTINUED = "continuedAsNew";
 const CONCURRENCY = 32;
 const CONCURRENCY_MAX = 1000;
-/** Runs of one page: few enough for those at its end to be as it says. */
+/** Page size. Small enough that the last summaries of a page are still current when they are processed. */
 const PAGE_RUNS = 250;
 
-/** Does something to each run that a filter finds. @throws {InvalidArgumentError} */
+/** Applies an action to each run that matches a filter. @throws {InvalidArgumentError} */
 export async function forEachRun(
   calls: BulkCalls,
   { filter, action }: { readonly filter: RunFilter; readonly action: RunAction },
   options: ForEachRunOptions | undefined,
 ): Promise<BulkResult> {
-  const given = optionsObject("forEachRun", options, {
+  const checked = optionsObject("forEachRun", options, {
     known: ["concurrency", "onProgress", "abortSignal"],
   });
-  const { concurrency = CONCURRENCY, onProgress } = given;
-  const abortSignal = checkedSignal("forEachRun.abortSignal", given.abortSignal);
+  const { concurrency = CONCURRENCY, onProgress } = checked;
+  const abortSignal = checkedSignal("forEachRun.abortSignal", checked.abortSignal);
   if (typeof (filter as unknown) !== "object" || (filter as unknown) === null) {
     const expected = "a filter, {} for all runs";
     const found = describeValue(filter);
@@ -95,7 +95,7 @@ export async function forEachRun(
   let done = 0;
   const found = runsOf(calls, query, abortSignal);
   const work = async (): Promise<void> => {
-    // All workers take from one listing, and each run goes to one of them.
+    // The workers share one iterator, so each run goes to exactly one of them.
     for await (const { run, summary } of found) {
       matched += 1;
       try {
@@ -109,8 +109,8 @@ export async function forEachRun(
     }
   };
   const workers = await Promise.allSettled(Array.from({ length: concurrency }, work));
-  const broken = workers.find((worker) => worker.status === "rejected");
-  if (broken !== undefined) throw broken.reason;
+  const rejected = workers.find((worker) => worker.status === "rejected");
+  if (rejected !== undefined) throw rejected.reason;
   abortSignal?.throwIfAborted();
   return { matched, done, failures };
 }
@@ -121,21 +121,21 @@ async function* runsOf(
   abortSignal: AbortSignal | undefined,
 ): AsyncGenerator<{ readonly run: WorkflowRun; readonly summary: RunSummary }, void, undefined> {
   const { statuses } = query;
-  const isAsked = statuses?.includes("continuedAsNew") ?? true;
+  const includesContinued = statuses?.includes("continuedAsNew") ?? true;
   const isRunning = statuses?.includes("running") ?? false;
-  const wanted: RunQuery["statuses"] =
-    isRunning && !isAsked ? [...(statuses ?? []), CONTINUED] : statuses;
+  const listedStatuses: RunQuery["statuses"] =
+    isRunning && !includesContinued ? [...(statuses ?? []), CONTINUED] : statuses;
   let cursor: string | null = null;
-  let begunAt: number | null = null;
+  let firstPageTime: number | null = null;
   do {
-    const page: ListAnswer = await list({ ...query, statuses: wanted, cursor });
-    begunAt ??= page.machineTime;
+    const page: ListAnswer = await list({ ...query, statuses: listedStatuses, cursor });
+    firstPageTime ??= page.machineTime;
     for (const summary of page.runs) {
       if (abortSignal?.aborted === true) return;
       const { status, closedAt } = summary;
-      // It was running when the first page was read, and what it has become stands above that.
-      const isFollowed = status === CONTINUED && (closedAt ?? 0) > begunAt;
-      if (status === CONTINUED && !isFollowed && !isAsked) continue;
+      // The run was open when the first page was read, so its successor sorts before that page.
+      const isFollowed = status === CONTINUED && (closedAt ?? 0) > firstPageTime;
+      if (status === CONTINUED && !isFollowed && !includesContinued) continue;
       const { workflowId, runNumber, workflowName: name, workflowVersion: version } = summary;
       const follow = status === "running" || isFollowed;
       const target = { workflowId, runNumber, workflow: { name, version }, follow, started: false };

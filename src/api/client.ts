@@ -1,4 +1,4 @@
-/** WorkflowClient has the calls on runs. They are the same on a member and from outside. */
+/** WorkflowClient: the calls that start and manage runs. They are the same on a cluster member and in an external client. */
 import type { BulkResult, ForEachRunOptions, RunAction } from "./bulk.ts";
 import type {
   AnyWorkflow,
@@ -35,29 +35,26 @@ export interface WorkflowNames {}
 export type KnownName = keyof WorkflowNames extends never
   ? string
   : Extract<keyof WorkflowNames, string>;
-/** The definition behind a definition or a name. */
+/** Resolves a workflow name to its definition type. A definition stays as it is. */
 export type Named<W> = W extends keyof WorkflowNames
   ? WorkflowNames[W]
   : W extends string
     ? WorkflowDefinition<unknown, unknown>
     : W;
 
-/** The calls on runs. */
+/** Starts, finds and manages runs. */
 export interface WorkflowClient extends ScheduleCalls {
   /**
-   * Starts a run, or finds an existing one with the same workflow id; `ifRunning` and `ifClosed`
-   * decide which.
-   *
+   * Starts a run, or returns an existing one with the same workflow id, depending on `ifRunning` and `ifClosed`.
    * @throws {InvalidArgumentError} for an unknown option or a value out of range.
-   * @throws {ValidationError} when the input does not fit the definition's schema.
-   * @throws {WorkflowNotRegisteredError} when no node has the workflow.
-   * @throws {WorkflowAlreadyStartedError} when the run exists and `ifRunning` or `ifClosed` is
-   * "fail".
-   * @throws {WorkflowIdConflictError} when the id belongs to another workflow.
-   * @throws {UnserializableValueError} or {PayloadTooLargeError} for an input that cannot be
-   * stored.
-   * @throws {OutcomeUnknownError} when `callTimeout` is over and the start may have happened.
-   * @throws {RunEndedError} or {HistoryLimitError} when the run that is found cannot take `signal`.
+   * @throws {ValidationError} if the input does not match the definition's schema.
+   * @throws {WorkflowNotRegisteredError} if no node has the workflow.
+   * @throws {WorkflowAlreadyStartedError} if the run exists and `ifRunning` or `ifClosed` is "fail".
+   * @throws {WorkflowIdConflictError} if the id belongs to another workflow.
+   * @throws {UnserializableValueError} or {PayloadTooLargeError} for an input that cannot be stored.
+   * @throws {OutcomeUnknownError} if `callTimeout` has expired and the start may have taken effect.
+   * @throws {RunEndedError} or {HistoryLimitError} if the existing run cannot accept `signal`.
+   *
    * @example
    * ```ts
    * const run = await runtime.startWorkflow(processOrder, order, { workflowId: order.id });
@@ -72,8 +69,8 @@ export interface WorkflowClient extends ScheduleCalls {
     >
   ): Promise<RunOf<Named<W>>>;
   /**
-   * Starts a run and waits for its result. Takes the options of `startWorkflow`, and throws what
-   * that and `waitForCompletion` throw.
+   * Starts a run and waits for its result. Takes the options of `startWorkflow`, and throws the errors of `startWorkflow` and
+   * `waitForCompletion`.
    *
    * @example
    * ```ts
@@ -88,10 +85,10 @@ export interface WorkflowClient extends ScheduleCalls {
     >
   ): Promise<OutputOf<Named<W>>>;
   /**
-   * Sends an update to the run with this workflow id, and starts it first if there is none or it has
-   * ended; returns the answer. However many call at once, one run is started.
+   * Sends an update to the run with this workflow id and returns the handler's result. Starts a run first if there is none or it has
+   * ended. Concurrent calls start only one run.
+   * @throws the same errors as `startWorkflow` and `run.update`.
    *
-   * @throws what `startWorkflow` and `run.update` throw.
    * @example
    * ```ts
    * const seats = defineWorkflow(
@@ -111,8 +108,7 @@ export interface WorkflowClient extends ScheduleCalls {
     ...input: InputOfFn<FnNamed<UpdatesOf<W>, K>>
   ): Promise<AnswerOfFn<FnNamed<UpdatesOf<W>, K>>>;
   /**
-   * Returns the handle on a run, without asking for it. The methods of the handle reject with
-   * WorkflowNotFoundError when the run does not exist.
+   * Returns a handle on a run without checking that it exists. If it does not, the handle's methods reject with WorkflowNotFoundError.
    *
    * @example
    * ```ts
@@ -127,11 +123,10 @@ export interface WorkflowClient extends ScheduleCalls {
     options?: { runNumber?: number | undefined },
   ): RunOf<W>;
   /**
-   * Lists runs, the newest first. Shows everything that was acknowledged before the call. Runs that
-   * start meanwhile do not move others to another page.
+   * Lists runs, the newest first. Reflects everything that was acknowledged before the call. Runs that start while you page through the
+   * list do not move others to another page.
+   * @throws {InvalidArgumentError} for an unknown key, a value out of range, or a cursor of another filter.
    *
-   * @throws {InvalidArgumentError} for an unknown key, a value out of range, or a cursor of another
-   * filter.
    * @example
    * ```ts
    * const { runs, nextCursor } = await runtime.listRuns({ status: "running" }, { limit: 20 });
@@ -140,11 +135,11 @@ export interface WorkflowClient extends ScheduleCalls {
    */
   listRuns(filter?: RunFilter, page?: PageOptions): Promise<RunPage>;
   /**
-   * Counts runs. With `by` it counts them apart: by status, by workflow, or by the values of an
-   * attribute, where runs without it are left out and a run counts for each string of a list.
-   *
+   * Counts runs. With `by`, groups them by status, workflow or attribute value. When grouping by an attribute, runs without it are
+   * omitted, and a run with a list counts once for each string.
    * @throws {InvalidArgumentError} for an unknown key or a value out of range.
-   * @throws {NoQuorumError} when it takes longer than the runtime's `callTimeout`.
+   * @throws {NoQuorumError} if it takes longer than the runtime's `callTimeout`.
+   *
    * @example
    * ```ts
    * const open = await runtime.countRuns({ status: "running" });
@@ -155,12 +150,12 @@ export interface WorkflowClient extends ScheduleCalls {
   countRuns(filter?: RunFilter): Promise<number>;
   countRuns(filter: RunFilter | undefined, options: CountOptions): Promise<RunCounts>;
   /**
-   * Does something to each run that a filter finds, to 32 of them at a time: cancel, terminate, pause,
-   * resume, retry, signal, fork. A run for which it fails does not keep the others from it. Runs that
-   * start meanwhile are not taken. To call it again is harmless: what is done is done.
+   * Applies an action, such as cancel, terminate, pause, resume, retry, signal or fork, to each run that matches a filter, by default to
+   * 32 at a time. A failure for one run does not stop the others. Runs that start during the call are not included. Repeating the call is
+   * safe: finished work stays done.
+   * @throws {InvalidArgumentError} for an unknown key or a value out of range, before any action.
+   * @throws the errors of `listRuns` if the next page cannot be read; `onProgress` has reported the progress so far.
    *
-   * @throws {InvalidArgumentError} for an unknown key or a value out of range; nothing has been done.
-   * @throws what `listRuns` throws when the next runs cannot be found; `onProgress` has told what is done.
    * @example
    * ```ts
    * const { done, failures } = await runtime.forEachRun(
@@ -177,8 +172,8 @@ export interface WorkflowClient extends ScheduleCalls {
     options?: ForEachRunOptions,
   ): Promise<BulkResult>;
   /**
-   * Counts the runs that somebody should look at, which `listRuns({ needsLook: true })` lists, by the
-   * reason. It costs next to nothing, however many runs there are.
+   * Counts the runs that need attention, by reason. `listRuns({ needsLook: true })` lists them. The call is cheap however many runs there
+   * are.
    *
    * @example
    * ```ts
@@ -188,10 +183,10 @@ export interface WorkflowClient extends ScheduleCalls {
    */
   countNeedsLook(): Promise<LookCounts>;
   /**
-   * Returns the handle on a queue of runs (`defineQueue`, `queue` of a workflow), to pause it, to change its
-   * limits, and to see how many runs wait.
+   * Returns a handle on a queue of runs (`defineQueue`, `queue` of a workflow), to pause it, change its limits, or see how many runs are
+   * waiting.
+   * @throws {InvalidArgumentError} if `name` is not a valid name.
    *
-   * @throws {InvalidArgumentError} when `name` is no name.
    * @example
    * ```ts
    * const { waiting, running } = await runtime.getQueue("mail").describe();
@@ -199,14 +194,13 @@ export interface WorkflowClient extends ScheduleCalls {
    */
   getQueue(name: string): WorkflowQueue;
   /**
-   * Gives a promise of a run its value. `promiseId` is the `id` that `ctx.promise` has given. The
-   * first settlement counts.
-   *
-   * @throws {PromiseSettledError} when the promise is settled already, or its time is over.
-   * @throws {RunEndedError} when the run has ended.
-   * @throws {PromiseNotFoundError} when no run that is kept has made this promise.
-   * @throws {InvalidArgumentError} when `promiseId` is none, or only a part of one.
+   * Resolves a durable promise of a run. `promiseId` is the `id` from `ctx.promise`. The first settlement wins.
+   * @throws {PromiseSettledError} if the promise is already settled or has timed out.
+   * @throws {RunEndedError} if the run has ended.
+   * @throws {PromiseNotFoundError} if no retained run created this promise.
+   * @throws {InvalidArgumentError} if `promiseId` is malformed or truncated.
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for a value that cannot be stored.
+   *
    * @example
    * ```ts
    * await runtime.resolvePromise("rwp_…", true);
@@ -214,8 +208,7 @@ export interface WorkflowClient extends ScheduleCalls {
    */
   resolvePromise(promiseId: string, value?: unknown, options?: CallOptions): Promise<void>;
   /**
-   * Rejects a promise of a run: awaiting its `value` throws this error there. Throws what
-   * `resolvePromise` throws.
+   * Rejects a durable promise of a run, so that awaiting its `value` throws this error. Throws the same errors as `resolvePromise`.
    *
    * @example
    * ```ts
@@ -224,16 +217,13 @@ export interface WorkflowClient extends ScheduleCalls {
    */
   rejectPromise(promiseId: string, error: Error, options?: CallOptions): Promise<void>;
   /**
-   * Sends a command to every node of the cluster, and waits for what each has made of it. Nodes carry
-   * commands out one after the other, all in the same order. What a handler throws is the outcome of
-   * its node; so is a `CommandTimeoutError` for a node that is down, and a `CommandNotHandledError`
-   * for one without a handler (`runtime.registerCommandHandler`).
-   *
+   * Sends a command to every node of the cluster and waits for each node's outcome. Nodes execute commands one at a time, all in the same
+   * order. A node's outcome is an error if its handler (`runtime.registerCommandHandler`) throws, if it is down (`CommandTimeoutError`),
+   * or if it has no handler (`CommandNotHandledError`).
    * @throws {InvalidArgumentError} for an unknown option or a value out of range.
-   * @throws {UnserializableValueError} or {PayloadTooLargeError} for `params`, or for all results
-   * together.
-   * @throws {NoQuorumError} or {OutcomeUnknownError} when the command was not taken within
-   * `callTimeout`.
+   * @throws {UnserializableValueError} or {PayloadTooLargeError} for `params`, or for all results together.
+   * @throws {NoQuorumError} or {OutcomeUnknownError} if the command was not accepted within `callTimeout`.
+   *
    * @example
    * ```ts
    * const outcomes = await runtime.broadcastCommand({ command: "reload-prices", timeout: "5s" });

@@ -1,10 +1,10 @@
-/** The cluster as one of its nodes sees it, and the calls that change its members. */
+/** Cluster status as seen by one node, and the calls that change membership and leadership. */
 import type { Duration } from "../util/duration.ts";
 import type { CallOptions } from "./run.ts";
 
 /**
- * Part of a member in the cluster. A voter decides with the others, a learner only copies.
- * `joining`: it is named, but not part of the configuration yet.
+ * Role of a member. A voter counts towards the quorum; a learner only replicates the log. `joining`: registered, but not yet in the Raft
+ * configuration.
  */
 export type MemberRole = "voter" | "learner" | "joining";
 
@@ -15,13 +15,13 @@ export interface ClusterMember {
   readonly address: string;
   readonly role: MemberRole;
   readonly isLeader: boolean;
-  /** True when this node gets messages from it. Always true for this node itself. */
+  /** True if this node receives messages from the member. Always true for this node itself. */
   readonly isConnected: boolean;
 }
 
 /**
- * Two running nodes of which one cannot connect to the other. `from` gets no messages from `to`. A
- * link that is broken in both directions is listed twice.
+ * Two running nodes of which one cannot connect to the other. `from` receives no messages from `to`. A link that is broken in both
+ * directions is listed twice.
  */
 export interface BrokenLink {
   /** Id of the node that cannot connect. */
@@ -30,7 +30,7 @@ export interface BrokenLink {
   readonly to: string;
 }
 
-/** The cluster as this node knows it now. */
+/** This node's current view of the cluster. */
 export interface ClusterInfo {
   readonly clusterId: string;
   readonly nodeId: string;
@@ -42,15 +42,15 @@ export interface ClusterInfo {
   readonly brokenLinks: readonly BrokenLink[];
 }
 
-/** A member with what it says of itself; null for what it has not said within a second. */
+/** A member and the statistics that it reports. They are null if it did not respond within a second. */
 export interface MemberStats extends ClusterMember {
-  /** Version of the package. */
+  /** Version of the Raftwork package. */
   readonly version: string | null;
-  /** The last log entry that it has applied. */
+  /** Index of the last log entry that it has applied. */
   readonly appliedIndex: number | null;
-  /** The last log entry that it knows to be committed. */
+  /** Index of the last log entry that it knows to be committed. */
   readonly commitIndex: number | null;
-  /** Log entries that another member has applied and it has not. */
+  /** Lag: the number of log entries that another member has applied and this one has not. */
   readonly behind: number | null;
   /** Size of its data directory. */
   readonly diskBytes: number | null;
@@ -60,31 +60,30 @@ export interface MemberStats extends ClusterMember {
   readonly openedAt: number | null;
 }
 
-/** The cluster with what each member says of itself. */
+/** The cluster with the statistics of each member. */
 export interface ClusterStats extends ClusterInfo {
   readonly members: readonly MemberStats[];
 }
 
 /** Options for leaving the cluster. */
 export interface LeaveOptions extends Pick<CallOptions, "callTimeout"> {
-  /** Time that running steps of this node get to end, before anything else. @defaultValue 10 s */
+  /** Time that this node's running steps get to finish before it leaves. @defaultValue 10 s */
   drain?: Duration | undefined;
 }
 
-/** Options for moving leadership. */
+/** Options for transferring leadership. */
 export interface TransferOptions extends Pick<CallOptions, "callTimeout"> {
-  /** The node that is to lead. @defaultValue the voter that is furthest */
+  /** Id of the new leader. @defaultValue the most up-to-date voter */
   to?: string | undefined;
-  /** Time that running steps of the leader get to end, before anything else. @defaultValue 10 s */
+  /** Time that the leader's running steps get to finish before the transfer. @defaultValue 10 s */
   drain?: Duration | undefined;
 }
 
 /** The members of the cluster, and the calls that change them. */
 export interface ClusterAdmin {
   /**
-   * Returns what this node knows of the cluster, without asking others. A node without `listen`
-   * knows itself. A new cluster has no members until its first leader has named them, shortly after
-   * `open`; the event `nodeJoined` tells of each.
+   * Returns this node's view of the cluster without contacting other nodes. A node without `listen` reports only itself. A new cluster has
+   * no members until its first leader has registered them, shortly after `open`; the event `nodeJoined` is emitted for each.
    *
    * @example
    * ```ts
@@ -93,8 +92,7 @@ export interface ClusterAdmin {
    */
   info(): ClusterInfo;
   /**
-   * Asks each member how it stands: lag, versions, disk, memory. Takes a second at most, for members
-   * that do not answer.
+   * Fetches the statistics of each member: lag, version, disk and memory. Waits at most a second for members that do not respond.
    *
    * @example
    * ```ts
@@ -104,12 +102,12 @@ export interface ClusterAdmin {
    */
   stats(): Promise<ClusterStats>;
   /**
-   * Moves leadership to another node: before work on the machine of the leader, for instance. Steps
-   * that run on the leader get `drain` to end. Returns the id of the node that leads then.
+   * Transfers leadership to another node, for example before maintenance on the leader's machine. Steps running on the leader get `drain`
+   * to finish. Returns the id of the new leader.
+   * @throws {MemberNotFoundError} if `to` is not a member.
+   * @throws {TransferRefusedError} if that node cannot lead now, or no other node can.
+   * @throws {NoQuorumError} if no leader completed the transfer within `callTimeout` (10 s) after the drain.
    *
-   * @throws {MemberNotFoundError} when the cluster has no member `to`.
-   * @throws {TransferRefusedError} when it cannot lead now, or no other node can.
-   * @throws {NoQuorumError} when no leader could do it within `callTimeout` (10 s) after the drain.
    * @example
    * ```ts
    * const leader = await runtime.cluster.transfer({ to: "node-2" });
@@ -117,13 +115,12 @@ export interface ClusterAdmin {
    */
   transfer(options?: TransferOptions): Promise<string>;
   /**
-   * Removes a node, dead or alive. From then on it is no member, and its directory is never used
-   * again. Resolves when that is committed. A living node keeps its vote until the other nodes that
-   * answer are a majority without it.
+   * Removes a node, whether it is running or not. Its data directory can never be used again. Resolves when the removal is committed. A
+   * running node keeps its vote until the other responsive nodes form a majority without it.
+   * @throws {MemberNotFoundError} if the cluster has no such member.
+   * @throws {LastMemberError} if it is the only member.
+   * @throws {NoQuorumError} if no leader completed the removal within `callTimeout` (10 s).
    *
-   * @throws {MemberNotFoundError} when the cluster has no such member.
-   * @throws {LastMemberError} when it is the only member.
-   * @throws {NoQuorumError} when no leader could do it within `callTimeout` (10 s).
    * @example
    * ```ts
    * await runtime.cluster.remove("node-3");
@@ -131,14 +128,12 @@ export interface ClusterAdmin {
    */
   remove(nodeId: string, options?: Pick<CallOptions, "callTimeout">): Promise<void>;
   /**
-   * Takes this node out of its cluster, in good order. Its running steps get `drain` to end,
-   * another node takes over if this one leads, and the others go on without it. Then the runtime is
-   * closed, and its directory is never used again. When the call rejects, the node stays a member.
+   * Removes this node from its cluster gracefully. Its running steps get `drain` to finish, and if it is the leader, another node takes
+   * over. The runtime then closes, and its data directory can never be used again. If the call rejects, the node stays a member.
+   * @throws {LastMemberError} if it is the only member.
+   * @throws {NoQuorumError} if the node could not leave within `callTimeout` (10 s) after the drain, or if so many others are down that
+   * they would have no majority without it. If the request still takes effect later, the node stops as it does after `remove`.
    *
-   * @throws {LastMemberError} when it is the only member.
-   * @throws {NoQuorumError} when that was not possible within `callTimeout` (10 s) after the drain,
-   * or when so many others are down that they would be no majority without this node. If its
-   * request is carried out later all the same, the node stops as after `remove`.
    * @example
    * ```ts
    * await runtime.cluster.leave({ drain: "30s" });
@@ -147,5 +142,5 @@ export interface ClusterAdmin {
   leave(options?: LeaveOptions): Promise<void>;
 }
 
-/** What the Raft host of a node does of that; it does not ask others how they stand. */
+/** The part of ClusterAdmin that a node's Raft host implements. */
 export type HostAdmin = Omit<ClusterAdmin, "stats">;

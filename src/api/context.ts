@@ -1,8 +1,7 @@
 /**
- * The context that a workflow function gets. Its calls are durable.
+ * The context passed to a workflow function. Its calls are durable.
  *
- * This file has types only; workflow/ implements them. Every optional member is `?: T | undefined`,
- * and undefined means "not given".
+ * This file has types only; workflow/ implements them. Every optional member is `?: T | undefined`, and undefined means "not set".
  */
 import type { RetryPolicy } from "../model/retry-policy.ts";
 import type { Duration } from "../util/duration.ts";
@@ -17,88 +16,78 @@ import type { StreamWriter } from "./streams.ts";
 
 /** Options of a step: how it is retried, how long it may take, and where it runs. */
 export interface StepOptions {
-  /**
-   * How failed attempts are repeated. @defaultValue 10 attempts, 200 ms, doubled, at most 30 s,
-   * jitter "equal"
-   */
+  /** Retry policy for failed attempts. @defaultValue 10 attempts, 200 ms, doubled, at most 30 s, jitter "equal" */
   retry?: RetryPolicy | undefined;
   /**
-   * Longest time of one attempt. After it the attempt is aborted, counts as failed and is retried.
+   * Time limit for one attempt. When it expires, the attempt is aborted, counts as failed and is retried.
    * @defaultValue none
    */
   timeout?: Duration | undefined;
   /**
-   * Longest time of the whole step from its call on, with the pauses between attempts. After it the
-   * running attempt is aborted, and no other one follows. @defaultValue none
+   * Time limit for the whole step, counted from its call and including retry delays. When it expires, the running attempt is aborted and
+   * the step is not retried. @defaultValue none
    */
   totalTimeout?: Duration | undefined;
   /**
-   * Longest time between two calls of `heartbeat`. After it the attempt is aborted, counts as
-   * failed and is retried. @defaultValue none
+   * Maximum time between two calls of `heartbeat`. When it expires, the attempt is aborted, counts as failed and is retried. @defaultValue
+   * none
    */
   heartbeatTimeout?: Duration | undefined;
   /**
-   * `atMostOnce` calls the function once and never again. If its process dies meanwhile, the step
-   * fails with StepInterruptedError. That takes one more commit, and cannot be combined with
-   * `retry`. @defaultValue "atLeastOnce"
+   * `atMostOnce` never calls the function a second time: if its process dies during the call, the step fails with StepInterruptedError. It
+   * costs one more commit and cannot be combined with `retry`. @defaultValue "atLeastOnce"
    */
   semantics?: "atLeastOnce" | "atMostOnce" | undefined;
   /**
-   * Which node of a cluster calls the function. `any`: the leader while it has few steps under way,
-   * then whoever has fewest. `others`: not the leader, as long as another node can, for work that
-   * keeps a processor busy. `{ label }`: a node with that label (`labels`, or `node:` and its id).
+   * The node that runs the step. `any`: the leader while it has few steps in flight, otherwise the node with the fewest. `others`: not the
+   * leader if another node can run it, for CPU-bound work. `{ label }`: a node with that label (`labels`, or `node:` and its id).
    * @defaultValue "any"
    */
   runOn?: "any" | "leader" | "others" | { readonly label: string } | undefined;
-  /** Limits over the whole cluster, made with `defineQueue`: the step waits until each has room. @defaultValue none */
+  /** Cluster-wide limits, created with `defineQueue`. The step waits until every queue has capacity. @defaultValue none */
   queue?: Queue | readonly Queue[] | undefined;
-  /** Of the steps that wait for the same, the higher one begins first. @defaultValue 0 */
+  /** Among steps that wait for the same capacity, the one with the highest priority starts first. @defaultValue 0 */
   priority?: number | undefined;
 }
 
-/**
- * Tells which of two attempts is the newer one, so that an outside system can refuse the older one.
- */
+/** Orders attempts, so that an external system can reject the older of two. */
 export interface FencingToken {
   /** Number of the group. Only tokens of one group can be compared. */
   readonly group: number;
-  /** Term of the leader that began the attempt. */
+  /** Term of the leader that started the attempt. */
   readonly term: number;
   /** Number of the attempt, from 1. */
   readonly attempt: number;
-  /** The token as a text. Texts sort as `compareTo` does. */
+  /** The token as a string. These strings sort in the order of `compareTo`. */
   readonly sortable: string;
-  /**
-   * Returns a number below 0 when this token is older than `other`. @throws {InvalidArgumentError}
-   * for a token of another group.
-   */
+  /** Returns a negative number if this token is older than `other`. @throws {InvalidArgumentError} for a token of another group. */
   compareTo(other: FencingToken): number;
 }
 
-/** The context that the function of a step gets. */
+/** The context passed to a step function. */
 export interface StepContext {
   /** Number of the attempt, from 1. Interrupted attempts count. */
   readonly attempt: number;
   /** Id of the node on which this attempt runs. The next one may run on another node. */
   readonly nodeId: string;
   /**
-   * Key of this step, the same for every attempt and never used again: 46 characters, `rw-` and
-   * base64url. Pass it to systems that know idempotency keys.
+   * Unique key of this step, the same for every attempt: 46 characters, `rw-` and base64url. Pass it to systems that support idempotency
+   * keys.
    */
   readonly idempotencyKey: string;
-  /** Token that grows with every attempt and every leader. */
+  /** Token that increases with every attempt and every leader. */
   readonly fencingToken: FencingToken;
   /**
-   * Aborted when the attempt has become useless. The code of the error in `reason` says why:
-   * ERR_STEP_TIMEOUT, ERR_HEARTBEAT_TIMEOUT, ERR_CANCELLED, ERR_RUN_CLOSED, ERR_NOT_LEADER
-   * (the leader that began it leads no more, or has given it up) or ERR_RUNTIME_CLOSED (shutdown).
+   * Aborted when the attempt's result is no longer needed. `reason.code` is ERR_STEP_TIMEOUT, ERR_HEARTBEAT_TIMEOUT, ERR_CANCELLED,
+   * ERR_RUN_CLOSED, ERR_NOT_LEADER (the leader that started the attempt has lost leadership or abandoned it) or ERR_RUNTIME_CLOSED
+   * (shutdown).
    */
   readonly abortSignal: AbortSignal;
   /** Logger that adds workflow id, run number, operation key and attempt to every line. */
   readonly logger: Logger;
   /**
-   * Calls on runs, as the runtime has them: to ask other runs, to update them, to wait for one that
-   * is no child. A step may be repeated; give what it starts or sends an id, so that it happens once.
+   * The runtime's client calls, to query or update other runs or to wait for a run that is not a child. A step may be retried, so give an
+   * id to everything that it starts or sends, to deduplicate it.
    *
    * @example
    * ```ts
@@ -108,13 +97,13 @@ export interface StepContext {
    * ```
    */
   readonly client: WorkflowClient;
-  /** Details of the last heartbeat in earlier attempts; undefined when there was none. */
+  /** Details of the last heartbeat of earlier attempts; undefined if there was none. */
   readonly lastHeartbeat: unknown;
   /**
-   * Tells that the attempt is alive, and how far it is. Call it as often as you like: with
-   * `heartbeatTimeout` it is written to the log at most twice in that time.
-   *
+   * Reports that the attempt is alive, with optional progress details. Call it as often as you like: with `heartbeatTimeout` it is written
+   * to the log at most twice per timeout.
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored.
+   *
    * @example
    * ```ts
    * await ctx.step(
@@ -128,11 +117,10 @@ export interface StepContext {
    */
   readonly heartbeat: (details?: unknown) => void;
   /**
-   * Opens a stream of the run, to which the step writes while it works: tokens of a model, lines of a
-   * log, progress. `run.stream(name)` reads it on any node, at any time. Several steps may write to
-   * one stream.
+   * Opens a stream of the run, to which the step writes while it runs: tokens of a model, log lines, progress. `run.stream(name)` reads it
+   * on any node, at any time. Several steps may write to one stream.
+   * @throws {InvalidArgumentError} if the name is empty or longer than 256 bytes.
    *
-   * @throws {InvalidArgumentError} for a name of no or more than 256 bytes.
    * @example
    * ```ts
    * await ctx.step("import", async ({ stream }) => {
@@ -145,27 +133,26 @@ export interface StepContext {
 }
 
 /**
- * Function of a step. It runs on one node, any node, and its result is kept as a checkpoint. So it
- * can use what its workflow's variables hold, and must not assign them or leave files for others.
+ * A step function. It runs on any one node, and its result is stored as a checkpoint. It may read the workflow's variables, but must not
+ * assign them or leave local files for other steps.
  *
- * The workflow gets a copy of the result: plain data, and in it Date, Map, Set, BigInt, URL, RegExp,
- * Buffer, ArrayBuffer, typed arrays and built-in errors. Fields that are not enumerable are left
- * out, as JSON and structuredClone do. An instance of another class comes as a plain object if it
- * has fields only, and is refused if it has methods.
+ * The workflow gets a copy of the result: plain data, which may contain Date, Map, Set, BigInt, URL, RegExp, Buffer, ArrayBuffer, typed
+ * arrays and built-in errors. Non-enumerable fields are omitted, as with JSON and structuredClone. An instance of another class becomes a
+ * plain object if it has only fields, and is rejected if it has methods.
  */
 export type StepFn<T> = (step: StepContext) => T | Promise<T>;
 
 /** A named value of a run. Every assignment is a checkpoint. */
 export interface ReplicatedVar<T> {
   /**
-   * The present value, as a private copy. Assign with `set` or `update`.
+   * The current value, as a private copy. Assign with `set` or `update`.
    *
-   * Plain data is frozen. A value that contains a Map, a Set, a Date or bytes cannot be frozen: each
-   * read gives a fresh copy, and a change of one copy changes nothing else.
+   * Plain data is frozen. A value that contains a Map, a Set, a Date or bytes cannot be frozen, so each read returns a fresh copy, and
+   * changing that copy has no effect.
    */
   readonly value: T;
   /**
-   * Assigns a value. Resolves when that is committed.
+   * Assigns a value. Resolves when the assignment is committed.
    *
    * @example
    * ```ts
@@ -175,9 +162,7 @@ export interface ReplicatedVar<T> {
    */
   set(value: T): Promise<void>;
   /**
-   * Assigns what `next` returns. `next` gets a copy of the last assigned value, even if that was
-   * not awaited, and may change it.
-   *
+   * Assigns the result of `next`. `next` gets a mutable copy of the last assigned value, even if that assignment was not awaited.
    * Resolves with the new value when the assignment is committed.
    *
    * @example
@@ -193,11 +178,11 @@ export interface ReplicatedVar<T> {
 export interface ScopeOptions {
   /** Time after which the scope is cancelled. @defaultValue none */
   timeout?: Duration | undefined;
-  /** True keeps out the cancellation of the run and of outer scopes. @defaultValue false */
+  /** If true, cancelling the run or an outer scope does not cancel this scope. @defaultValue false */
   shield?: boolean | undefined;
   /**
-   * Cancels the scope when it is aborted. The workflow's function must abort it itself: a signal that
-   * aborts on its own, such as `AbortSignal.timeout()`, cannot be replayed and blocks the run.
+   * Cancels the scope when aborted. The workflow function must abort it itself: a signal that aborts on its own, such as
+   * `AbortSignal.timeout()`, cannot be replayed and blocks the run.
    * @defaultValue none
    */
   abortSignal?: AbortSignal | undefined;
@@ -229,22 +214,16 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
   readonly workflowName: string;
   readonly workflowVersion: number;
   readonly history: RunHistory;
-  /**
-   * Time for which a schedule has started the run, in ms since 1970, however late that was; null for
-   * any other run.
-   */
+  /** Time for which a schedule started the run, in ms since 1970, even if the start was late; null for a run without a schedule. */
   readonly scheduledTime: number | null;
   /** Aborted when the run or this scope is cancelled; `reason` is the CancelledError. */
   readonly abortSignal: AbortSignal;
-  /**
-   * Logger that writes only while this node drives the run live. So replays and other nodes repeat
-   * no line.
-   */
+  /** Logger that writes only while this node is the leader and the run is not replaying, so replays and other nodes do not repeat lines. */
   readonly logger: Logger;
   /**
-   * Calls a function once, where the run is driven live: for callbacks, spans and counters that replays
-   * and other nodes must not repeat. It returns nothing, so that no path can hang on it; what it throws
-   * is logged. A crash may have it called again, or not at all.
+   * Calls `fn` once, on the leader and not during replay: for callbacks, spans and counters that replays and other nodes must not repeat.
+   * Returns nothing, so the workflow cannot branch on it. Errors that `fn` throws are logged. After a crash, `fn` may be called twice or
+   * not at all.
    *
    * @example
    * ```ts
@@ -253,9 +232,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   whenLive(fn: () => void): void;
   /**
-   * Returns true while no handler of signals or updates is at work, but for the one that asks. A run
-   * waits for its handlers after its function has returned; wait for them before when the function
-   * needs what they have done.
+   * Returns true if no signal or update handler is running, apart from the calling one. A run waits for its handlers after its function
+   * has returned; wait for them earlier if the function needs their results.
    *
    * @example
    * ```ts
@@ -264,8 +242,7 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   readonly allHandlersFinished: () => boolean;
   /**
-   * Returns the machine time in ms since 1970: that of the last consumed event, the same on every
-   * node.
+   * Returns the machine time in ms since 1970: the time of the last consumed event, the same on every node.
    *
    * @example
    * ```ts
@@ -292,7 +269,7 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   uuid(): string;
   /**
-   * Makes a variable whose first value is computed like a step: on one node only.
+   * Creates a variable whose initial value is computed like a step, on one node only.
    *
    * @example
    * ```ts
@@ -305,9 +282,9 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
     options?: StepOptions,
   ): Promise<ReplicatedVar<T>>;
   /**
-   * Makes a named value of which every assignment is a checkpoint. `describe()` shows it.
+   * Creates a named variable. Every assignment is a checkpoint, and `describe()` shows the value.
+   * @throws {VariableExistsError} if the scope already has a variable with this name.
    *
-   * @throws {VariableExistsError} when the scope already has a variable with this name.
    * @example
    * ```ts
    * const status = await ctx.replicatedVar("status", "new");
@@ -319,12 +296,11 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
     initial: T extends (...args: never[]) => unknown ? never : T,
   ): Promise<ReplicatedVar<T>>;
   /**
-   * Runs `fn` on one node of the cluster and keeps its result for ever. A replay gets the result and
-   * does not call `fn` again.
+   * Runs `fn` on one node of the cluster and stores its result. A replay returns the stored result without calling `fn` again.
+   * @throws {StepFailedError} if its attempts are exhausted; `cause` is the last error.
+   * @throws {StepInterruptedError} with `atMostOnce`, if the process that ran it died.
+   * @throws {CancelledError} if the run or the scope is cancelled.
    *
-   * @throws {StepFailedError} when its attempts are used up; `cause` is the last error.
-   * @throws {StepInterruptedError} with `atMostOnce`, when the process that ran it died.
-   * @throws {CancelledError} when the run or the scope is cancelled.
    * @example
    * ```ts
    * const charge = await ctx.step(
@@ -336,7 +312,7 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   step<T>(name: string, fn: StepFn<T>, options?: StepOptions): Promise<T>;
   /**
-   * Waits for a duration, also across restarts. Never early.
+   * Waits for a duration. The timer survives restarts and never fires early.
    *
    * @example
    * ```ts
@@ -354,10 +330,9 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   sleepUntil(time: Date | number): Promise<void>;
   /**
-   * Waits until `predicate` returns true. It is called after every turn, may look at local state
-   * only, and must not change anything.
-   *
-   * With a timeout the result is false when that is over first.
+   * Waits until `predicate` returns true. The predicate is called after every turn; it may only read local state and must have no side
+   * effects.
+   * With a timeout, resolves with false if the timeout expires first.
    *
    * @example
    * ```ts
@@ -371,9 +346,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
   condition(predicate: () => boolean): Promise<true>;
   condition(predicate: () => boolean, options: { timeout: Duration }): Promise<boolean>;
   /**
-   * Tells whether the run takes a branch that came to the code later. False for a run that was past
-   * this place, or waited right behind it, when the code changed. The first answer holds for the
-   * whole run.
+   * Returns whether the run takes a branch that was added to the code later. False for a run that had already passed this point, or was
+   * waiting right after it, when the code changed. The first result holds for the whole run.
    *
    * @example
    * ```ts
@@ -382,8 +356,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   patched(id: string): Promise<boolean>;
   /**
-   * Waits for the next signal with this name, for helper functions that take any context. The
-   * context of a definition knows the types of its signals.
+   * Waits for the next signal with this name. This untyped form is for helper functions that take any context; the context of a definition
+   * knows the types of its signals.
    *
    * @example
    * ```ts
@@ -392,7 +366,7 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   waitForSignal(name: string, options?: { timeout: Duration }): Promise<unknown>;
   /**
-   * Calls `handle` for each signal with this name, for helper functions that take any context.
+   * Calls `handle` for each signal with this name. This untyped form is for helper functions that take any context.
    *
    * @example
    * ```ts
@@ -404,10 +378,10 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   onSignal(name: string, handle: (ctx: this, payload: unknown) => void | Promise<void>): void;
   /**
-   * Runs a named part of the workflow, which can be cancelled as a whole. `fn` must use the context
-   * that it gets: its calls belong to the scope.
+   * Runs a named part of the workflow that can be cancelled as a whole. `fn` must use the context passed to it, whose calls belong to the
+   * scope.
+   * @throws {ScopeTimeoutError} if the timeout expired before `fn` returned.
    *
-   * @throws {ScopeTimeoutError} when the timeout was over before `fn` returned.
    * @example
    * ```ts
    * await ctx.scope("payment", (scoped) => scoped.sleep("1d"), { timeout: "1h" });
@@ -415,11 +389,8 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
    */
   scope<T>(name: string, fn: (ctx: this) => Promise<T>, options?: ScopeOptions): Promise<T>;
   /**
-   * Calls `fn` for every item, each in a scope of its own. Returns the results in the order of the
-   * items.
-   *
-   * The first error rejects the call, as with Promise.all. Items that have begun go on, but no
-   * others begin.
+   * Calls `fn` for every item, each in its own scope. Returns the results in the order of the items.
+   * The first error rejects the call, as with Promise.all. Items that have started continue, but no others start.
    *
    * @example
    * ```ts
@@ -436,12 +407,12 @@ export interface WorkflowContext extends LaterContext, SagaCalls {
     items: readonly Item[],
     fn: (ctx: this, item: Item, index: number) => Promise<T>,
     options?: {
-      /** Most items at a time. @defaultValue no limit */ concurrency?: number | undefined;
+      /** Maximum number of items processed at a time. @defaultValue no limit */ concurrency?:
+        | number
+        | undefined;
     },
   ): Promise<T[]>;
 }
 
-// The calls of a context that reach other runs, or by which others reach this one.
-
-/** Durable promises, child workflows, calls to other runs, and attributes. */
+/** Context calls that communicate with other runs and with clients: durable promises, child workflows, calls to other runs, and attributes. */
 export interface LaterContext extends PromiseCalls, RunCalls, AttributeCalls {}

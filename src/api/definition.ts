@@ -1,8 +1,7 @@
 /**
  * A workflow definition is a name, a version and an async function.
  *
- * A definition shows its types (input, output and messages), but not its function. The runtime gets
- * that through `definitionDetails`.
+ * A definition exposes its types (input, output and messages), but not its function. The runtime gets that through `definitionDetails`.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
 import { FOREVER_MS } from "../model/limits.ts";
@@ -23,38 +22,32 @@ export interface WorkflowOptions<
 > {
   /** Name of the workflow: any Unicode without control characters, at most 256 bytes of UTF-8. */
   name: string;
-  /**
-   * Version of the workflow: a whole number from 1 on. A run keeps the version with which it was
-   * started.
-   */
+  /** Version of the workflow: an integer of at least 1. A run keeps the version with which it was started. */
   version: number;
-  /** Signals that runs take. Then only these names compile. @defaultValue any name */
+  /** Signals that runs accept. If set, only these names compile. @defaultValue any name */
   signals?: S | undefined;
-  /** Types only in this version: queries that runs answer. */
+  /** Queries that runs answer. If set, only these names compile. */
   queries?: Q | undefined;
-  /** Types only in this version: updates that runs take. */
+  /** Updates that runs accept. If set, only these names compile. */
   updates?: U | undefined;
-  /** Time after which a run ends as `timedOut`. A start may set another one. @defaultValue none */
+  /** Time after which a run ends as `timedOut`. A start can override it. @defaultValue none */
   runTimeout?: Duration | undefined;
   /**
-   * Time for which an ended run is kept. Until then its `workflowId` is taken, so that it does not
-   * happen again; afterwards the same start makes a new run. With "forever" it is never forgotten.
-   *
+   * How long an ended run is retained. Until then, a start with its `workflowId` is deduplicated; afterwards, the same start creates a new
+   * run. With "forever" the run is never deleted.
    * @defaultValue the runtime's `retention`, 7 days
    */
   retention?: Duration | "forever" | undefined;
   /**
-   * Made with `defineQueue`: a run begins when the queue has room. Until then it exists, and can be
-   * found, signalled and cancelled. `runTimeout` counts from when it begins. @defaultValue none
+   * A queue from `defineQueue`. A run starts executing when the queue has capacity, and `runTimeout` counts from then. While it waits, it
+   * can be found, signalled and cancelled. @defaultValue none
    */
   queue?: Queue | undefined;
-  /** Options for all steps; those of a step itself go first. */
+  /** Default options for all steps. A step's own options take precedence. */
   stepDefaults?: StepOptions | undefined;
 }
 
-/**
- * A workflow that can be registered and started. `defineWorkflow` and `registerWorkflow` make it.
- */
+/** A workflow that can be registered and started. Returned by `defineWorkflow` and `registerWorkflow`. */
 export interface WorkflowDefinition<
   Input,
   Output,
@@ -66,7 +59,7 @@ export interface WorkflowDefinition<
   readonly name: string;
   /** Version of the workflow. A run keeps the version with which it was started. */
   readonly version: number;
-  /** Carries types only; never there at run time. */
+  /** Carries types only; absent at run time. */
   readonly "~types"?: {
     readonly input: (input: Input) => void;
     readonly output: Output;
@@ -89,7 +82,7 @@ export type SignalsOf<W> = TypesOf<W> extends { signals: infer S extends Signals
 export type QueriesOf<W> = TypesOf<W> extends { queries: infer Q extends Queries } ? Q : never;
 /** Updates that the workflow declares. */
 export type UpdatesOf<W> = TypesOf<W> extends { updates: infer U extends Updates } ? U : never;
-/** Type of the context that the workflow's function gets. */
+/** Type of the context passed to the workflow function. */
 export type ContextOf<W> = TypedWorkflowContext<
   InputOf<W>,
   SignalsOf<W>,
@@ -97,15 +90,15 @@ export type ContextOf<W> = TypedWorkflowContext<
   UpdatesOf<W>
 >;
 
-/** A workflow function whose types do not matter. */
+/** An untyped workflow function. */
 export type AnyWorkflowFn = (ctx: WorkflowContext, input: unknown) => Promise<unknown>;
 
-/** The parts of a definition that its type does not show. */
+/** The parts of a definition that its type does not expose. */
 export interface DefinitionDetails {
   readonly fn: AnyWorkflowFn;
-  /** Schema that checks the input of a start. */
+  /** Schema that validates the input of a start. */
   readonly input: StandardSchemaV1 | undefined;
-  /** Declared signals; null when any name is taken. */
+  /** Declared signals; null if any name is accepted. */
   readonly signals: Signals | null;
   /** Names of the queries that it declares. */
   readonly queries: readonly string[];
@@ -113,10 +106,10 @@ export interface DefinitionDetails {
   readonly updates: readonly string[];
   /** Time after which a run ends as `timedOut`, in ms; 0 for none. */
   readonly runTimeoutMs: number;
-  /** Time for which an ended run is kept, in ms; null for the runtime's. */
+  /** How long an ended run is retained, in ms; null to use the runtime's `retention`. */
   readonly retentionMs: number | null;
   readonly stepDefaults: StepOptions | undefined;
-  /** Where its runs wait to begin; null when they do not. */
+  /** Queue in which its runs wait to start; null if it has none. */
   readonly queue: CheckedQueue | null;
 }
 
@@ -137,18 +130,15 @@ const KNOWN = [
 ];
 
 /**
- * Defines a workflow, to be registered at a runtime.
+ * Defines a workflow, to be registered with a runtime.
  *
- * With `input: schema` the caller passes the schema's input, and the function gets its output. The
- * schema runs once, when the run is started; the log has its output. Without a schema both are of
- * the type of the function's second parameter.
+ * With `input: schema`, the caller passes the schema's input and the function gets its output. The schema runs once, when the run is
+ * started, and its output is stored in the log. Without a schema, the input has the type of the function's second parameter.
  *
- * The function must be a native `async` function. Compilers that target old versions of JavaScript
- * replace them by helpers that settle promises in another order, and then two nodes would not take
- * the same path.
+ * The function must be a native `async` function. Compilers that target old versions of JavaScript replace those with helpers that settle
+ * promises in a different order, so two nodes could take different paths.
+ * @throws {InvalidArgumentError} if an option is unknown or out of range, or the function is not async.
  *
- * @throws {InvalidArgumentError} when an option is unknown or out of range, or the function is not
- * async.
  * @example
  * ```ts
  * const greet = defineWorkflow({ name: "greet", version: 1 }, async (ctx, name: string) =>
@@ -188,10 +178,7 @@ export function defineWorkflow<
   return definition;
 }
 
-/**
- * Returns the parts behind a definition; undefined when `defineWorkflow` of this package did not
- * make it.
- */
+/** Returns the internals of a definition; undefined if this package's `defineWorkflow` did not create it. */
 export function definitionDetails(definition: unknown): DefinitionDetails | undefined {
   return typeof definition === "object" && definition !== null
     ? definitions.get(definition)
@@ -203,7 +190,7 @@ function retentionOf(given: Duration | "forever" | undefined): number | null {
   return given === "forever" ? FOREVER_MS : parseDuration(given, "defineWorkflow.retention");
 }
 
-/** @throws {InvalidArgumentError} when `version` is not a whole number from 1 to 2^31 - 1. */
+/** @throws {InvalidArgumentError} if `version` is not an integer from 1 to 2^31 - 1. */
 export function checkVersion(version: unknown, field: string): asserts version is number {
   if (Number.isInteger(version) && Number(version) >= 1 && Number(version) <= VERSION_MAX) return;
   throw new InvalidArgumentError({

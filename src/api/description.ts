@@ -1,4 +1,7 @@
-/** Descriptions of runs: plain, flat objects, so that `console.table` shows them well. */
+/**
+ * Descriptions of runs and their histories, and the options for listing them. The objects are plain and flat, so that `console.table`
+ * shows them well.
+ */
 import type { WantedAttribute, WantedPrefix } from "./run-filter.ts";
 
 /** An object with plain values. */
@@ -15,11 +18,14 @@ export type RunStatus =
   | "continuedAsNew";
 
 /**
- * Why somebody should look at a run. `failed`: it has failed, and no later run of its workflow id has
- * begun. `definition`: no node has its workflow registered. `blocked`: its function cannot go on on the
- * node that is asked. `paused`: the attempts of a step with `whenExhausted: "pause"` are used up.
- * `retrying`: a step has failed three times or more, and is tried again. `schedule`: its schedule has
- * skipped three times or more in a row, because the run has not ended.
+ * Why a run needs attention.
+ *
+ * - `failed`: it has failed, and no later run of its workflow id has started.
+ * - `definition`: no node has its workflow registered.
+ * - `blocked`: its function cannot continue on the node that answers.
+ * - `paused`: a step with `whenExhausted: "pause"` has exhausted its attempts.
+ * - `retrying`: a step has failed three or more times and is being retried.
+ * - `schedule`: its schedule has skipped three or more times in a row because the run has not ended.
  */
 export type LookReason = "failed" | "definition" | "blocked" | "paused" | "retrying" | "schedule";
 
@@ -31,24 +37,25 @@ export interface RunSummary {
   readonly workflowVersion: number;
   readonly status: RunStatus;
   /**
-   * What a running run waits for on this node. `definition`: no node has its workflow registered.
-   * `blocked`: its function cannot go on here, and the log says why. `paused`: for `resume`. `queue`: it
-   * has not begun, and waits for its turn. `operation`: anything else. Null after its end.
+   * What an open run is waiting for on this node; null after it has ended.
+   *
+   * - `definition`: no node has its workflow registered.
+   * - `blocked`: its function cannot continue here; the node's log has the reason.
+   * - `paused`: it is waiting for `resume`.
+   * - `queue`: it is waiting in a queue and has not started executing.
+   * - `operation`: anything else.
    */
   readonly waitingFor: "definition" | "operation" | "paused" | "blocked" | "queue" | null;
-  /** Time since which it is paused; null when it is not. */
+  /** Time at which the run was paused; null if it is not paused. */
   readonly pausedAt: number | null;
-  /** What was given to `pause`, or which step has used up its attempts; null for nothing. */
+  /** The reason passed to `pause`, or which step has exhausted its attempts; null if there is none. */
   readonly pauseReason: string | null;
-  /** Why somebody should look at the run; null when nothing is wrong. */
+  /** Why the run needs attention; null if it does not. */
   readonly needsLook: LookReason | null;
-  /**
-   * The error behind that, as name and message: not a wrapper, but what was thrown first. Null when
-   * nothing is wrong.
-   */
+  /** Name and message of the original error behind `needsLook`, without wrapper errors. Null if nothing is wrong. */
   readonly rootCause: string | null;
   readonly startedAt: number;
-  /** Time of its end; null while it runs. */
+  /** Time at which the run ended; null while it is open. */
   readonly closedAt: number | null;
   /** Number of events in its history. */
   readonly historyLength: number;
@@ -64,12 +71,9 @@ export interface PendingOperation {
   readonly key: string;
   /** Kind of the operation, such as `step`. */
   readonly kind: string;
-  /** Number of failed attempts; 0 when it is no step. */
+  /** Number of failed attempts; 0 for operations other than steps. */
   readonly attempt: number;
-  /**
-   * Time of the next attempt, or at which a timer is due, in ms of machine time; null when it waits
-   * for no time.
-   */
+  /** Machine time in ms of the next attempt, or at which a timer is due; null if neither applies. */
   readonly nextAttemptAt: number | null;
   /** Error of the last failed attempt. */
   readonly lastError: string | null;
@@ -83,33 +87,24 @@ export interface ForkedRun {
 
 /** The run that another one was forked from. */
 export interface OriginOfFork extends ForkedRun {
-  /** Index of the first event that was not copied; 1 when the whole run began again. */
+  /** Index of the first event that was not copied; 1 if the whole run was restarted. */
   readonly index: number;
 }
 
 /** Description of one run. */
 export interface RunDescription extends RunSummary {
-  /**
-   * Why the run cannot go on on this node: name and message of the error that blocks it, or which
-   * definition is missing. Null when nothing is wrong.
-   */
+  /** Why the run is blocked on this node: the name and message of the error, or which definition is missing. Null if it is not blocked. */
   readonly blockedBy: string | null;
-  /**
-   * Queue in which it waits for its turn (`waitingFor` is `queue` then), or has its place; null when it has
-   * none, and after its end.
-   */
+  /** The queue in which the run waits (`waitingFor` is then `queue`) or holds a slot; null if it has no queue or has ended. */
   readonly queue: string | null;
-  /**
-   * Values of its replicated variables by name. Those in scopes have path and name, such as
-   * `inner#0/status`.
-   */
+  /** Values of its replicated variables by name. Variables in scopes are prefixed with the scope's path, such as `inner#0/status`. */
   readonly variables: Readonly<Record<string, unknown>>;
   readonly pendingOperations: readonly PendingOperation[];
-  /** Attributes: those of the start, as the run has changed them. */
+  /** Current attributes: those passed at the start, with the run's changes. */
   readonly attributes: JsonObject;
-  /** Memo that was given at the start. */
+  /** The memo passed at the start. */
   readonly memo: JsonObject;
-  /** The run that it was forked from; null when it was started. */
+  /** The run that it was forked from; null if it is not a fork. */
   readonly forkedFrom: OriginOfFork | null;
   /** The newest run that was forked from it; null when there is none. */
   readonly forkedTo: ForkedRun | null;
@@ -128,32 +123,29 @@ export interface HistoryEvent {
   readonly type: string;
   /** Key of the operation to which it belongs, or the name of a signal. */
   readonly key: string | null;
-  /**
-   * Input, outcome or payload. A failure is shown as `{ error: "RangeError: no luck" }`, that of an
-   * attempt with its number.
-   */
+  /** Input, outcome or payload. A failure is shown as `{ error: "RangeError: no luck" }`; a failed attempt also has its number. */
   readonly value: unknown;
   /**
-   * When the attempt of a step began that this is the end of, in ms since 1970. Missing when it took
-   * less than a millisecond, and for all other events.
+   * Start time of the step attempt that this event ends, in ms since 1970. Absent if the attempt took less than a millisecond, and for all
+   * other events.
    */
   readonly startedAt?: number | undefined;
-  /** True when `value` is an error that was thrown, not a value that looks like one. */
+  /** True if `value` describes a thrown error, rather than a value that looks like one. */
   readonly hasFailed?: true | undefined;
-  /** Of the first event of a forked run: where it has the next ones from. */
+  /** On the first event of a forked run: the run from which the following events were copied. */
   readonly forkedFrom?: OriginOfFork | undefined;
 }
 
-/** Selects runs. Fields that are missing do not matter. */
+/** Selects runs. Omitted fields match every run. */
 export interface RunFilter {
   status?: RunStatus | readonly RunStatus[] | undefined;
-  /** A workflow id, or how it begins. */
+  /** A workflow id or a prefix. */
   workflowId?: string | WantedPrefix | undefined;
   workflowName?: string | undefined;
   workflowVersion?: number | undefined;
-  /** What is asked of attributes, by their names; all of it has to fit. */
+  /** Conditions by attribute name. All must match. */
   attributes?: Readonly<Record<string, WantedAttribute | undefined>> | undefined;
-  /** True for those that somebody should look at: see {@link LookReason}. @defaultValue false */
+  /** If true, selects only runs that need attention; see {@link LookReason}. @defaultValue false */
   needsLook?: boolean | undefined;
   /** Earliest start time, inclusive. */
   startedAfter?: Date | number | undefined;
@@ -161,14 +153,14 @@ export interface RunFilter {
   startedBefore?: Date | number | undefined;
 }
 
-/** Runs that somebody should look at: how many there are, and how many for each reason. */
+/** Number of runs that need attention, in total and per reason. */
 export type LookCounts = Readonly<Record<LookReason | "all", number>>;
 
 /** Selects one page of a listing. */
 export interface PageOptions {
-  /** Runs on a page, from 1 to 1000. @defaultValue 100 */
+  /** Runs per page, from 1 to 1000. @defaultValue 100 */
   limit?: number | undefined;
-  /** `nextCursor` of the page before, with the same filter. @defaultValue the first page */
+  /** `nextCursor` of the previous page, with the same filter. @defaultValue the first page */
   cursor?: string | undefined;
 }
 

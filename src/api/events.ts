@@ -1,4 +1,4 @@
-/** Events of a runtime. They only inform; nothing else depends on a listener. */
+/** Events of a runtime. They are informational; nothing in the runtime depends on a listener. */
 
 /** A run that has ended. */
 export interface RunEnd {
@@ -13,10 +13,7 @@ export interface RunEnd {
   readonly executionMs: number;
 }
 
-/**
- * Events by name. Each is emitted after the change it tells of, at least once: after a restart it
- * may come again.
- */
+/** Events by name. Each is emitted after the change that it reports, at least once: it may be repeated after a restart. */
 export interface RuntimeEvents {
   workflowStarted: {
     readonly workflowId: string;
@@ -24,14 +21,14 @@ export interface RuntimeEvents {
     readonly workflowName: string;
   };
   workflowCompleted: RunEnd;
-  /** Also of a run that was cancelled, with the CancelledError that it threw. */
+  /** Also emitted for a cancelled run, with the CancelledError that it threw. */
   workflowFailed: RunEnd & {
     /** The error that the function threw. */
     readonly error: Error;
   };
   workflowCancelled: RunEnd & { readonly error: Error };
   workflowTerminated: RunEnd & {
-    /** What the caller of `terminate` gave; "" for nothing. */
+    /** The reason passed to `terminate`; "" if there is none. */
     readonly reason: string;
   };
   workflowTimedOut: RunEnd;
@@ -39,7 +36,7 @@ export interface RuntimeEvents {
     readonly workflowId: string;
     readonly runNumber: number;
     readonly workflowName: string;
-    /** What the caller of `pause` gave, or which step has used up its attempts; "" for nothing. */
+    /** The reason passed to `pause`, or which step has exhausted its attempts; "" if there is none. */
     readonly reason: string;
   };
   workflowResumed: {
@@ -61,19 +58,16 @@ export interface RuntimeEvents {
     /** Operation key, such as `step:charge#0`. */
     readonly key: string;
     readonly error: Error;
-    /** The next attempt follows after so long, in ms; null when none does: the run gets the error. */
+    /** Delay before the next attempt, in ms; null if the step is not retried and the workflow gets the error. */
     readonly retryDelayMs: number | null;
   };
-  /** The run cannot go on on this node. It has not failed. */
+  /** The run is blocked on this node. It has not failed. */
   runBlocked: {
     readonly workflowId: string;
     readonly runNumber: number;
     readonly error: Error;
   };
-  /**
-   * This node has computed another value than the committed one. The run goes on with the committed
-   * value.
-   */
+  /** This node computed a value that differs from the committed one. The run continues with the committed value. */
   determinismMismatch: {
     readonly workflowId: string;
     readonly runNumber: number;
@@ -81,14 +75,14 @@ export interface RuntimeEvents {
     readonly key: string;
     /** Path of the first difference, such as `.items[3].price`. */
     readonly path: string;
-    /** The difference in words, without the values. */
+    /** Description of the difference, without the values. */
     readonly difference: string;
   };
-  /** A group has another leader, or none that this node knows. */
+  /** The leader of a group has changed. `leaderNodeId` is null if this node knows of no leader. */
   leaderChanged: {
     readonly group: number;
     readonly leaderNodeId: string | null;
-    /** Who led last, as far as this node knows. */
+    /** The previous leader, as far as this node knows. */
     readonly previousLeaderNodeId: string | null;
     readonly term: number;
   };
@@ -97,15 +91,15 @@ export interface RuntimeEvents {
   /** A node is no longer a member. */
   nodeLeft: { readonly nodeId: string };
   /**
-   * This node was away for so long that it has got the state as a whole instead of what happened. Of what was committed after `since` it
-   * tells only which runs began or ended that it knew, and who the members are.
+   * This node lagged so far that it received a snapshot instead of log entries. For changes committed after `since`, it reports only
+   * membership and the start or end of runs that it already knew.
    */
   eventsMissed: { readonly since: Date };
-  /** The runtime cannot go on, and closes itself. */
+  /** The runtime has hit an unrecoverable error and closes itself. */
   fatal: { readonly error: Error };
 }
 
-/** Takes listeners for events. */
+/** Registers event listeners. */
 export interface EventSource<E> {
   /**
    * Adds a listener, and returns the function that removes it. Errors that a listener throws are
@@ -119,8 +113,8 @@ export interface EventSource<E> {
    */
   on<K extends keyof E>(event: K, listener: (event: E[K]) => void): () => void;
   /**
-   * Waits for the next event with this name. Rejects with `abortSignal.reason` when that is aborted
-   * first. A closed runtime has no more events, and the promise stays open.
+   * Waits for the next event with this name. Rejects with `abortSignal.reason` if the signal is aborted first. A closed runtime emits no
+   * events, so the promise then stays pending.
    *
    * @example
    * ```ts

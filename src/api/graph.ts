@@ -1,4 +1,4 @@
-/** Graph workflows: nodes that name the next nodes. This file has types only; graph/ runs them. */
+/** Graph workflows, in which each node returns the nodes that run next. This file has types only; graph/ runs them. */
 import type { Duration } from "../util/duration.ts";
 import type { StepContext, StepOptions } from "./context.ts";
 import type { WorkflowDefinition } from "./definition.ts";
@@ -9,8 +9,8 @@ import type { CallOptions, StartOptions, WorkflowRun } from "./run.ts";
 import type { TypedWorkflowContext } from "./typed-context.ts";
 
 /**
- * A next node by its name, with the config that it needs. `C` has the config types by node name:
- * `interface Configs { extract: { url: string }; publish: void }`.
+ * A node to run next: its name and config. `C` maps node names to config types: `interface Configs { extract: { url: string }; publish:
+ * void }`.
  */
 export type NextNode<C> = { [K in NameIn<C>]: NextNodeOf<C, K> }[NameIn<C>];
 type NextNodeOf<C, K extends keyof C> = { readonly nodeName: K } & NextNodeOptions &
@@ -22,10 +22,10 @@ type NextNodeOf<C, K extends keyof C> = { readonly nodeName: K } & NextNodeOptio
 
 /** When and whether a next node runs. */
 export interface NextNodeOptions {
-  /** Time before it begins; a durable timer. @defaultValue none */
+  /** Delay before the node starts; a durable timer. @defaultValue none */
   readonly delay?: Duration | undefined;
   /**
-   * Of the nodes that wait for room (`concurrency`), the one with the highest number begins first.
+   * Among the nodes that wait for capacity (`concurrency`), the one with the highest priority starts first.
    * @defaultValue 0
    */
   readonly priority?: number | undefined;
@@ -35,30 +35,27 @@ export interface NextNodeOptions {
   readonly idempotencyKey?: string | undefined;
 }
 
-/** Result of a graph node. All of it is committed at once, or nothing. */
+/** Result of a graph node. It is committed atomically. */
 export interface GraphNodeResult<State, C> {
-  /**
-   * The whole new state. What differs from the state that the node was given counts as changed, and
-   * nothing else.
-   */
+  /** The whole new state. Only the differences from the state that the node received count as changes. */
   readonly globalState?: State | undefined;
-  /** Or only the changed keys; undefined removes a key. These go through `reducers`. */
+  /** Alternatively, only the changed keys; undefined removes a key. `reducers` apply to these. */
   readonly update?: { readonly [K in keyof State]?: State[K] | undefined } | undefined;
-  /** The nodes that follow. */
+  /** The nodes to run next. */
   readonly nextNodes?: ReadonlyArray<NextNode<C>> | undefined;
-  /** A result of the node's own, for `compensate` and the history. It is no part of the state. */
+  /** The node's own result, for `compensate` and the history. It is not part of the state. */
   readonly data?: unknown;
 }
 
-/** The calls that every graph node has, beside those of its kind. */
+/** Context members that every kind of graph node has. */
 export interface GraphNodeCalls<C> {
   readonly nodeName: string;
-  /** The node that named this one; null for the first ones, and for a join of several. */
+  /** The node that scheduled this one; null for initial nodes and for a join of several. */
   readonly previousNodeName: string | null;
-  /** Metadata that was given at the start. */
+  /** Metadata passed when the run was started. */
   readonly metadata: Readonly<Record<string, string>>;
   /**
-   * Names a next node, with types where literals would be too wide.
+   * Builds a typed entry for `nextNodes`, where the type of an object literal would be too wide.
    *
    * @example
    * ```ts
@@ -83,14 +80,14 @@ export interface GraphNodeCalls<C> {
   ) => NextNode<C>;
 }
 
-/** The context that `execute` gets: that of a step, because a graph node is one. */
+/** The context passed to `execute`: a step context, because the node runs as a step. */
 export interface GraphNodeContext<C = Record<string, unknown>>
   extends StepContext,
     GraphNodeCalls<C> {
   readonly workflowId: string;
 }
 
-/** The context that `flow` gets: that of a workflow, in a scope of the node's own. */
+/** The context passed to `flow`: a workflow context, in the node's own scope. */
 export type GraphFlowContext<C = Record<string, unknown>> = TypedWorkflowContext<
   unknown,
   None,
@@ -99,32 +96,25 @@ export type GraphFlowContext<C = Record<string, unknown>> = TypedWorkflowContext
 > &
   GraphNodeCalls<C>;
 
-/**
- * Rules for a graph node. The functions run on every node of a cluster and again in replays, so they
- * must follow from their arguments alone, and change nothing.
- */
+/** Rules for a graph node. The functions run on every cluster node and again in replays, so they must be pure. */
 export interface GraphNodeRules<State, Config, C> {
   /**
-   * Returns false while the node must wait. It is asked again whenever the state has changed.
-   * @defaultValue the node begins at once
+   * Returns false while the node must wait. Called again whenever the state changes.
+   * @defaultValue the node starts immediately
    */
   readonly canStart?: ((state: State, config: Config) => boolean) | undefined;
-  /** Most executions of this node at a time, within one run. @defaultValue no limit */
+  /** Maximum concurrent executions of this node within one run. @defaultValue no limit */
   readonly concurrency?: number | undefined;
-  /**
-   * Names the nodes that follow when this one has failed for good. @defaultValue `onNodeFailure` of
-   * the graph decides
-   */
+  /** Returns the nodes to run when this one has failed permanently. @defaultValue `onNodeFailure` of the graph decides */
   readonly onFailure?:
     | ((error: Error, state: State, config: Config) => ReadonlyArray<NextNode<C>>)
     | undefined;
 }
 
 /**
- * A graph node that may do anything. It runs as one step, with the options of a step.
+ * A graph node that may have side effects. It runs as one step and takes the options of a step.
  *
- * `execute` is a property, because a method would accept a wrong config. Classes with a method fit,
- * too.
+ * `execute` is declared as a property because a method would accept a wrong config type. Classes with a method still match.
  */
 export interface GraphNode<State, Config, C = Record<string, unknown>>
   extends GraphNodeRules<State, Config, C>,
@@ -134,18 +124,15 @@ export interface GraphNode<State, Config, C = Record<string, unknown>>
     state: State,
     config: Config,
   ) => GraphNodeResult<State, C> | Promise<GraphNodeResult<State, C>>;
-  /**
-   * Undoes the work of `execute`, when the graph fails or is cancelled later. Called for the newest
-   * execution first, each time as a step.
-   */
+  /** Undoes the work of `execute` if the graph later fails or is cancelled. Compensations run as steps, the newest execution first. */
   readonly compensate?:
     | ((ctx: StepContext, done: { readonly config: Config; readonly data: unknown }) => unknown)
     | undefined;
 }
 
 /**
- * A graph node of durable calls: it waits for signals, sleeps and runs steps of its own. It must be
- * deterministic, as the function of a workflow.
+ * A graph node made of durable calls: it can wait for signals, sleep and run its own steps. Like a workflow function, it must be
+ * deterministic.
  */
 export interface GraphFlowNode<State, Config, C = Record<string, unknown>>
   extends GraphNodeRules<State, Config, C> {
@@ -158,11 +145,11 @@ export interface GraphFlowNode<State, Config, C = Record<string, unknown>>
 
 /** Options of `defineGraph`. */
 export interface GraphOptions<State, C> {
-  /** Name of the graph, which is a workflow: the rules for names are the same. */
+  /** Name of the graph. A graph is a workflow, so the rules for workflow names apply. */
   name: string;
-  /** A whole number from 1 on. A run keeps the version with which it was started. */
+  /** An integer of at least 1. A run keeps the version with which it was started. */
   version: number;
-  /** The first node of runs whose start names none. */
+  /** The first node of runs that are started without `initialNodes`. */
   start?: NameIn<C> | undefined;
   /** The nodes by name: functions, objects, or instances of classes. */
   nodes: {
@@ -171,10 +158,7 @@ export interface GraphOptions<State, C> {
       | GraphFlowNode<State, C[K], C>
       | GraphNode<State, C[K], C>["execute"];
   };
-  /**
-   * Functions that put an `update` of a key together with its present value. They must follow from
-   * their arguments alone. @defaultValue the last value written holds
-   */
+  /** Functions that merge an `update` of a key into its current value. They must be pure. @defaultValue the last write wins */
   reducers?:
     | {
         readonly [K in keyof State]?:
@@ -183,27 +167,27 @@ export interface GraphOptions<State, C> {
       }
     | undefined;
   /**
-   * Nodes that begin by themselves, once all nodes in their list have run and none of those is left.
-   * When nothing else is left to run, a join also begins if only some of its list have run.
+   * Nodes that start automatically once every node in their list has run and none of those is pending. If nothing else is left to run, a
+   * join also starts when only some of its list have run.
    */
   joins?: { readonly [K in JoinIn<C>]?: ReadonlyArray<NameIn<C>> | undefined } | undefined;
-  /** Most executions at a time, within one run. @defaultValue no limit */
+  /** Maximum concurrent executions within one run. @defaultValue no limit */
   concurrency?: number | undefined;
   /**
-   * `deadLetter` keeps a node that has failed for good, and the run stays open until that is retried
-   * or discarded. @defaultValue "fail"
+   * With `deadLetter`, a permanently failed node is retained, and the run stays open until the node is retried or discarded. @defaultValue
+   * "fail"
    */
   onNodeFailure?: "fail" | "deadLetter" | undefined;
-  /** Most executions in one run; one more fails it. @defaultValue 1,000,000 */
+  /** Maximum number of executions in one run. Exceeding it fails the run. @defaultValue 1,000,000 */
   executionsMax?: number | undefined;
   /** Time after which a run ends as `timedOut`. @defaultValue none */
   runTimeout?: Duration | undefined;
-  /** Time for which an ended run is kept. @defaultValue the runtime's `retention` */
+  /** How long an ended run is retained. @defaultValue the runtime's `retention` */
   retention?: Duration | "forever" | undefined;
-  /** Made with `defineQueue`: a run begins when the queue has room. @defaultValue none */
+  /** A queue from `defineQueue`. A run starts when the queue has capacity. @defaultValue none */
   queue?: Queue | undefined;
 }
-/** Names of nodes that need no config: nobody could give one to a join. */
+/** Names of the nodes that need no config. A join starts automatically, so it cannot get one. */
 type JoinIn<C> = {
   [K in NameIn<C>]: undefined extends C[K] ? K : [C[K]] extends [void] ? K : never;
 }[NameIn<C>];
@@ -213,21 +197,21 @@ export interface GraphInput<State, C> {
   readonly initialState: State;
   /** The first nodes. @defaultValue the graph's `start` */
   readonly initialNodes?: ReadonlyArray<NextNode<C>> | undefined;
-  /** Texts for the nodes to read. */
+  /** Strings that nodes can read as `ctx.metadata`. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
-  /** As the option of the graph, for this run. @defaultValue that of the graph */
+  /** Overrides the graph's `onNodeFailure` for this run. @defaultValue that of the graph */
   readonly onNodeFailure?: "fail" | "deadLetter" | undefined;
 }
 
 /** A graph is a workflow definition like any other. Its function runs the nodes. */
 export type GraphDefinition<State, C> = WorkflowDefinition<GraphInput<State, C>, State>;
 
-/** One execution of a graph node that has ended well. */
+/** One successful execution of a graph node. */
 export interface GraphExecution {
-  /** The node and a count, as `ocr#3`. */
+  /** Node name and a counter, such as `ocr#3`. */
   readonly id: string;
   readonly nodeName: string;
-  /** The node that named it; null for the first ones, and for a join of several. */
+  /** The node that scheduled it; null for initial nodes and for a join of several. */
   readonly previousNodeName: string | null;
   /** Machine time in ms. */
   readonly startedAt: number;
@@ -235,25 +219,25 @@ export interface GraphExecution {
   readonly endedAt: number;
 }
 
-/** One graph node that runs, waits, or has failed for good. */
+/** A graph node that is running, is waiting, or has failed permanently. */
 export interface GraphItem {
-  /** Names it for `retryNode` and `discardNode`: the node and a count, as `ocr#3`. */
+  /** Id for `retryNode` and `discardNode`: node name and a counter, such as `ocr#3`. */
   readonly id: string;
   readonly nodeName: string;
   readonly config: unknown;
-  /** Machine time in ms since which it runs, waits or has failed. */
+  /** Machine time in ms at which it started running, started waiting, or failed. */
   readonly since: number;
-  /** Machine time in ms until which it is delayed; null when it is not. */
+  /** Machine time in ms at which its delay ends; null if it is not delayed. */
   readonly until: number | null;
-  /** Message of the error with which it failed for good; null when it has not. */
+  /** Message of the error with which it failed permanently; null if it has not. */
   readonly error: string | null;
 }
 
-/** A key of the state that two nodes changed side by side, without a reducer. The later one held. */
+/** A state key without a reducer that two nodes changed concurrently. The later write won. */
 export interface GraphConflict {
-  /** The node that came later. */
+  /** The node that wrote last. */
   readonly nodeName: string;
-  /** The keys that lead to it, with dots between them. */
+  /** Dot-separated path of the key. */
   readonly path: string;
 }
 
@@ -261,26 +245,23 @@ export interface GraphConflict {
 export interface GraphStatus<State> {
   readonly workflowId: string;
   readonly status: RunStatus;
-  /** Time since which the run is paused, in ms since 1970; null when it is not. */
+  /** Time at which the run was paused, in ms since 1970; null if it is not paused. */
   readonly pausedAt: number | null;
-  /** What was given to `pause`, or which node has used up its attempts; null for nothing. */
+  /** The reason passed to `pause`, or which node has exhausted its attempts; null if there is none. */
   readonly pauseReason: string | null;
   /** The state after the last execution. */
   readonly state: State;
-  /**
-   * The executions that have ended well, in order. Of a long graph, whose run has continued as new,
-   * those since.
-   */
+  /** Successful executions, in order. If a long run has continued as new, only those since then. */
   readonly executed: readonly GraphExecution[];
-  /** Names of the nodes that run, at most 100. `counts` has the true number. */
+  /** Names of the running nodes, at most 100. `counts` has the total. */
   readonly executing: readonly string[];
-  /** Nodes that wait for their time, for room or for `canStart`; at most 100. */
+  /** Nodes that wait for a delay, for capacity or for `canStart`; at most 100. */
   readonly waiting: readonly GraphItem[];
-  /** Nodes that have failed for good, each with its error, dead letters included; at most 100. */
+  /** Permanently failed nodes with their errors, including dead letters; at most 100. */
   readonly failed: readonly GraphItem[];
   /** Nodes that were running or waiting when the run was cancelled or ended; at most 100. */
   readonly abandoned: readonly GraphItem[];
-  /** Nodes that have failed for good and are kept by `onNodeFailure: "deadLetter"`; at most 100. */
+  /** Permanently failed nodes retained by `onNodeFailure: "deadLetter"`; at most 100. */
   readonly deadLetters: readonly GraphItem[];
   /** Totals of the lists with these names. */
   readonly counts: {
@@ -292,29 +273,29 @@ export interface GraphStatus<State> {
   readonly conflicts: readonly GraphConflict[];
 }
 
-/** A graph node with a name, to be registered by itself. */
+/** A named graph node, to be registered individually. */
 export interface NamedGraphNode<State, Config, C = Record<string, unknown>>
   extends Pick<GraphNode<State, Config, C>, "execute" | "canStart">,
     StepOptions {
   readonly name: string;
 }
 
-/** A node with any name, for graphs that are put together from registered nodes. */
+/** A next node with an untyped name, for graphs built from registered nodes. */
 export interface AnyNextNode extends NextNodeOptions {
   readonly nodeName: string;
   readonly config?: unknown;
 }
 
-/** The start of a run of registered nodes. */
+/** Options for starting a run of registered nodes. */
 export interface GraphStart<State>
   extends Omit<StartOptions, "version" | "queueKey" | "priority" | "debounce"> {
   readonly initialState: State;
   readonly initialNodes: readonly AnyNextNode[];
-  /** Texts for the nodes to read. */
+  /** Strings that nodes can read as `ctx.metadata`. */
   readonly metadata?: Readonly<Record<string, string>> | undefined;
   /**
-   * `deadLetter` keeps a node that has failed for good, and the run stays open until that is retried
-   * or discarded. @defaultValue "fail"
+   * With `deadLetter`, a permanently failed node is retained, and the run stays open until the node is retried or discarded. @defaultValue
+   * "fail"
    */
   readonly onNodeFailure?: "fail" | "deadLetter" | undefined;
 }
@@ -323,17 +304,14 @@ export interface GraphStart<State>
 export interface GraphRun<State>
   extends Pick<WorkflowRun<State>, "workflowId" | "started" | "waitForCompletion"> {
   /**
-   * Returns the status: the state, and the nodes that have run, run, wait and have failed. Needs a
-   * node with the graph, also for a run that has ended.
+   * Returns the state and the completed, running, waiting and failed nodes. Requires a cluster node that has the graph, even if the run
+   * has ended.
    */
   getStatus(): Promise<GraphStatus<State>>;
-  /**
-   * Draws what has run until now: nodes, what led to what, and how often. The text is a Mermaid
-   * diagram, which GitHub and many editors show.
-   */
+  /** Returns a Mermaid diagram of the execution so far: nodes, transitions and their counts. GitHub and many editors render it. */
   describe(options: { readonly format: "mermaid" }): Promise<string>;
   /**
-   * Has the run stand still: nodes that run end, and no others begin until `resume`.
+   * Pauses the run: running nodes finish, and no others start until `resume`.
    *
    * @example
    * ```ts
@@ -343,36 +321,31 @@ export interface GraphRun<State>
    * ```
    */
   pause(options?: { reason?: string | undefined } & CallOptions): Promise<void>;
-  /** Has a paused run go on: what its nodes have returned meanwhile leads to the next ones. */
+  /** Resumes a paused run. Results that nodes returned during the pause are applied, and their next nodes start. */
   resume(options?: CallOptions): Promise<void>;
-  /** Cancels the run, also a paused one. Nodes that run are aborted, and no others begin. */
+  /** Cancels the run, even if it is paused. Running nodes are aborted, and no others start. */
   stop(): Promise<void>;
-  /** Runs a dead letter again, or a delayed node at once. */
+  /** Retries a dead letter, or starts a delayed node immediately. */
   retryNode(id: string): Promise<void>;
-  /** Takes a dead letter, or a node that waits, out of the run. */
+  /** Removes a dead letter or a waiting node from the run. */
   discardNode(id: string): Promise<void>;
-  /** Returns the events of the run, those that come later, too, until it has ended. */
+  /** Returns the past and future events of the run, until it has ended. */
   subscribe(): AsyncIterable<HistoryEvent>;
 }
 
-/** Graph nodes that are registered one by one, and runs of them. */
+/** Registers graph nodes individually and starts runs of them. */
 export interface GraphRegistry {
   /**
    * Registers a node under its name: an object, or an instance of a class.
-   *
-   * @throws {WorkflowAlreadyRegisteredError} when the name is taken.
-   * @throws {InvalidArgumentError} naming what is wrong with the node.
+   * @throws {WorkflowAlreadyRegisteredError} if the name is taken.
+   * @throws {InvalidArgumentError} naming the invalid part of the node.
    */
   registerNode<State, Config>(node: NamedGraphNode<State, Config>): void;
   /**
-   * Starts a run with the nodes that are named. It ends when no node follows, with the last state.
-   *
+   * Starts a run at `initialNodes`. When no node is left to run, it completes with the final state.
    * @throws {UnknownGraphNodeError} for a name that no node of the cluster has registered.
    */
   startWorkflow<State = unknown>(start: GraphStart<State>): Promise<GraphRun<State>>;
-  /**
-   * Returns a handle on the newest run of a workflow id, also of a graph that `defineGraph` made.
-   * Asks nobody whether there is one.
-   */
+  /** Returns a handle on the newest run of a workflow id, also for graphs from `defineGraph`. Does not check that the run exists. */
   getRun<State = unknown>(workflowId: string): GraphRun<State>;
 }

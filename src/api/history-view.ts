@@ -1,4 +1,4 @@
-/** Shows history events to users: plain objects with decoded values. */
+/** Converts history events to their public form: plain objects with decoded values. */
 import {
   type AttributesSet,
   type ChildEnded,
@@ -13,16 +13,16 @@ import type { RunEvent } from "../model/history-event.ts";
 import { decodePayload } from "../model/payload-codec.ts";
 import type { HistoryEvent, OriginOfFork } from "./description.ts";
 
-/** The original of each shown event. */
+/** Maps each public event to the stored event that it was made from. */
 const originals = new WeakMap<HistoryEvent, RunEvent>();
 
 /** An event whose value may still be encoded. */
 export interface EncodedEvent extends HistoryEvent {
-  /** The value. If `value` is there too, this is its field `result`. */
+  /** The encoded value. If `value` is set too, this is its field `result`. */
   readonly payload?: Uint8Array | undefined;
 }
 
-/** Returns an event as users see it. */
+/** Returns the public form of an event. */
 export function historyEvent(event: RunEvent): HistoryEvent {
   const { payload, ...view } = encodedEvent(event);
   if (payload !== undefined) {
@@ -35,7 +35,7 @@ export function historyEvent(event: RunEvent): HistoryEvent {
 
 /** Returns an event without decoding its payload. */
 export function encodedEvent({ seq, machineTime, command }: RunEvent): EncodedEvent {
-  const { key, value, payload } = shown(command);
+  const { key, value, payload } = contentOf(command);
   const tookMs = "tookMs" in command ? command.tookMs : undefined;
   return {
     index: seq,
@@ -52,17 +52,21 @@ export function encodedEvent({ seq, machineTime, command }: RunEvent): EncodedEv
   };
 }
 
-/** Where a forked run comes from, as users see it. */
+/** Returns the public form of a fork's origin. */
 export function originOfFork({ workflowId, runNumber, copiedThrough }: ForkOrigin): OriginOfFork {
   return { workflowId, runNumber, index: copiedThrough + 1 };
 }
 
-/** Returns the original of a shown event; undefined for a copy of it. */
+/** Returns the stored event for a public event; undefined for a copy of one. */
 export function originalOf(view: HistoryEvent): RunEvent | undefined {
   return originals.get(view);
 }
 
-function shown(command: Command): { key: string | null; value?: unknown; payload?: Uint8Array } {
+function contentOf(command: Command): {
+  key: string | null;
+  value?: unknown;
+  payload?: Uint8Array;
+} {
   switch (command.type) {
     case "RunStart":
       return { key: null, payload: command.input };
@@ -103,13 +107,13 @@ function shown(command: Command): { key: string | null; value?: unknown; payload
   }
 }
 
-/** As they were given to `ctx.setAttributes`. */
+/** Returns the changes in the form that was passed to `ctx.setAttributes`. */
 function changesOf({ attributes, removed }: AttributesSet): Record<string, unknown> {
   const changed = attributes.map(({ name, value }): [string, unknown] => [name, value]);
   return Object.fromEntries([...changed, ...removed.map((name) => [name, null])]);
 }
 
-/** The result of a child, or its error, as that of a step is shown. */
+/** Returns a child's result or error in the same form as a step's. */
 function endOf({ end, status }: ChildEnded): { value: object; payload?: Uint8Array } {
   const last = decodeCommand(end, { group: 0, index: 0 });
   if (last.type === "RunFail") return { value: { status, ...failureValue(last.failure) } };
@@ -119,14 +123,14 @@ function endOf({ end, status }: ChildEnded): { value: object; payload?: Uint8Arr
 }
 
 function isFailure(command: Command): boolean {
-  if (command.type === "Sent") return !TAKEN.has(command.outcome);
+  if (command.type === "Sent") return !SUCCESS_OUTCOMES.has(command.outcome);
   if (command.type === "ChildEnded") return command.status !== "completed";
   if ("failure" in command) return true;
   return "outcome" in command && command.outcome.type === "failure";
 }
 
-/** How a call to another run comes out that has done what it should. */
-const TAKEN: ReadonlySet<Sent["outcome"]> = new Set([
+/** Outcomes of a successful call to another run. */
+const SUCCESS_OUTCOMES: ReadonlySet<Sent["outcome"]> = new Set([
   "started",
   "existing",
   "done",

@@ -1,4 +1,4 @@
-/** Checks the arguments of a listing and makes a request of them. */
+/** Validates the arguments of `listRuns` and `countRuns` and builds their requests. */
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { SingleValue } from "../model/attribute.ts";
 import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/limits.ts";
@@ -30,7 +30,7 @@ const STATUSES: readonly [RunStatus, ...RunStatus[]] = [
   "continuedAsNew",
 ];
 
-/** Makes the request of a listing. @throws {InvalidArgumentError} for an unknown key or a value out of range. */
+/** Builds a list request. @throws {InvalidArgumentError} for an unknown key or a value out of range. */
 export function listRequest(
   filter: RunFilter | undefined,
   page: PageOptions | undefined,
@@ -40,7 +40,7 @@ export function listRequest(
   return { ...wanted, limit: checkLimit(limit), cursor: checkCursor(cursor) };
 }
 
-/** What a filter asks of runs. @throws {InvalidArgumentError} for an unknown key or a value out of range. */
+/** Converts a filter into conditions on runs. @throws {InvalidArgumentError} for an unknown key or a value out of range. */
 export function runConditions(call: string, filter: RunFilter | undefined): RunConditions {
   const given = optionsObject(call, filter, {
     known: [
@@ -60,7 +60,7 @@ export function runConditions(call: string, filter: RunFilter | undefined): RunC
   const needsLook = checkFlag(`${call}.needsLook`, given.needsLook);
   const statuses = statusesOf(`${call}.status`, given.status);
   return {
-    statuses: needsLook ? lookedAt(statuses) : statuses,
+    statuses: needsLook ? attentionStatuses(statuses) : statuses,
     needsLook,
     workflowId: idCondition(`${call}.workflowId`, given.workflowId),
     workflowName: workflowName ?? null,
@@ -71,10 +71,10 @@ export function runConditions(call: string, filter: RunFilter | undefined): RunC
   };
 }
 
-/** Runs that ended in any other way need no look. */
-function lookedAt(statuses: readonly RunStatus[] | null): readonly RunStatus[] {
-  const needy: readonly RunStatus[] = ["running", "failed"];
-  return needy.filter((status) => statuses === null || statuses.includes(status));
+/** Only running and failed runs can need attention. */
+function attentionStatuses(statuses: readonly RunStatus[] | null): readonly RunStatus[] {
+  const candidates: readonly RunStatus[] = ["running", "failed"];
+  return candidates.filter((status) => statuses === null || statuses.includes(status));
 }
 
 function statusesOf(field: string, status: RunFilter["status"]): readonly RunStatus[] | null {
@@ -121,12 +121,10 @@ function checkCursor(cursor: string | undefined): string | null {
   });
 }
 
-// Checks what runs are listed and counted by.
-
-/** Most values of which one has to fit. */
+/** Maximum number of alternative values in one condition. */
 const VALUES_MAX = 32;
 
-/** Checks what is asked of attributes. @throws {InvalidArgumentError} naming the attribute. */
+/** Validates the attribute filter. @throws {InvalidArgumentError} naming the attribute. */
 function attributeConditions(
   field: string,
   given: Readonly<Record<string, WantedAttribute | undefined>> | undefined,
@@ -174,19 +172,19 @@ function conditionOf(field: string, name: string, wanted: WantedAttribute): Attr
 }
 
 function rangeOf(field: string, name: string, { from, below }: WantedRange): AttributeCondition {
-  const [least, end] = [from, below].map((value, at) =>
+  const [start, end] = [from, below].map((value, at) =>
     value === undefined ? undefined : checkBound(`${field}.${at === 0 ? "from" : "below"}`, value),
   );
   if (end === undefined) {
-    if (least !== undefined) return { name, within: { from: least } };
+    if (start !== undefined) return { name, within: { from: start } };
     const expected = "a value, a list of values, { prefix }, { from, below } or null";
     throw new InvalidArgumentError({ field, expected, found: "an object without any of these" });
   }
-  if (least !== undefined && kindOf(least) !== kindOf(end)) {
-    const expected = `${kindOf(least)}, as from is`;
+  if (start !== undefined && kindOf(start) !== kindOf(end)) {
+    const expected = `${kindOf(start)}, as from is`;
     throw new InvalidArgumentError({ field: `${field}.below`, expected, found: kindOf(end) });
   }
-  return { name, within: { from: least, below: end } };
+  return { name, within: { from: start, below: end } };
 }
 
 function checkBound(field: string, value: unknown): SingleValue {
@@ -207,7 +205,7 @@ function kindOf(value: SingleValue): string {
   return value instanceof Date ? "a Date" : `a ${typeof value}`;
 }
 
-/** Which workflow ids are asked for. @throws {InvalidArgumentError} */
+/** Validates the workflow id filter. @throws {InvalidArgumentError} */
 function idCondition(
   field: string,
   given: string | WantedPrefix | undefined,
@@ -222,14 +220,14 @@ function idCondition(
   return checked === "" ? undefined : { prefix: checked };
 }
 
-/** Every text begins with "". */
+/** The empty prefix is valid and matches every string. */
 function checkPrefix(field: string, prefix: unknown): string {
   if (prefix === "") return "";
   assertWellFormed(prefix as string, field);
   return prefix as string;
 }
 
-/** By what runs are counted apart. @throws {InvalidArgumentError} */
+/** Returns the field by which counts are grouped. @throws {InvalidArgumentError} */
 export function countBy(options: CountOptions | undefined): CountBy {
   const { by } = optionsObject<Partial<CountOptions>>("countRuns: options", options, {
     known: ["by"],
@@ -246,7 +244,7 @@ export function countBy(options: CountOptions | undefined): CountBy {
   throw new InvalidArgumentError({ field, expected, found: describeValue(by) });
 }
 
-/** The counts as an object. */
+/** Returns the counts as an object, the largest first. */
 export function shownCounts(counts: ReadonlyMap<string, number>): RunCounts {
   const order = (one: [string, number], other: [string, number]): number =>
     other[1] - one[1] || (one[0] < other[0] ? -1 : 1);

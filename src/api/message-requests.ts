@@ -1,4 +1,4 @@
-/** Makes requests of signals: those that a handle sends, and those that come with a start. */
+/** Validates and encodes signals, including those sent with a start, and the input of queries and updates. */
 
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
@@ -8,28 +8,27 @@ import { type Signals, signalSchema } from "./messages.ts";
 import type { SignalRequest } from "./service.ts";
 import { type StandardSchemaV1, withValidated } from "./standard-schema.ts";
 
-/** A signal as its sender gives it. */
+/** A signal as the caller passes it. */
 export interface GivenSignal {
   readonly name: string;
   readonly payload?: unknown;
   readonly signalId?: string | undefined;
 }
 
-/** What a signal is checked by. */
+/** Context for validating a signal. */
 interface SignalChecks {
-  /** The call, as messages name it. */
+  /** Name of the call, for error messages. */
   readonly call: string;
-  /** Name of the workflow, and what it declares, as far as that is known. */
+  /** Name of the workflow and its declared signals, if known. */
   readonly workflowName: string;
   readonly definition: Pick<DefinitionDetails, "signals"> | undefined;
   readonly limitBytes: number;
 }
 
 /**
- * Checks a signal and encodes its payload. A promise only for an asynchronous schema.
- *
- * @throws {InvalidArgumentError} when the workflow declares its signals, and this is none of them.
- * @throws {ValidationError} when the payload does not fit its schema.
+ * Validates a signal and encodes its payload. Returns a promise only for an asynchronous schema.
+ * @throws {InvalidArgumentError} if the workflow declares signals, but not this one.
+ * @throws {ValidationError} if the payload does not match its schema.
  */
 export function signalRequest(
   { name, payload, signalId }: GivenSignal,
@@ -49,13 +48,10 @@ export function signalRequest(
   });
 }
 
-// Checks what a caller gives to a query or an update, and encodes it.
-
 /**
  * Returns the encoded input of a query or an update.
- *
- * @throws {InvalidArgumentError} when the name is none, or when there is more than one input.
- * @throws {UnserializableValueError} or {PayloadTooLargeError} when the input cannot be sent.
+ * @throws {InvalidArgumentError} if the name is invalid or there is more than one input.
+ * @throws {UnserializableValueError} or {PayloadTooLargeError} if the input cannot be sent.
  */
 export function messageInput(
   call: "query" | "update",
@@ -72,9 +68,8 @@ export function messageInput(
 }
 
 /**
- * Returns the schema that a workflow declares for a signal; undefined when there is none.
- *
- * @throws {InvalidArgumentError} when the workflow declares its signals, and this is none of them.
+ * Returns the schema that a workflow declares for a signal; undefined if there is none.
+ * @throws {InvalidArgumentError} if the workflow declares signals, but not this one.
  */
 export function declaredSchema(
   signalName: string,

@@ -1,7 +1,4 @@
-/**
- * Messages are the signals, queries and updates that a definition declares. Then only these names
- * compile on `ctx` and on `run`.
- */
+/** Messages are the signals, queries and updates that a definition declares. Once declared, only these names compile on `ctx` and on `run`. */
 import { checkSchema, type StandardSchemaV1 } from "./standard-schema.ts";
 
 /**
@@ -25,10 +22,7 @@ export interface UpdateType<Fn extends MessageFn> {
   readonly "~fn"?: Fn;
 }
 
-/**
- * A function with no parameter or one, as workflows have: `() => Status`,
- * `(address: Address) => boolean`.
- */
+/** A function with at most one parameter: `() => Status`, `(address: Address) => boolean`. */
 export type MessageFn = (input: never) => unknown;
 
 /** Signals by name. */
@@ -48,25 +42,25 @@ export type FnOf<T> = T extends QueryType<infer F> ? F : T extends UpdateType<in
 export type NameIn<T> = keyof T & string;
 /** Names that can be called: the declared ones, or any when none are declared. */
 export type NameOf<T> = keyof T extends never ? string : NameIn<T>;
-/** Function of a query or update; of any kind when none are declared. */
+/** Function type of a query or update; untyped if none are declared. */
 export type FnNamed<T, K> = keyof T extends never
   ? (input?: unknown) => unknown
   : K extends keyof T
     ? FnOf<T[K]>
     : never;
-/** Input of such a function, as a list of no value or one. */
+/** Parameters of such a function: a tuple of at most one value. */
 export type InputOfFn<Fn> = Fn extends (...input: infer A) => unknown ? A : never;
-/** What a caller gets of such a function. */
+/** Awaited result of such a function. */
 export type AnswerOfFn<Fn> = Fn extends (...input: never) => infer R ? Awaited<R> : never;
-/** Arguments of a sender. The payload may be left out when it is null. */
+/** Payload argument of `signal`. It may be omitted if the payload type is null. */
 export type PayloadArgs<P> = [P] extends [null] ? [payload?: null] : [payload: P];
 
 const schemas = new WeakMap<object, StandardSchemaV1>();
 
 /**
- * Declares a signal of a workflow. With a schema its payload is checked when the signal is sent.
+ * Declares a signal of a workflow. With a schema, the payload is validated when the signal is sent.
+ * @throws {InvalidArgumentError} if `schema` is not a Standard Schema.
  *
- * @throws {InvalidArgumentError} when `schema` is not a Standard Schema.
  * @example
  * ```ts
  * const review = defineWorkflow(
@@ -75,8 +69,7 @@ const schemas = new WeakMap<object, StandardSchemaV1>();
  * );
  * ```
  */
-// This overload is first and has no parameters. Otherwise inference from the surrounding type makes
-// it unknown.
+// This overload must come first and have no parameters. Otherwise the payload is inferred as unknown from the surrounding type.
 export function signal(): SignalType<null>;
 export function signal<Payload extends {} | null>(
   schema?: StandardSchemaV1<unknown, Payload>,
@@ -89,7 +82,7 @@ export function signal(schema?: StandardSchemaV1): SignalType<unknown> {
 }
 
 /**
- * Declares a query of a workflow by the type of the function that answers it.
+ * Declares a query of a workflow by the type of its handler.
  *
  * @example
  * ```ts
@@ -108,7 +101,7 @@ export function query<Fn extends MessageFn>(): QueryType<Fn> {
 }
 
 /**
- * Declares an update of a workflow by the type of the function that answers it.
+ * Declares an update of a workflow by the type of its handler.
  *
  * @example
  * ```ts

@@ -1,7 +1,4 @@
-/**
- * Checks the options objects of public calls. Unknown keys are errors, and so are options that this
- * version cannot honour yet.
- */
+/** Validates the options objects of public calls. Unknown keys are errors, as are options that this version does not support. */
 import { InvalidArgumentError } from "../errors/index.ts";
 
 /** The keys of an options object. */
@@ -11,7 +8,7 @@ export interface KnownKeys {
   readonly later?: readonly string[] | undefined;
 }
 
-const NOTHING = {};
+const EMPTY = {};
 
 /**
  * Checks that `value` is an object with known keys only, and returns it; `{}` for undefined.
@@ -23,7 +20,7 @@ export function optionsObject<T extends object>(
   value: T | undefined,
   keys: KnownKeys,
 ): T {
-  if (value === undefined) return NOTHING as T;
+  if (value === undefined) return EMPTY as T;
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new InvalidArgumentError({
       field,
@@ -46,7 +43,7 @@ export function optionsObject<T extends object>(
   return value;
 }
 
-/** @throws {InvalidArgumentError} when `value` is given and is not one of the choices. */
+/** Returns `value`, or the first choice if it is undefined. @throws {InvalidArgumentError} if it is not one of the choices. */
 export function oneOf<T extends string>(
   field: string,
   value: T | undefined,
@@ -61,13 +58,13 @@ export function oneOf<T extends string>(
   });
 }
 
-/** False when it is absent. @throws {InvalidArgumentError} when `value` is given and is no boolean. */
+/** Returns `value`, or false if it is undefined. @throws {InvalidArgumentError} if it is not a boolean. */
 export function checkFlag(field: string, value: boolean | undefined): boolean {
   if (value === undefined || typeof value === "boolean") return value ?? false;
   throw new InvalidArgumentError({ field, expected: "a boolean", found: describeValue(value) });
 }
 
-/** Describes a value for a message: short, and never a payload. */
+/** Describes a value for an error message: briefly, and without the contents of objects. */
 export function describeValue(value: unknown): string {
   if (typeof value === "string") {
     return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}…` : value);

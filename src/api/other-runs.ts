@@ -1,47 +1,43 @@
-/** Runs that a workflow's function reaches from inside: its children, runs that it starts, and any other. This file has types only. */
+/**
+ * Calls from a workflow function to other runs: its children, independent runs that it starts, and existing runs. This file has types
+ * only.
+ */
 import type { AnyWorkflow, InputOf, OutputOf, SignalsOf } from "./definition.ts";
 import type { NameIn, None, PayloadArgs, PayloadOf, Signals } from "./messages.ts";
 import type { SignalOfStart, SignalOptions, StartArgs, StartOptions } from "./run.ts";
 
-/** Options of a run that is started from a workflow's function. */
+/** Options for starting a run from a workflow function. */
 export type InnerStartOptions = Omit<StartOptions, "version" | "debounce">;
 
 /** Options of a child run. */
 export interface ChildOptions extends Omit<InnerStartOptions, "ifRunning" | "ifClosed"> {
-  /**
-   * What to do when a run with this id has not ended. It is no child of this run, so it cannot be
-   * used. @defaultValue "fail"
-   */
+  /** What to do when a run with this id has not ended. That run is not a child of this one, so it cannot be reused. @defaultValue "fail" */
   ifRunning?: "fail" | "terminateExisting" | undefined;
   /** What to do when the last run with this id has ended. @defaultValue "startNew" */
   ifClosed?: "startNew" | "startNewIfFailed" | "fail" | undefined;
-  /**
-   * What becomes of the child when this run ends before it: it is terminated, asked to end itself, or
-   * goes on. @defaultValue "terminate"
-   */
+  /** What happens to the child if this run ends first: it is terminated, is cancelled, or keeps running. @defaultValue "terminate" */
   parentClosePolicy?: "terminate" | "cancel" | "abandon" | undefined;
   /**
-   * Whether the child belongs to the next run when this one continues as new. `parentClosePolicy` then
-   * applies when the last run ends. @defaultValue false: continuing as new is an end like any other
+   * Whether the next run inherits the child when this run continues as new. `parentClosePolicy` then applies when the last run ends.
+   * @defaultValue false: continuing as new counts as ending
    */
   keepOnContinueAsNew?: boolean | undefined;
   /**
-   * What a cancellation of this run, or of the scope of the call, does to the child. `wait`: the child
-   * is asked to end itself, and waited for while it cleans up. `try`: it is asked, and not waited for.
-   * `abandon`: it is not even asked. @defaultValue "wait"
+   * What happens to the child when this run, or the scope of the call, is cancelled. `wait`: cancel the child and wait while it cleans up.
+   * `try`: cancel it without waiting. `abandon`: do not cancel it. @defaultValue "wait"
    */
   cancellation?: "wait" | "try" | "abandon" | undefined;
 }
 
-/** Another run, as a workflow's function reaches it. Each call on it is committed with its outcome, and happens once. */
+/** A handle on another run, for use in a workflow function. Each call is committed together with its outcome and takes effect once. */
 export interface OtherRun<S extends Signals = None> {
   readonly workflowId: string;
   /**
-   * Sends a signal. Resolves when it is in the history of the other run.
+   * Sends a signal. Resolves when the signal is in the other run's history.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
+   * @throws {RunEndedError} if it has ended.
+   * @throws {ValidationError} if the payload does not match the signal's schema.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
-   * @throws {RunEndedError} when it has ended.
-   * @throws {ValidationError} when the payload does not fit the signal's schema.
    * @example
    * ```ts
    * await ctx.getRun("warehouse").signal("parcel", { weight: 3 });
@@ -54,9 +50,9 @@ export interface OtherRun<S extends Signals = None> {
         ...args: [...PayloadArgs<PayloadOf<S[K]>>, options?: SignalOptions]
       ) => Promise<void>;
   /**
-   * Asks the run to end itself. Asking again, or after its end, does nothing.
+   * Requests cancellation of the run. Does nothing if cancellation was already requested or the run has ended.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * await ctx.getRun("warehouse").cancel({ reason: "closed for today" });
@@ -65,23 +61,22 @@ export interface OtherRun<S extends Signals = None> {
   cancel(options?: { reason?: string | undefined }): Promise<void>;
 }
 
-/** A run that a workflow's function has started, or found. */
+/** A run that a workflow function has started or found. */
 export interface StartedRun<S extends Signals = None> extends OtherRun<S> {
   readonly runNumber: number;
-  /** False when there was one with this id. */
+  /** False if an existing run with this id was found. */
   readonly started: boolean;
 }
 
-/** A child that has been started. */
+/** A handle on a started child run. */
 export interface ChildRun<W extends AnyWorkflow = AnyWorkflow> extends OtherRun<SignalsOf<W>> {
   readonly runNumber: number;
   /**
-   * Waits until the child has ended, and returns its result. The parent need not be in memory
-   * meanwhile.
+   * Waits until the child has ended, and returns its result. The parent need not stay in memory while it waits.
+   * @throws {WorkflowFailedError} if the child's function threw; `cause` is its error.
+   * @throws {WorkflowCancelledError}, {WorkflowTerminatedError} or {WorkflowTimedOutError} if the child ended that way.
+   * @throws {CancelledError} if this run or the scope of the call was cancelled.
    *
-   * @throws {WorkflowFailedError} when its function threw; `cause` is its error.
-   * @throws {WorkflowCancelledError}, {WorkflowTerminatedError} or {WorkflowTimedOutError} when it ended so.
-   * @throws {CancelledError} when this run or the scope of the call was cancelled.
    * @example
    * ```ts
    * const child = await ctx.startChild(readPage, 1);
@@ -97,16 +92,16 @@ export interface ParentRun {
   readonly runNumber: number;
 }
 
-/** Calls of a context that reach other runs. */
+/** Context calls that start or address other runs. */
 export interface RunCalls {
-  /** The run whose child this one is; null when it is nobody's. */
+  /** The parent of this run; null if it is not a child. */
   readonly parent: ParentRun | null;
   /**
-   * Starts a run that belongs to this one. Resolves when it has been started.
+   * Starts a child run. Resolves when the child has been started.
+   * @throws {WorkflowAlreadyStartedError} if a run with this id exists and `ifRunning` or `ifClosed` forbids a new one.
+   * @throws {WorkflowNotRegisteredError} if no node has the workflow.
+   * @throws {ValidationError} if the input does not match its schema.
    *
-   * @throws {WorkflowAlreadyStartedError} when there is a run with this id, and the options say so.
-   * @throws {WorkflowNotRegisteredError} when no node has the workflow.
-   * @throws {ValidationError} when the input does not fit its schema.
    * @example
    * ```ts
    * const child = await ctx.startChild(readPage, 1, { parentClosePolicy: "abandon" });
@@ -118,8 +113,8 @@ export interface RunCalls {
     ...args: StartArgs<InputOf<W>, ChildOptions>
   ): Promise<ChildRun<W>>;
   /**
-   * Starts a run that belongs to this one, and waits for its result. Takes the options of
-   * `startChild`, and throws what that and `waitForCompletion` throw.
+   * Starts a child run and waits for its result. Takes the options of `startChild`, and throws the errors of `startChild` and
+   * `waitForCompletion`.
    *
    * @example
    * ```ts
@@ -131,10 +126,10 @@ export interface RunCalls {
     ...args: StartArgs<InputOf<W>, ChildOptions>
   ): Promise<OutputOf<W>>;
   /**
-   * Starts a run that is nobody's child, or finds the one with its id, as `runtime.startWorkflow`
-   * does, with a `signal` if one is given. It goes on whatever becomes of this one.
+   * Starts an independent run, or finds the existing one with its id, like `runtime.startWorkflow`, optionally with a `signal`. That run
+   * is not a child, and continues however this one ends.
+   * @throws the same errors as `runtime.startWorkflow`.
    *
-   * @throws what `runtime.startWorkflow` throws.
    * @example
    * ```ts
    * await ctx.startWorkflow(readPage, 1, { workflowId: "page-1" });
@@ -145,8 +140,8 @@ export interface RunCalls {
     ...args: StartArgs<InputOf<W>, InnerStartOptions & SignalOfStart<SignalsOf<W>>>
   ): Promise<StartedRun<SignalsOf<W>>>;
   /**
-   * Returns a handle on the newest run of a workflow id. Its calls reject with WorkflowNotFoundError
-   * when there is none. To wait for such a run, or to ask it, use `client` in a step.
+   * Returns a handle on the newest run of a workflow id. Its calls reject with WorkflowNotFoundError if there is none. To wait for such a
+   * run or to query it, use `client` in a step.
    *
    * @example
    * ```ts

@@ -1,24 +1,23 @@
-/** Durable promises: values that somebody outside of the run gives it. */
+/** Durable promises: values that a run receives from outside. */
 import type { Duration } from "../util/duration.ts";
 
-/** A promise that anybody settles who has its id. */
+/** A promise that any caller with its id can settle. */
 export interface DurablePromise<T> {
   /**
-   * By this `runtime.resolvePromise` and `runtime.rejectPromise` know the promise, at any node. It
-   * fits into a link and cannot be guessed: whoever has it may settle this promise, and no other.
+   * Identifies the promise for `runtime.resolvePromise` and `runtime.rejectPromise`, on any node. It is URL-safe and cannot be guessed:
+   * anyone who has it can settle this promise, and no other.
    */
   readonly id: string;
-  /** Resolves or rejects as the promise is settled, and with the run's cancellation. */
+  /** Resolves or rejects when the promise is settled. Also rejects when the run is cancelled. */
   readonly value: Promise<T>;
 }
 
-/** The calls of a context that make promises. */
+/** Context calls for durable promises. */
 export interface PromiseCalls {
   /**
-   * Makes a promise that is settled from outside of the run: by a link in a mail, by a webhook, by
-   * another program. It survives every process, and a run that waits for it takes no memory.
-   *
-   * With a timeout `value` resolves with undefined when that is over first.
+   * Creates a promise that is settled from outside the run: by a link in an email, a webhook or another program. It survives restarts, and
+   * a run that waits for it need not stay in memory.
+   * With a timeout, `value` resolves with undefined if the timeout expires first.
    *
    * @example
    * ```ts
@@ -30,12 +29,12 @@ export interface PromiseCalls {
   promise<T = unknown>(name: string): DurablePromise<T>;
   promise<T = unknown>(name: string, options: { timeout: Duration }): DurablePromise<T | undefined>;
   /**
-   * Settles a promise of another run, or of this one, as `runtime.resolvePromise` does. It is
-   * committed together with its outcome, and happens once.
+   * Resolves a promise of this or another run, like `runtime.resolvePromise`. The call is committed together with its outcome and takes
+   * effect once.
+   * @throws {PromiseSettledError} if the promise is already settled or has timed out.
+   * @throws {RunEndedError} if its run has ended.
+   * @throws {PromiseNotFoundError} if no retained run created it.
    *
-   * @throws {PromiseSettledError} when the promise is settled already, or its time is over.
-   * @throws {RunEndedError} when its run has ended.
-   * @throws {PromiseNotFoundError} when no run that is kept has made it.
    * @example
    * ```ts
    * const { replyTo } = await ctx.waitForSignal<{ replyTo: string }>("lock");
@@ -44,7 +43,7 @@ export interface PromiseCalls {
    */
   resolvePromise(promiseId: string, value?: unknown): Promise<void>;
   /**
-   * Rejects a promise of another run, or of this one. Throws what `resolvePromise` throws.
+   * Rejects a promise of this or another run. Throws the same errors as `resolvePromise`.
    *
    * @example
    * ```ts

@@ -1,4 +1,4 @@
-/** Handles on queues of runs: to stop and change them, and to see how they stand. */
+/** Queue handles: pause and resume a queue of runs, change its limits, and read its status. */
 import { assertWellFormed } from "../model/names.ts";
 import { optionsObject } from "./options.ts";
 import { checkLimits, type QueueLimitOptions, shownLimits } from "./queue.ts";
@@ -6,37 +6,36 @@ import type { CallOptions } from "./run.ts";
 import type { CallBounds, QueueChange, WorkflowService } from "./service.ts";
 import { callBounds } from "./start-request.ts";
 
-/** Runs of one key in a queue. */
+/** Run counts for one key of a queue. */
 export interface QueueKeyDescription {
-  /** Their `queueKey`; null for those that have none. */
+  /** The `queueKey`; null for runs without one. */
   readonly key: string | null;
   readonly waiting: number;
   readonly running: number;
 }
 
-/** How a queue stands. */
+/** Status of a queue. */
 export interface QueueDescription {
   readonly name: string;
-  /** Nothing begins until `resume`. */
+  /** If true, no run starts until `resume`. */
   readonly isPaused: boolean;
-  /** Runs that wait to begin. */
+  /** Number of runs that are waiting to start. */
   readonly waiting: number;
-  /** Runs that have begun and not ended, those that are paused among them. */
+  /** Number of runs that have started and not ended, including paused ones. */
   readonly running: number;
-  /** What holds now; null when no workflow with this queue is registered on the node that is asked. */
+  /** The limits in effect; null if no workflow with this queue is registered on the node that answers. */
   readonly limits: QueueLimitOptions | null;
-  /** True when `update` has set them, false when they are those of the code. */
+  /** True if `update` set the limits, false if they come from the code. */
   readonly areLimitsSet: boolean;
-  /** Runs by key; null when there are more than 100 keys. */
+  /** Run counts by key; null if there are more than 100 keys. */
   readonly keys: readonly QueueKeyDescription[] | null;
 }
 
-/** A handle on the runs of one queue. Steps that name the queue are not meant. */
+/** A handle on the runs of one queue. It does not affect steps that use the queue. */
 export interface WorkflowQueue {
   readonly name: string;
   /**
-   * Has no run of the queue begin until `resume`. Those that have begun go on, and more can be started:
-   * they wait.
+   * Pauses the queue: no waiting run starts until `resume`. Runs in progress continue, and new runs can still be enqueued.
    *
    * @example
    * ```ts
@@ -44,13 +43,12 @@ export interface WorkflowQueue {
    * ```
    */
   pause(options?: CallOptions): Promise<void>;
-  /** Has runs begin again. */
+  /** Resumes a paused queue. */
   resume(options?: CallOptions): Promise<void>;
   /**
-   * Sets the limits of the queue, on all nodes and from now on, in place of those of the code; null has
-   * the latter hold again.
+   * Overrides the limits defined in the code, on all nodes. Null restores the limits of the code.
+   * @throws {InvalidArgumentError} naming the invalid limit.
    *
-   * @throws {InvalidArgumentError} naming the limit that is wrong.
    * @example
    * ```ts
    * await runtime.getQueue("mail").update({ concurrency: 10, perKey: { concurrency: 2 } });
@@ -58,7 +56,7 @@ export interface WorkflowQueue {
    */
   update(limits: QueueLimitOptions | null, options?: CallOptions): Promise<void>;
   /**
-   * Tells how the queue stands. Shows everything that was acknowledged before the call.
+   * Returns the status of the queue. Reflects everything that was acknowledged before the call.
    *
    * @example
    * ```ts
@@ -68,21 +66,20 @@ export interface WorkflowQueue {
   describe(options?: CallOptions): Promise<QueueDescription>;
 }
 
-/** What a handle stands on. */
 export interface QueueDependencies {
   readonly service: WorkflowService;
   readonly callTimeoutMs: number;
 }
 
-/** The handle of `getQueue`. */
+/** The handle that `getQueue` returns. */
 export class QueueHandle implements WorkflowQueue {
   readonly name: string;
-  readonly #frame: QueueDependencies;
+  readonly #dependencies: QueueDependencies;
 
-  /** @throws {InvalidArgumentError} when `name` is no name. */
+  /** @throws {InvalidArgumentError} if `name` is not a valid name. */
   constructor(frame: QueueDependencies, name: string) {
     assertWellFormed(name, "getQueue: name");
-    this.#frame = frame;
+    this.#dependencies = frame;
     this.name = name;
   }
 
@@ -102,7 +99,10 @@ export class QueueHandle implements WorkflowQueue {
 
   async describe(options?: CallOptions): Promise<QueueDescription> {
     const bounds = this.#bounds("queue.describe", options);
-    const { limits, keys, ...rest } = await this.#frame.service.describeQueue(this.name, bounds);
+    const { limits, keys, ...rest } = await this.#dependencies.service.describeQueue(
+      this.name,
+      bounds,
+    );
     return {
       name: this.name,
       ...rest,
@@ -116,7 +116,7 @@ export class QueueHandle implements WorkflowQueue {
     change: Omit<QueueChange, "name">,
     options: CallOptions | undefined,
   ): Promise<void> {
-    return this.#frame.service.setQueue(
+    return this.#dependencies.service.setQueue(
       { name: this.name, ...change },
       this.#bounds(call, options),
     );
@@ -124,6 +124,6 @@ export class QueueHandle implements WorkflowQueue {
 
   #bounds(call: string, options: CallOptions | undefined): CallBounds {
     const given = optionsObject(call, options, { known: ["callTimeout", "abortSignal"] });
-    return callBounds(call, given, this.#frame.callTimeoutMs);
+    return callBounds(call, given, this.#dependencies.callTimeoutMs);
   }
 }

@@ -1,25 +1,25 @@
-/** Queues: how many runs, or steps, of a kind may go on at the same time, and begin in a time, over the whole cluster. */
+/** Queues: cluster-wide concurrency and rate limits for runs and steps. */
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
 import type { QueueLimits, QueueRate } from "../model/queue-commands.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import { describeValue, optionsObject } from "./options.ts";
 
-/** So many starts in any span of that length. */
+/** Rate limit: at most `limit` starts in any window of length `per`. */
 export interface RateOptions {
   readonly limit: number;
-  /** Such as `"1s"` or `"1h"`. */
+  /** Length of the window, such as `"1s"` or `"1h"`. */
   readonly per: Duration;
 }
 
-/** What a queue is limited by, over all nodes together. */
+/** Limits of a queue, across all nodes. */
 export interface QueueLimitOptions {
-  /** So many may go on at a time. @defaultValue no limit */
+  /** Maximum number of runs or steps in progress at a time. @defaultValue no limit */
   readonly concurrency?: number | undefined;
-  /** So many may begin in any span of a length. @defaultValue no limit */
+  /** Maximum number of starts per time window. @defaultValue no limit */
   readonly rate?: RateOptions | undefined;
   /**
-   * The same for runs with one `queueKey`; all that have none count as one key. Steps have no keys.
+   * Limits for the runs of each `queueKey`. Runs without a key count as one key. Steps have no keys.
    * @defaultValue no limit
    */
   readonly perKey?:
@@ -30,26 +30,23 @@ export interface QueueLimitOptions {
     | undefined;
 }
 
-/** What a queue is made of. */
+/** Options of `defineQueue`. */
 export interface QueueOptions extends QueueLimitOptions {
-  /**
-   * Runs with queues of the same name wait for each other, whatever workflow they belong to, and so do
-   * steps.
-   */
+  /** Name of the queue. Runs whose queues have the same name share the limits, whichever workflow they belong to, and so do steps. */
   readonly name: string;
 }
 
-/** A limit that workflows and steps can name; see {@link defineQueue}. */
+/** Limits that workflows and steps can share; see {@link defineQueue}. */
 export interface Queue extends QueueOptions {}
 
 /**
- * Defines limits over the whole cluster, for runs of workflows or for steps: the leader counts them, on whatever
- * node they are. There is nothing to register. Runs and steps of one queue are counted apart.
+ * Defines cluster-wide limits for workflow runs or steps. The leader enforces them across all nodes, and the queue needs no registration.
+ * Runs and steps of one queue are counted separately.
  *
- * Limits of runs hold whichever nodes die. For less than a second after a leader has died more steps may
- * run: those that it had begun, beside the new ones.
+ * Limits on runs hold even if nodes die. Limits on steps may be exceeded for less than a second after a leader dies, while the steps that
+ * it started overlap with new ones.
+ * @throws {InvalidArgumentError} naming the invalid option.
  *
- * @throws {InvalidArgumentError} naming what is wrong.
  * @example
  * ```ts
  * const provider = defineQueue({ name: "provider", concurrency: 5 });
@@ -61,7 +58,7 @@ export function defineQueue(options: QueueOptions): Queue {
   return Object.freeze({ ...options });
 }
 
-/** A queue with its limits. */
+/** A validated queue. */
 export interface CheckedQueue {
   readonly name: string;
   readonly limits: QueueLimits;
@@ -70,52 +67,52 @@ export interface CheckedQueue {
 const LIMIT_KEYS = ["concurrency", "rate", "perKey"];
 const KEYS = { known: ["name", ...LIMIT_KEYS] };
 
-/** Reads a queue. @throws {InvalidArgumentError} naming what is wrong. */
+/** Validates a queue. @throws {InvalidArgumentError} naming the invalid option. */
 export function checkQueue(options: Queue, field: string): CheckedQueue {
   const { name, ...limits } = optionsObject(field, options, KEYS);
   assertWellFormed(name, `${field}.name`);
   return { name, limits: checkLimits(limits, field) };
 }
 
-/** Reads the limits of a queue. @throws {InvalidArgumentError} naming what is wrong, or when there is no limit. */
+/** Validates the limits of a queue. @throws {InvalidArgumentError} if a limit is invalid or none is set. */
 export function checkLimits(options: QueueLimitOptions, field: string): QueueLimits {
   const { concurrency, rate, perKey } = optionsObject(field, options, { known: LIMIT_KEYS });
   const known = ["concurrency", "rate"];
-  const ofKey = optionsObject(`${field}.perKey`, perKey, { known });
+  const keyLimits = optionsObject(`${field}.perKey`, perKey, { known });
   const limits = {
     ...(concurrency === undefined
       ? null
       : { concurrency: count(concurrency, `${field}.concurrency`) }),
     ...(rate === undefined ? null : { rate: checkRate(rate, `${field}.rate`) }),
-    ...(ofKey.concurrency === undefined
+    ...(keyLimits.concurrency === undefined
       ? null
-      : { keyConcurrency: count(ofKey.concurrency, `${field}.perKey.concurrency`) }),
-    ...(ofKey.rate === undefined
+      : { keyConcurrency: count(keyLimits.concurrency, `${field}.perKey.concurrency`) }),
+    ...(keyLimits.rate === undefined
       ? null
-      : { keyRate: checkRate(ofKey.rate, `${field}.perKey.rate`) }),
+      : { keyRate: checkRate(keyLimits.rate, `${field}.perKey.rate`) }),
   };
   if (Object.keys(limits).length > 0) return limits;
   const expected = "a limit: this one, rate or perKey";
   throw new InvalidArgumentError({ field: `${field}.concurrency`, expected, found: "none" });
 }
 
-/** The limits as they are given; null for none. */
+/** Converts limits back to their public form; null stays null. */
 export function shownLimits(limits: QueueLimits | null): QueueLimitOptions | null {
   if (limits === null) return null;
   const { concurrency, rate, keyConcurrency, keyRate } = limits;
-  const shownRate = ({ limit, perMs }: QueueRate): RateOptions => ({ limit, per: perMs });
+  const toRateOptions = ({ limit, perMs }: QueueRate): RateOptions => ({ limit, per: perMs });
   const perKey = {
     ...(keyConcurrency === undefined ? null : { concurrency: keyConcurrency }),
-    ...(keyRate === undefined ? null : { rate: shownRate(keyRate) }),
+    ...(keyRate === undefined ? null : { rate: toRateOptions(keyRate) }),
   };
   return {
     ...(concurrency === undefined ? null : { concurrency }),
-    ...(rate === undefined ? null : { rate: shownRate(rate) }),
+    ...(rate === undefined ? null : { rate: toRateOptions(rate) }),
     ...(Object.keys(perKey).length === 0 ? null : { perKey }),
   };
 }
 
-/** What steps are limited by. */
+/** The limits of a queue that apply to steps. */
 export interface StepQueue {
   readonly name: string;
   /** Infinity for no limit. */
@@ -123,7 +120,7 @@ export interface StepQueue {
   readonly rate: QueueRate | null;
 }
 
-/** Checks the queues of a step. @throws {InvalidArgumentError} naming what is none. */
+/** Validates the queues of a step. @throws {InvalidArgumentError} naming the invalid queue. */
 export function checkStepQueues(
   given: Queue | readonly Queue[] | undefined,
   field: string,

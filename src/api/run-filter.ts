@@ -1,24 +1,24 @@
-/** What runs are listed and counted by. The page shares these types, so this file imports nothing. */
+/** Filter and grouping types for listing and counting runs. The dashboard shares them, so this file imports nothing. */
 
-/** A value of an attribute that runs are looked for by. */
+/** An attribute value to filter runs by. */
 export type WantedValue = string | number | boolean | Date;
 
-/** How a value begins. */
+/** Matches strings with this prefix. */
 export interface WantedPrefix {
   prefix: string;
 }
 
-/** Between which values one lies; one of the two may be missing. */
+/** Matches values in a range. One of the two bounds may be omitted. */
 export interface WantedRange<T extends string | number | Date = string | number | Date> {
-  /** Smallest value, inclusive. */
+  /** Lower bound, inclusive. */
   from?: T | undefined;
-  /** Largest value, exclusive. */
+  /** Upper bound, exclusive. */
   below?: T | undefined;
 }
 
 /**
- * What is asked of an attribute: its value, one of several values, how it begins, a range, or null for
- * runs that do not have it. Of a list, one of its strings has to fit.
+ * Condition on an attribute: a value, one of several values, a prefix, a range, or null for runs without the attribute. A list attribute
+ * matches if any of its strings does.
  */
 export type WantedAttribute =
   | WantedValue
@@ -29,10 +29,10 @@ export type WantedAttribute =
   | WantedRange<Date>
   | null;
 
-/** By what `countRuns` counts apart. */
+/** The field by which `countRuns` groups runs. */
 export interface CountOptions {
   by: "status" | "workflowName" | { attribute: string };
 }
 
-/** Runs by their groups, the largest group first. */
+/** Number of runs per group, the largest group first. */
 export type RunCounts = Readonly<Record<string, number>>;

@@ -1,4 +1,4 @@
-/** RunHandle translates the answers of a service about one run into values and errors. */
+/** Run and update handles. They turn the service's responses about one run into values, errors, history events and stream parts. */
 import {
   InvalidArgumentError,
   UpdateFailedError,
@@ -40,17 +40,16 @@ import type {
 import { callBounds, checkedSignal } from "./start-request.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
 
-/** What all handles of a client share. */
+/** Shared by all handles of a client. */
 export interface HandleDependencies {
   readonly service: WorkflowService;
   readonly callTimeoutMs: number;
   readonly payloadBytesMax: number;
-  /** Returns a definition as it is registered here, or as it was given. */
+  /** Returns a definition that is registered on this node or was passed by the caller. */
   definition(workflow: { name: string; version: number }): DefinitionDetails | undefined;
   /**
-   * Encodes the input of a run that begins again, as its schema makes it; null for undefined.
-   *
-   * @throws {WorkflowNotRegisteredError} when no node has the workflow.
+   * Validates and encodes the input of a fork; returns null for undefined.
+   * @throws {WorkflowNotRegisteredError} if no node has the workflow.
    */
   again(
     workflow: { name: string; version: number },
@@ -62,22 +61,22 @@ export interface HandleDependencies {
 /** The run to which a handle belongs. */
 interface HandleTarget extends RunTarget {
   readonly started: boolean;
-  /** Workflow of the run; null when the handle was made by the id alone. */
+  /** Workflow of the run; null if the handle was created from the id alone. */
   readonly workflow: { readonly name: string; readonly version: number } | null;
 }
 
 type EndOptions = { reason?: string | undefined } & CallOptions;
 
-/** The handle that `startWorkflow` and `getRun` return, whatever its types. */
+/** Untyped implementation of the handle that `startWorkflow` and `getRun` return. */
 export class RunHandle {
   readonly workflowId: string;
   readonly runNumber: number | null;
   readonly started: boolean;
-  readonly #frame: HandleDependencies;
+  readonly #dependencies: HandleDependencies;
   readonly #target: HandleTarget;
 
   constructor(frame: HandleDependencies, target: HandleTarget) {
-    this.#frame = frame;
+    this.#dependencies = frame;
     this.#target = { ...target, workflowName: target.workflow?.name };
     this.workflowId = target.workflowId;
     this.runNumber = target.runNumber;
@@ -95,7 +94,7 @@ export class RunHandle {
     const isFollowed =
       followContinueAsNew === undefined ? follow : checkFlag(field, followContinueAsNew);
     const target = { ...this.#target, follow: isFollowed };
-    const ending = await this.#frame.service.ending(target, {
+    const ending = await this.#dependencies.service.ending(target, {
       timeoutMs:
         timeout === undefined ? undefined : parseTimeLeft(timeout, "waitForCompletion.timeout"),
       abortSignal: checkedSignal("waitForCompletion.abortSignal", abortSignal),
@@ -105,14 +104,14 @@ export class RunHandle {
 
   async signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void> {
     const { signalId } = optionsObject("signal", options, { known: ["signalId"] });
-    const { service, payloadBytesMax: limitBytes } = this.#frame;
+    const { service, payloadBytesMax: limitBytes } = this.#dependencies;
     const workflow = this.#target.workflow ?? service.workflowOf(this.#target);
     const request = await signalRequest(
       { name, payload, signalId },
       {
         call: "signal",
         workflowName: workflow?.name ?? "",
-        definition: workflow && this.#frame.definition(workflow),
+        definition: workflow && this.#dependencies.definition(workflow),
         limitBytes,
       },
     );
@@ -120,7 +119,7 @@ export class RunHandle {
   }
 
   async query(name: string, ...given: readonly unknown[]): Promise<unknown> {
-    const { service, payloadBytesMax } = this.#frame;
+    const { service, payloadBytesMax } = this.#dependencies;
     const input = messageInput("query", name, { given, limitBytes: payloadBytesMax });
     const answer = await service.query(this.#target, { name, input }, this.#bounds("query", {}));
     return decodePayload(answer, `answer of query ${JSON.stringify(name)}`);
@@ -141,46 +140,47 @@ export class RunHandle {
   getUpdate(name: string, updateId: string): UpdateHandle {
     assertWellFormed(name, "getUpdate: name");
     assertWellFormed(updateId, "getUpdate: updateId");
-    return new UpdateHandle(this.#frame.service, this.workflowId, { name, updateId });
+    return new UpdateHandle(this.#dependencies.service, this.workflowId, { name, updateId });
   }
 
   async cancel(options?: EndOptions): Promise<void> {
     const { reason, bounds } = this.#endOptions("cancel", options);
-    await this.#frame.service.cancel(this.#target, reason, bounds);
+    await this.#dependencies.service.cancel(this.#target, reason, bounds);
   }
 
   async terminate(options?: EndOptions): Promise<void> {
     const { reason, bounds } = this.#endOptions("terminate", options);
-    await this.#frame.service.terminate(this.#target, reason, bounds);
+    await this.#dependencies.service.terminate(this.#target, reason, bounds);
   }
 
   async pause(options?: EndOptions): Promise<void> {
     const { reason, bounds } = this.#endOptions("pause", options);
-    await this.#frame.service.pause(this.#target, reason, bounds);
+    await this.#dependencies.service.pause(this.#target, reason, bounds);
   }
 
   async resume(options?: CallOptions): Promise<void> {
     const given = optionsObject("resume", options, { known: ["callTimeout", "abortSignal"] });
-    await this.#frame.service.resume(this.#target, this.#bounds("resume", given));
+    await this.#dependencies.service.resume(this.#target, this.#bounds("resume", given));
   }
 
   async retry(options?: CallOptions): Promise<void> {
     const given = optionsObject("retry", options, { known: ["callTimeout", "abortSignal"] });
-    await this.#frame.service.retry(this.#target, this.#bounds("retry", given));
+    await this.#dependencies.service.retry(this.#target, this.#bounds("retry", given));
   }
 
   async fork(options?: ForkOptions): Promise<RunHandle> {
     const given = forkOptions(options);
     const bounds = this.#bounds("fork", given);
-    const { service } = this.#frame;
-    const { name, version } = service.workflowOf(this.#target) ?? (await this.#workflow(bounds));
+    const { service } = this.#dependencies;
+    const { name, version } =
+      service.workflowOf(this.#target) ?? (await this.#fetchWorkflow(bounds));
     const workflow = { name, version: given.version ?? version };
-    const input = await this.#frame.again(workflow, given.input, bounds);
+    const input = await this.#dependencies.again(workflow, given.input, bounds);
     const { from = null, workflowId = null, version: workflowVersion = null } = given;
     const { keepSignals = true, queued = false } = given;
     const request = { from, workflowId, workflowVersion, input, keepSignals, queued };
     const forked = await service.fork(this.#target, request, bounds);
-    return new RunHandle(this.#frame, { ...forked, started: true, workflow, follow: true });
+    return new RunHandle(this.#dependencies, { ...forked, started: true, workflow, follow: true });
   }
 
   async describe(options?: DescribeOptions): Promise<RunDescription> {
@@ -188,7 +188,7 @@ export class RunHandle {
       known: ["consistency", "callTimeout", "abortSignal"],
     });
     const consistency = oneOf("describe.consistency", given.consistency, ["linearizable", "local"]);
-    const described = await this.#frame.service.describe(this.#target, {
+    const described = await this.#dependencies.service.describe(this.#target, {
       ...this.#bounds("describe", given),
       isLocal: consistency === "local",
     });
@@ -220,17 +220,17 @@ export class RunHandle {
     const { workflowId, workflowName } = this.#target;
     let runId: Uint8Array | null = null;
     for (;;) {
-      const answer = await this.#frame.service.events(target, { from, wait }, bounds);
-      // From here on only this run is meant, whatever is started under its id meanwhile, or goes on with it.
+      const answer = await this.#dependencies.service.events(target, { from, wait }, bounds);
+      // Pin this run, even if it continues as new or another run starts under its workflow id.
       const { runNumber } = answer;
       target = { workflowId, runNumber, workflowName };
-      const gone = (): Error => new WorkflowNotFoundError({ workflowId, runNumber });
+      const notFound = (): Error => new WorkflowNotFoundError({ workflowId, runNumber });
       if (runId === null) from = answer.events[0]?.seq ?? from;
-      else if (Buffer.compare(runId, answer.runId) !== 0) throw gone();
+      else if (Buffer.compare(runId, answer.runId) !== 0) throw notFound();
       ({ runId } = answer);
       for (const event of answer.events) {
-        // The run is being forgotten, beginning with its oldest events.
-        if (event.seq !== from) throw gone();
+        // A gap means that the run is being deleted, oldest events first.
+        if (event.seq !== from) throw notFound();
         from += 1;
         yield historyEvent(event);
       }
@@ -242,7 +242,7 @@ export class RunHandle {
     name: string,
     options?: StreamOptions,
   ): AsyncGenerator<StreamPart<T>, void, undefined> {
-    const { service, callTimeoutMs } = this.#frame;
+    const { service, callTimeoutMs } = this.#dependencies;
     return readStream<T>(name, options, { service, callTimeoutMs, target: this.#target });
   }
 
@@ -254,7 +254,7 @@ export class RunHandle {
       bounds = {},
     }: { given: readonly unknown[]; updateId?: string | null | undefined; bounds?: CallOptions },
   ): Promise<UpdateHandle> {
-    const { service, payloadBytesMax } = this.#frame;
+    const { service, payloadBytesMax } = this.#dependencies;
     const input = messageInput("update", name, { given, limitBytes: payloadBytesMax });
     const request = { name, input, updateId };
     const started = await service.startUpdate(
@@ -265,9 +265,9 @@ export class RunHandle {
     return new UpdateHandle(service, this.workflowId, started);
   }
 
-  /** What its run is of, when this node has not heard of it yet. */
-  async #workflow(bounds: CallBounds): Promise<{ name: string; version: number }> {
-    const { summary } = await this.#frame.service.describe(this.#target, {
+  /** Reads the run's workflow name and version from the cluster, for a run that this node does not know yet. */
+  async #fetchWorkflow(bounds: CallBounds): Promise<{ name: string; version: number }> {
+    const { summary } = await this.#dependencies.service.describe(this.#target, {
       ...bounds,
       isLocal: false,
     });
@@ -275,7 +275,7 @@ export class RunHandle {
   }
 
   #bounds(call: string, options: CallOptions): ReturnType<typeof callBounds> {
-    return callBounds(call, options, this.#frame.callTimeoutMs);
+    return callBounds(call, options, this.#dependencies.callTimeoutMs);
   }
 
   #endOptions(
@@ -295,16 +295,14 @@ function objectOf(payload: Uint8Array | null, field: string): JsonObject {
   return payload === null ? {} : (decodePayload(payload, field) as JsonObject);
 }
 
-// Reading a stream of a run: parts come in answers of a service, and are told one by one.
-
-/** Where a stream is read. */
+/** The service and run from which a stream is read. */
 interface StreamSource {
   readonly service: WorkflowService;
   readonly callTimeoutMs: number;
   readonly target: RunTarget;
 }
 
-/** The parts of a stream, in order. @throws {WorkflowNotFoundError} */
+/** Fetches a stream in batches and yields its parts in order. @throws {WorkflowNotFoundError} */
 async function* readStream<T>(
   name: string,
   options: StreamOptions | undefined,
@@ -320,10 +318,10 @@ async function* readStream<T>(
   const { workflowId, workflowName } = target;
   let runId: Uint8Array | null = null;
   for (;;) {
-    // What this node knows is enough once it has shown what there was at the beginning.
+    // Only the first read must be linearizable; later ones can be local.
     const request = { name, from, wait, isLocal: runId !== null };
     const { parts, isLast, ...found } = await source.service.stream(target, request, bounds);
-    // From here on only this run is meant, whatever is started under its id meanwhile, or goes on with it.
+    // Pin this run, even if it continues as new or another run starts under its workflow id.
     const { runNumber } = found;
     target = { workflowId, runNumber, workflowName };
     if (runId !== null && Buffer.compare(runId, found.runId) !== 0) {
@@ -339,7 +337,7 @@ async function* readStream<T>(
   }
 }
 
-/** A place in a history or a stream. @throws {InvalidArgumentError} */
+/** Validates a position in a history or a stream. @throws {InvalidArgumentError} */
 function offsetFrom(field: string, from: number = 0): number {
   if (Number.isSafeInteger(from) && from >= 0) return from;
   const expected = "a whole number from 0 on";
@@ -352,28 +350,26 @@ function streamPart<T>(part: StreamRowPart, offset: number): StreamPart<T> {
   return { type, offset, step, chunk: decodePayload(part.payload, `chunk ${offset}`) as T };
 }
 
-// UpdateRun is the handle on one update that a run has taken.
-
-/** Options for waiting for the answer to an update. */
+/** Options for waiting for the result of an update. */
 export interface UpdateWaitOptions {
-  /** @defaultValue as long as the run goes on */
+  /** Maximum time to wait. @defaultValue none: until the run ends */
   timeout?: Duration | undefined;
-  /** Ends the waiting. The update goes on. */
+  /** Aborts the wait. The update continues. */
   abortSignal?: AbortSignal | undefined;
 }
 
-/** An update that a run has taken. Its answer is kept as long as its run. */
+/** A handle on an update that a run has accepted. Its result is retained as long as the run. */
 export interface UpdateRun<Answer = unknown> {
   readonly workflowId: string;
-  /** By this id any process finds it again: `run.getUpdate(name, updateId)`. */
+  /** Id with which any process can find the update: `run.getUpdate(name, updateId)`. */
   readonly updateId: string;
   /**
-   * Waits for the handler's answer.
+   * Waits for the handler's result.
+   * @throws {UpdateFailedError} if the handler threw; `cause` is its error.
+   * @throws {RunEndedError} if the run ended before the handler returned.
+   * @throws {UpdateNotFoundError} if the workflow has accepted no such update.
+   * @throws {WaitTimeoutError} if `timeout` expires first.
    *
-   * @throws {UpdateFailedError} when the handler threw; `cause` is its error.
-   * @throws {RunEndedError} when the run ended without an answer.
-   * @throws {UpdateNotFoundError} when the workflow has taken no such update.
-   * @throws {WaitTimeoutError} when `timeout` is over first.
    * @example
    * ```ts
    * const answer = await run.getUpdate("pay", "payment-7").result({ timeout: "1m" });
@@ -382,7 +378,7 @@ export interface UpdateRun<Answer = unknown> {
   result(options?: UpdateWaitOptions): Promise<Answer>;
 }
 
-/** The handle that `startUpdate` and `getUpdate` return, whatever its types. */
+/** Untyped implementation of the handle that `startUpdate` and `getUpdate` return. */
 export class UpdateHandle implements UpdateRun {
   readonly workflowId: string;
   readonly updateId: string;
@@ -413,9 +409,7 @@ export class UpdateHandle implements UpdateRun {
   }
 }
 
-// The end of a run as its result, or as the error that says how it ended.
-
-/** Returns what the function of a run has returned. Throws the error that says how it ended otherwise. */
+/** Returns the result of a completed run. For any other ending, throws the corresponding error. */
 export function resultOf(workflowId: string, ending: RunEnding): unknown {
   const { status, outcome, reason, runNumber = 0 } = ending;
   switch (status) {

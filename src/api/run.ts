@@ -1,7 +1,4 @@
-/**
- * Runs: the options for starting them, and the handle on one. They are the same on a member and
- * from outside.
- */
+/** Options for starting runs, and the run handle. They are the same on a cluster member and in an external client. */
 
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
@@ -35,10 +32,8 @@ import type { StreamOptions, StreamPart } from "./streams.ts";
 /** Options for starting a run. */
 export interface StartOptions extends BeginOptions {
   /**
-   * Id of the run. Starting the same id again finds the run, so that it happens once. That holds
-   * until the run is forgotten, 7 days after its end by default: `retention` of its workflow says
-   * how long, or "forever".
-   *
+   * Workflow id of the run. Starting the same id again returns the existing run, so the workflow runs once. This holds until the run is
+   * deleted, by default 7 days after it ends; the workflow's `retention` sets another time, or "forever".
    * @defaultValue a new UUID
    */
   workflowId?: string | undefined;
@@ -46,31 +41,28 @@ export interface StartOptions extends BeginOptions {
   ifRunning?: "useExisting" | "fail" | "terminateExisting" | undefined;
   /** What to do when the last run with this id has ended. @defaultValue "useExisting" */
   ifClosed?: "useExisting" | "startNew" | "startNewIfFailed" | "fail" | undefined;
-  /**
-   * Version of a workflow that is given by its name. @defaultValue the highest registered version
-   */
+  /** Version to start, if the workflow is passed by name. @defaultValue the highest registered version */
   version?: number | undefined;
   /**
-   * Time after which the run ends as `timedOut`, without its start delay; 0 for never.
-   *
+   * Time after which the run ends as `timedOut`, not counting its start delay; 0 for no limit.
    * @defaultValue the definition's
    */
   runTimeout?: Duration | undefined;
-  /** Time before the run begins. @defaultValue none */
+  /** Delay before the run starts executing. @defaultValue none */
   startDelay?: Duration | undefined;
   /**
-   * Values that are stored with the run and shown by `describe`. Input, attributes and memo
-   * together may have `payloadBytesMax` bytes; more is a PayloadTooLargeError. `listRuns` finds the
-   * run by attributes that are strings, numbers, booleans, dates or lists of strings.
+   * Values that are stored with the run and shown by `describe`. `listRuns` can filter by attributes that are strings, numbers, booleans,
+   * dates or lists of strings. If input, attributes and memo together exceed `payloadBytesMax` bytes, the start fails with
+   * PayloadTooLargeError.
    */
   attributes?: JsonObject | undefined;
-  /** More values that are stored with the run and shown by `describe`, under the same limit. */
+  /** Other values that are stored with the run and shown by `describe`. They count towards the same limit as `attributes`. */
   memo?: JsonObject | undefined;
 }
 
-/** A signal that goes with a start. */
+/** A signal that is sent together with a start. */
 export type StartSignal<S extends Signals> = {
-  /** As of `run.signal`. @defaultValue a new one for each start */
+  /** Deduplication id, as for `run.signal`. @defaultValue a new one for each start */
   signalId?: string | undefined;
 } & (keyof S extends never
   ? { name: string; payload?: unknown }
@@ -80,17 +72,17 @@ export type StartSignal<S extends Signals> = {
         : { payload: PayloadOf<S[K]> });
     }[NameIn<S>]);
 
-/** Options for starting a run of one workflow. */
+/** The signal-with-start option, typed for one workflow. */
 export interface SignalOfStart<S extends Signals> {
   /**
-   * A signal for the run, in the same step: the run that is started gets it before any other, and a
-   * run that is found gets it, too. `ifClosed` is "startNew" then, unless it is given. A start with a
-   * `signalId` that is known finds the run that took the signal, and does nothing.
+   * A signal that is delivered atomically with the start. A new run gets it before any other signal, and an existing run gets it too. With
+   * a signal, `ifClosed` defaults to "startNew". If the `signalId` is already known, the start only returns the run that received that
+   * signal.
    */
   signal?: StartSignal<S> | undefined;
 }
 
-/** The start that goes with an update. The input may be left out where it can be undefined. */
+/** Start options of `updateWithStart`. The input may be omitted if it can be undefined. */
 export type StartWithUpdate<Input> = Omit<StartOptions, "version" | "workflowId"> &
   CallOptions & {
     readonly workflowId: string;
@@ -100,59 +92,51 @@ export type StartWithUpdate<Input> = Omit<StartOptions, "version" | "workflowId"
       ? { readonly input?: Input }
       : { readonly input: Input });
 
-/** Limits of a call. The run itself goes on when they are reached. */
+/** Limits of a call. Reaching them does not affect the run. */
 export interface CallOptions {
   /**
-   * Time that the call may wait for a leader and a commit, 5 minutes at most: a repeated call is
-   * recognised for that long.
-   *
+   * Time that the call may wait for a leader and a commit. At most 5 minutes, the window in which retried calls are deduplicated.
    * @defaultValue the runtime's `callTimeout`, 10 s
    */
   callTimeout?: Duration | undefined;
-  /**
-   * Ends the waiting. The call rejects with the reason of the signal, wrapped in an Error if it is
-   * none. What was asked for may still happen.
-   */
+  /** Aborts the wait. The call rejects with the signal's reason, wrapped in an Error if it is not one. The request may still take effect. */
   abortSignal?: AbortSignal | undefined;
 }
 
 /** Limits of a wait. */
 export interface WaitOptions {
-  /** Longest time to wait. @defaultValue none: as long as the run lives */
+  /** Maximum time to wait. @defaultValue none: until the run ends */
   timeout?: Duration | undefined;
   /**
-   * Whether to wait for what the run becomes by continuing as new, too. Otherwise the wait rejects with
-   * WorkflowContinuedError when it does.
-   *
+   * Whether to follow the run when it continues as new. If false, the wait then rejects with WorkflowContinuedError.
    * @defaultValue true, and false for a handle that names a run by its number
    */
   followContinueAsNew?: boolean | undefined;
-  /** Ends the waiting. The call rejects with the reason of the signal. */
+  /** Aborts the wait. The call rejects with the signal's reason. */
   abortSignal?: AbortSignal | undefined;
 }
 
 /** Options for sending a signal. */
 export interface SignalOptions {
   /**
-   * A text of your own. Signals with the same id are delivered once, as long as the run is kept
-   * that took the first one. A signal that was refused because its run had ended may be sent again,
-   * to the next run. @defaultValue a new one for each call
+   * Deduplication id of your choice. Signals with the same id are delivered once, as long as the run that received the first is retained.
+   * A signal that was rejected because its run had ended may be resent to the next run. @defaultValue a new one for each call
    */
   signalId?: string | undefined;
 }
 
-/** Options for an update whose answer is asked for later. */
+/** Options of `startUpdate`. */
 export interface StartUpdateOptions<Input = unknown> extends CallOptions {
-  /** What the handler is given. */
+  /** Input for the handler. */
   input?: Input | undefined;
   /**
-   * A text of your own. A run takes an update of one name with the same id once, as long as it is
-   * kept, and `getUpdate` finds it by the id. @defaultValue a new one for each call
+   * Deduplication id of your choice. While a run is retained, it accepts only one update with the same name and id. `getUpdate` finds the
+   * update by this id. @defaultValue a new one for each call
    */
   updateId?: string | undefined;
 }
 
-/** Arguments of `startUpdate` after the name: the input may be left out where the handler takes none. */
+/** Arguments of `startUpdate` after the name. The input may be omitted if the handler takes none. */
 export type StartUpdateArgs<Input extends readonly unknown[]> = Input extends readonly []
   ? [options?: StartUpdateOptions<undefined>]
   : undefined extends Input[0]
@@ -162,8 +146,8 @@ export type StartUpdateArgs<Input extends readonly unknown[]> = Input extends re
 /** Options for describing a run. */
 export interface DescribeOptions extends CallOptions {
   /**
-   * `linearizable` shows everything that was acknowledged before the call, `local` what this node
-   * knows. @defaultValue "linearizable"
+   * `linearizable` reflects everything that was acknowledged before the call; `local` reads this node's state, which may be stale.
+   * @defaultValue "linearizable"
    */
   consistency?: "linearizable" | "local" | undefined;
 }
@@ -172,11 +156,11 @@ export interface DescribeOptions extends CallOptions {
 export interface HistoryOptions extends CallOptions {
   /** Index of the first event. @defaultValue 0 */
   from?: number | undefined;
-  /** True waits for further events until the run has ended. @defaultValue false */
+  /** If true, waits for further events until the run has ended. @defaultValue false */
   follow?: boolean | undefined;
 }
 
-/** Arguments of a start after the workflow. The input may be left out where it can be undefined. */
+/** Arguments of a start after the workflow. The input may be omitted if it can be undefined. */
 export type StartArgs<I, O> = [I] extends [void]
   ? [input?: undefined, options?: O]
   : undefined extends I
@@ -186,8 +170,7 @@ export type StartArgs<I, O> = [I] extends [void]
 /**
  * A handle on one run.
  *
- * Every call is safe to repeat, because it has a request id. The handle repeats it by itself until
- * `callTimeout`.
+ * Every call has a request id and is therefore safe to retry. The handle retries automatically until `callTimeout`.
  */
 export interface WorkflowRun<
   Output = unknown,
@@ -198,20 +181,17 @@ export interface WorkflowRun<
   readonly workflowId: string;
   /** Number of the run; null for a handle on the newest run of the id. */
   readonly runNumber: number | null;
-  /**
-   * True when `startWorkflow` started this run; false when it found an existing one, and for
-   * handles of `getRun`.
-   */
+  /** True if `startWorkflow` started this run; false if it found an existing one, and for handles from `getRun`. */
   readonly started: boolean;
   /**
    * Waits until the run has ended, and returns its result.
+   * @throws {WorkflowFailedError} if the workflow function threw; `cause` is its error.
+   * @throws {WorkflowCancelledError} if the run ended after a `cancel`.
+   * @throws {WorkflowTerminatedError} if the run was terminated.
+   * @throws {WorkflowTimedOutError} if its `runTimeout` expired.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
+   * @throws {WaitTimeoutError} if `timeout` expires first; the run continues.
    *
-   * @throws {WorkflowFailedError} when the function threw; `cause` is its error.
-   * @throws {WorkflowCancelledError} when the run ended after a `cancel`.
-   * @throws {WorkflowTerminatedError} when the run was terminated.
-   * @throws {WorkflowTimedOutError} when its `runTimeout` was over.
-   * @throws {WorkflowNotFoundError} when the run does not exist.
-   * @throws {WaitTimeoutError} when `timeout` is over first; the run goes on.
    * @example
    * ```ts
    * const result = await run.waitForCompletion({ timeout: "1m" });
@@ -219,13 +199,12 @@ export interface WorkflowRun<
    */
   waitForCompletion(options?: WaitOptions): Promise<Output>;
   /**
-   * Sends a signal. Resolves when it is in the history of the run, where it waits until the
-   * function takes it.
+   * Sends a signal. Resolves when the signal is in the run's history, where it is buffered until the workflow consumes it.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
+   * @throws {RunEndedError} if the run has ended.
+   * @throws {HistoryLimitError} if its history is full.
+   * @throws {ValidationError} if the payload does not match the signal's schema.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
-   * @throws {RunEndedError} when the run has ended.
-   * @throws {HistoryLimitError} when its history is full.
-   * @throws {ValidationError} when the payload does not fit the signal's schema.
    * @example
    * ```ts
    * await run.signal("approved", true);
@@ -238,14 +217,13 @@ export interface WorkflowRun<
         ...args: [...PayloadArgs<PayloadOf<S[K]>>, options?: SignalOptions]
       ) => Promise<void>;
   /**
-   * Asks the run's function, and returns what its handler (`ctx.onQuery`) answers. The answer shows
-   * everything that was acknowledged before the call. Nothing is written, and a run that has ended
-   * answers, too, as long as it is kept.
+   * Queries the run and returns the result of its handler (`ctx.onQuery`). The result reflects everything that was acknowledged before the
+   * call. A query writes nothing, and also works on an ended run while it is retained.
+   * @throws {HandlerNotFoundError} if the run has no handler for this name.
+   * @throws {QueryFailedError} if the handler threw; `cause` is its error.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
+   * @throws {WorkflowNotRegisteredError} if no node has its workflow.
    *
-   * @throws {HandlerNotFoundError} when the run has no handler for this name.
-   * @throws {QueryFailedError} when the handler threw; `cause` is its error.
-   * @throws {WorkflowNotFoundError} when the run does not exist.
-   * @throws {WorkflowNotRegisteredError} when no node has its workflow.
    * @example
    * ```ts
    * const stage = await run.query("stage");
@@ -256,15 +234,15 @@ export interface WorkflowRun<
     ...input: InputOfFn<FnNamed<Q, K>>
   ): Promise<AnswerOfFn<FnNamed<Q, K>>>;
   /**
-   * Changes the run, and returns what its handler (`ctx.onUpdate`) answers. It is in the history of
-   * the run, so the handler is called once, whichever nodes die meanwhile. `callTimeout` is the time
-   * for the run to take it; the answer is waited for as long as the run goes on.
+   * Sends an update and returns the result of its handler (`ctx.onUpdate`). The update is recorded in the history, so it is handled once
+   * even if nodes die. `callTimeout` limits only the time until the run accepts it; the call then waits for the result as long as the run
+   * is open.
+   * @throws {UpdateRefusedError} if its validator threw; nothing was written.
+   * @throws {UpdateFailedError} if its handler threw; the run continues.
+   * @throws {HandlerNotFoundError} if the run has no handler for this name.
+   * @throws {RunEndedError} if the run has ended, or ends before the handler returns.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {UpdateRefusedError} when its validator threw; nothing was written.
-   * @throws {UpdateFailedError} when its handler threw; the run goes on.
-   * @throws {HandlerNotFoundError} when the run has no handler for this name.
-   * @throws {RunEndedError} when the run has ended, or ends before it answers.
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * const total = await run.update("add", { item: "tea", cents: 420 });
@@ -275,9 +253,9 @@ export interface WorkflowRun<
     ...input: InputOfFn<FnNamed<U, K>>
   ): Promise<AnswerOfFn<FnNamed<U, K>>>;
   /**
-   * Sends an update, and returns a handle on it as soon as the run has taken it.
+   * Sends an update and returns a handle on it as soon as the run has accepted it.
+   * @throws the same errors as `update`, except those of the handler.
    *
-   * @throws as `update` does, but for what the handler throws.
    * @example
    * ```ts
    * const payment = await run.startUpdate("pay", { input: 4200, updateId: "payment-7" });
@@ -289,7 +267,7 @@ export interface WorkflowRun<
     ...args: StartUpdateArgs<InputOfFn<FnNamed<U, K>>>
   ): Promise<UpdateRun<AnswerOfFn<FnNamed<U, K>>>>;
   /**
-   * Returns the handle on an update that was sent with an `updateId`, from any process.
+   * Returns a handle on an update that was sent with this `updateId`, from any process.
    *
    * @example
    * ```ts
@@ -298,10 +276,10 @@ export interface WorkflowRun<
    */
   getUpdate<K extends NameOf<U>>(name: K, updateId: string): UpdateRun<AnswerOfFn<FnNamed<U, K>>>;
   /**
-   * Asks the run to end itself. Its pending operations reject with CancelledError, and its
-   * `finally` blocks run. Asking again, or after its end, does nothing.
+   * Requests cancellation. The run's pending operations reject with CancelledError, and its `finally` blocks run. Does nothing if
+   * cancellation was already requested or the run has ended.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * await run.cancel({ reason: "the customer changed their mind" });
@@ -309,9 +287,9 @@ export interface WorkflowRun<
    */
   cancel(options?: { reason?: string | undefined } & CallOptions): Promise<void>;
   /**
-   * Ends the run at once. None of its code runs afterwards. Does nothing when the run has ended.
+   * Ends the run immediately. None of its code runs afterwards. Does nothing if the run has ended.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * await run.terminate({ reason: "started by mistake" });
@@ -319,11 +297,10 @@ export interface WorkflowRun<
    */
   terminate(options?: { reason?: string | undefined } & CallOptions): Promise<void>;
   /**
-   * Has the run stand still: none of its steps begins, and no timer fires. Steps in flight end, and
-   * their results wait, as signals and updates do. Pausing again does nothing; `resume` and `cancel`
-   * have it go on. Does nothing when the run has ended.
+   * Pauses the run until `resume` or `cancel`: no step starts and no timer fires. Steps in flight finish, and their results are buffered,
+   * as are signals and updates. Does nothing if the run is already paused or has ended.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * await run.pause({ reason: "the payment service is down" });
@@ -331,11 +308,10 @@ export interface WorkflowRun<
    */
   pause(options?: { reason?: string | undefined } & CallOptions): Promise<void>;
   /**
-   * Has a paused run go on. Steps that wait for another attempt are tried at once, with as many
-   * attempts as at first, and `runTimeout` is longer by the time of the pause. Does nothing for other
-   * runs.
+   * Resumes a paused run. Steps that are waiting for a retry are retried immediately, with their full number of attempts, and `runTimeout`
+   * is extended by the length of the pause. Does nothing if the run is not paused.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * await run.resume();
@@ -343,12 +319,11 @@ export interface WorkflowRun<
    */
   resume(options?: CallOptions): Promise<void>;
   /**
-   * Tries again at once: steps that wait for another attempt, also after they have paused the run
-   * (`whenExhausted`), and a run that is blocked on this node, whose function is called again and gets
-   * its history. After a WorkflowStuckError this and `terminate` are the only ways on. Does nothing for
-   * other runs, nor for one that somebody has paused.
+   * Immediately retries steps that are waiting for a retry, including those that paused the run (`whenExhausted`). If the run is blocked
+   * on this node, replays it from its history. After a WorkflowStuckError, only this and `terminate` unblock the run. Does nothing for
+   * other runs, or for a run paused with `pause`.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * const { waitingFor } = await run.describe();
@@ -357,17 +332,15 @@ export interface WorkflowRun<
    */
   retry(options?: CallOptions): Promise<void>;
   /**
-   * Starts a new run that goes on from a place in this one: by default where it has failed. What had
-   * ended before that place is copied and does not run again; what follows runs with new idempotency
-   * keys. Signals and updates that came later are sent on. Correct the workflow, then fork its failed
-   * runs. The new run has the same workflow id, unless `workflowId` gives another one.
+   * Starts a new run that resumes from a point in this run's history, by default where it failed. Operations that finished before that
+   * point are copied and do not run again; later ones run with new idempotency keys. Signals and updates received after that point are
+   * forwarded. Use it to recover failed runs after fixing the workflow. The new run has the same workflow id unless `workflowId` is set.
+   * @throws {WorkflowAlreadyStartedError} if the workflow id has a run that has not ended.
+   * @throws {ForkRefusedError} if a child was open at that point, or more than 10,000 events precede it.
+   * @throws {InvalidArgumentError} if the history has no such point.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
+   * @throws {WorkflowNotRegisteredError} if no node has this version of the workflow.
    *
-   * @throws {WorkflowAlreadyStartedError} when the workflow id has a run that has not ended.
-   * @throws {ForkRefusedError} when a child was open at that place, or more than 10,000 events are
-   * before it.
-   * @throws {InvalidArgumentError} when the run has no such place.
-   * @throws {WorkflowNotFoundError} when the run does not exist.
-   * @throws {WorkflowNotRegisteredError} when no node has the workflow in this version.
    * @example
    * ```ts
    * const mended = await run.fork();
@@ -377,8 +350,8 @@ export interface WorkflowRun<
   fork(options?: ForkOptions): Promise<WorkflowRun<Output, S, Q, U>>;
   /**
    * Describes the run: its status, its pending operations and its variables.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * const { status, pendingOperations } = await run.describe();
@@ -386,9 +359,9 @@ export interface WorkflowRun<
    */
   describe(options?: DescribeOptions): Promise<RunDescription>;
   /**
-   * Returns the events in the history of the run, in order.
+   * Returns the events of the run's history, in order.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * for await (const { type, key } of run.history()) console.log(type, key);
@@ -396,10 +369,10 @@ export interface WorkflowRun<
    */
   history(options?: HistoryOptions): AsyncIterable<HistoryEvent>;
   /**
-   * Returns what the steps of the run write to a stream (`step.stream`), in order, on any node:
-   * before, while and after it is written. It ends when the run has ended and all is read.
+   * Reads a stream that the run's steps write (`step.stream`), in order. Works on any node, before, while and after the stream is written.
+   * Iteration ends when the run has ended and all parts are read.
+   * @throws {WorkflowNotFoundError} if the run does not exist.
    *
-   * @throws {WorkflowNotFoundError} when the run does not exist.
    * @example
    * ```ts
    * for await (const part of run.stream<string>("tokens")) {
@@ -413,25 +386,22 @@ export interface WorkflowRun<
 /** Type of the handle on a run of one definition. */
 export type RunOf<W> = WorkflowRun<OutputOf<W>, SignalsOf<W>, QueriesOf<W>, UpdatesOf<W>>;
 
-// Options of a fork.
-
-/** Where a new run goes on, and as what. */
+/** Options of `fork`: where the new run resumes, and with which id, input and version. */
 export interface ForkOptions extends CallOptions {
   /**
-   * The first operation that runs again, by its key as `history()` shows it, or the index of the first
-   * event that is not copied; 0 runs everything again.
-   *
-   * @defaultValue the step whose failure ended the run, or the end when the function itself threw; of a
-   * cancelled run, the cancellation
+   * The first operation to run again: its key as `history()` shows it, or the index of the first event that is not copied. 0 runs
+   * everything again.
+   * @defaultValue the step whose failure ended the run; the end of the history if the function itself threw; the cancellation if the run
+   * was cancelled
    */
   from?: string | number | undefined;
   /** Workflow id of the new run. @defaultValue that of this run */
   workflowId?: string | undefined;
-  /** Input of the new run. What is copied must fit it. @defaultValue that of this run */
+  /** Input of the new run. It must be consistent with the copied history. @defaultValue that of this run */
   input?: unknown;
   /** Version of the workflow. @defaultValue that of this run */
   version?: number | undefined;
-  /** Whether the new run gets the signals and updates that came behind that place. @defaultValue true */
+  /** Whether the new run gets the signals and updates that were received after the fork point. @defaultValue true */
   keepSignals?: boolean | undefined;
   /**
    * Whether the new run waits in the queue of its workflow, with the `queueKey` and `priority` of this
@@ -442,9 +412,9 @@ export interface ForkOptions extends CallOptions {
   queued?: boolean | undefined;
 }
 
-/** Returns the options of a fork after checking them. @throws {InvalidArgumentError} */
+/** Validates and returns the options of a fork. @throws {InvalidArgumentError} */
 export function forkOptions(options: ForkOptions | undefined): ForkOptions {
-  const given = optionsObject("fork", options, {
+  const checked = optionsObject("fork", options, {
     known: [
       "from",
       "workflowId",
@@ -456,7 +426,7 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
       "abortSignal",
     ],
   });
-  const { from, workflowId, version, keepSignals, queued } = given;
+  const { from, workflowId, version, keepSignals, queued } = checked;
   const isIndex = typeof from === "number" && Number.isSafeInteger(from) && from >= 0;
   if (from !== undefined && !isIndex && (typeof from !== "string" || from === "")) {
     throw new InvalidArgumentError({
@@ -469,5 +439,5 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   checkFlag("fork.keepSignals", keepSignals);
   checkFlag("fork.queued", queued);
   if (version !== undefined) checkVersion(version, "fork.version");
-  return given;
+  return checked;
 }

@@ -1,19 +1,19 @@
-/** Sagas: parts of a workflow that undo what they have done when they fail. */
+/** Sagas: parts of a workflow that undo their completed steps when they fail. */
 import type { StepContext, StepFn, StepOptions } from "./context.ts";
 
 /** Options of a step in a saga. */
 export interface SagaStepOptions<T> extends StepOptions {
   /**
-   * Undoes the step when the saga fails later. It gets the step's result, and runs as a step of its
-   * own with the same options, but for `semantics`. @defaultValue nothing is undone
+   * Undoes the step if the saga fails later. It gets the step's result and runs as a separate step with the same options, except
+   * `semantics`. @defaultValue nothing is undone
    */
   compensate?: ((result: T, step: StepContext) => void | Promise<void>) | undefined;
 }
 
-/** What the context of a saga has beside all that the workflow's has. */
+/** The calls that a saga's context adds to the workflow context. */
 export interface Saga {
   /**
-   * Runs a step as `ctx.step` does, and remembers how to undo it.
+   * Runs a step like `ctx.step` and registers its compensation.
    *
    * @example
    * ```ts
@@ -26,8 +26,8 @@ export interface Saga {
    */
   step<T>(name: string, fn: StepFn<T>, options?: SagaStepOptions<T>): Promise<T>;
   /**
-   * Adds a step that undoes something. Call it before a step that may have an effect although it
-   * fails: `compensate` of a failed step is not called.
+   * Registers a compensation. Call it before a step that may have an effect even if it fails, because `compensate` of a failed step is not
+   * called.
    *
    * @example
    * ```ts
@@ -40,16 +40,16 @@ export interface Saga {
   addCompensation(name: string, fn: StepFn<void>, options?: StepOptions): void;
 }
 
-/** The call that begins a saga. */
+/** The context call that starts a saga. */
 export interface SagaCalls {
   /**
-   * Runs a named part of the workflow. When `fn` throws, or is cancelled, the compensations of its
-   * steps run, newest first, and no cancellation reaches them. Then the error goes on.
+   * Runs a named part of the workflow as a saga. If `fn` throws or is cancelled, the compensations of its steps run, newest first and
+   * shielded from cancellation. Then the error is rethrown.
    *
-   * `fn` must use the context that it gets. That has `addCompensation`, and `compensate` for its
-   * steps; so have the contexts of its scopes and maps.
+   * `fn` must use the context passed to it. That context, and those of its scopes and maps, have `addCompensation` and the step option
+   * `compensate`.
+   * @throws {SagaFailedError} if compensations failed. `cause` is the error that `fn` threw.
    *
-   * @throws {SagaFailedError} when compensations failed. `cause` is what `fn` threw.
    * @example
    * ```ts
    * await ctx.saga("checkout", async (saga) => {

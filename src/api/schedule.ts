@@ -1,11 +1,11 @@
-/** Schedules: runs that are started again and again, at certain times. This file has types only. */
+/** Schedules, which start runs at recurring times. This file has types only. */
 import type { Duration } from "../util/duration.ts";
 import type { KnownName, Named } from "./client.ts";
 import type { AnyWorkflow, InputOf } from "./definition.ts";
 import type { JsonObject, PageOptions } from "./description.ts";
 import type { RunOf, StartOptions, WorkflowRun } from "./run.ts";
 
-/** What happens at a time when the run of an earlier one is still under way. */
+/** What to do at a scheduled time if the run of an earlier time is still in progress. */
 export type OverlapPolicy =
   | "skip"
   | "bufferOne"
@@ -14,39 +14,39 @@ export type OverlapPolicy =
   | "terminateOther"
   | "allowAll";
 
-/** When and how a schedule starts runs. One of `cron` and `every` has to be there. */
+/** When and how a schedule starts runs. Either `cron` or `every` is required. */
 export interface ScheduleChoices {
   /**
-   * Times as a cron expression, or several: minute, hour, day of the month, month, day of the week; a
-   * sixth field in front has seconds. `"0 6 * * MON-FRI"` is six o'clock on working days.
+   * One or more cron expressions: minute, hour, day of the month, month, day of the week, with an optional leading field for seconds. `"0
+   * 6 * * MON-FRI"` is 06:00 on weekdays.
    */
   cron?: string | readonly string[] | undefined;
-  /** Time from one start to the next, 1 s at least. Counted from `startAt`, or from 1970 in UTC. */
+  /** Interval between starts, at least 1 s. Counted from `startAt`, or from 1970 in UTC. */
   every?: Duration | undefined;
   /**
-   * Time zone of `cron`, such as `"Europe/Berlin"`. A fixed time of day that a change of clocks leaves
-   * out moves to the end of the gap; one that comes twice counts once. An expression with `*` or a step
-   * in its time of day runs whenever the clock shows a matching time. @defaultValue "UTC"
+   * Time zone of `cron`, such as `"Europe/Berlin"`. A fixed time of day that a clock change skips moves to the end of the gap; one that
+   * occurs twice runs once. An expression with `*` or a step in its time of day runs whenever the clock shows a matching time.
+   * @defaultValue "UTC"
    */
   timeZone?: string | undefined;
-  /** No time before this one counts. @defaultValue the schedule begins when it is made */
+  /** Scheduled times before this one are ignored. @defaultValue the time at which the schedule is created */
   startAt?: Date | number | undefined;
-  /** No time after this one counts. @defaultValue it goes on for ever */
+  /** Scheduled times after this one are ignored. @defaultValue no end */
   endAt?: Date | number | undefined;
   /**
-   * Each start comes up to this much later than its time, and before the next one: so that a hundred
-   * schedules of midnight do not all begin at once. @defaultValue 0
+   * Maximum random delay of each start, so that many schedules for the same time do not all start at once. A start is never delayed past
+   * the next scheduled time. @defaultValue 0
    */
   jitter?: Duration | undefined;
   /**
-   * How late a time may still get its run, after an outage or while it waits for another run. An older
-   * time gets none. Times up to 10 s late always count. @defaultValue 1 day
+   * How late a run may still start, after an outage or after waiting for another run. Older times are skipped. Times up to 10 s late
+   * always run. @defaultValue 1 day
    */
   catchUp?: Duration | undefined;
   /**
-   * What happens at a time when the run of an earlier one is still under way. `skip`: it gets no run.
-   * `bufferOne`, `bufferAll`: one such time, or each, gets its run afterwards. `cancelOther`: the other
-   * run is asked to end itself, and waited for. `terminateOther`: it ends at once. `allowAll`: both run.
+   * What to do at a scheduled time if the run of an earlier time is still in progress. `skip`: start no run. `bufferOne`, `bufferAll`:
+   * start a run afterwards for one such time, or for each. `cancelOther`: cancel the other run and wait for it to end. `terminateOther`:
+   * terminate the other run. `allowAll`: run both.
    * @defaultValue "skip"
    */
   overlap?: OverlapPolicy | undefined;
@@ -54,9 +54,9 @@ export interface ScheduleChoices {
   start?: Pick<StartOptions, "runTimeout" | "attributes" | "memo"> | undefined;
 }
 
-/** Options for making a schedule. The input may be left out where it can be undefined. */
+/** Options for creating a schedule. The input may be omitted if it can be undefined. */
 export type ScheduleOptions<Input> = ScheduleChoices & {
-  /** Names the schedule: at most 200 bytes. The same id means the same schedule. */
+  /** Unique id of the schedule, at most 200 bytes. */
   scheduleId: string;
 } & ([Input] extends [void]
     ? { input?: undefined }
@@ -64,18 +64,18 @@ export type ScheduleOptions<Input> = ScheduleChoices & {
       ? { input?: Input }
       : { input: Input });
 
-/** What is changed of a schedule. What is left out stays; null takes an option back to its default. */
+/** Changes to a schedule. Omitted options are unchanged; null resets an option to its default. */
 export type ScheduleChanges<Input = unknown> = {
   [K in keyof ScheduleChoices]?: ScheduleChoices[K] | null;
 } & { input?: Input | undefined };
 
 /** The past times that `backfill` starts runs for. */
 export interface BackfillOptions {
-  /** Start of the range, included. */
+  /** Start of the range, inclusive. */
   from: Date | number;
-  /** End of the range, included. */
+  /** End of the range, inclusive. */
   to: Date | number;
-  /** Also starts the times that have had a run, unless that is still running. @defaultValue false */
+  /** Also starts times that already had a run, unless that run is still in progress. @defaultValue false */
   rerun?: boolean | undefined;
 }
 
@@ -107,22 +107,22 @@ export interface ScheduleDescription {
   /** Attributes of the runs that are started. */
   readonly attributes: JsonObject;
   readonly memo: JsonObject;
-  /** Null for that of the workflow. */
+  /** Null if the workflow's own timeout applies. */
   readonly runTimeout: number | null;
-  /** Since when it is paused; null when it is not. */
+  /** Time at which the schedule was paused; null if it is not paused. */
   readonly pausedAt: number | null;
-  /** What was given to `pause`; null for nothing. */
+  /** The reason passed to `pause`; null if there is none. */
   readonly pauseReason: string | null;
   /**
-   * The next ten times at most, starting with past ones that wait for their run. None while it is
-   * paused. A future time may yet be skipped, if another run is in progress then.
+   * Up to ten next times, starting with past ones that are waiting for their run. Empty while the schedule is paused. A future time may
+   * still be skipped if another run is in progress then.
    */
   readonly nextTimes: readonly number[];
   /** The newest ten runs, the newest first. */
   readonly recentRuns: readonly ScheduledRun[];
-  /** Why the last start did not succeed, as name and message; null when it did. */
+  /** Name and message of the error if the last start failed; otherwise null. */
   readonly lastError: string | null;
-  /** Times that have got no run because of a run that is still in progress; null if there are none. */
+  /** Times that were skipped because of a run that is still in progress; null if there are none. */
   readonly skipped: {
     /** The first of these times. */
     readonly since: number;
@@ -133,14 +133,11 @@ export interface ScheduleDescription {
   } | null;
 }
 
-/**
- * A handle on one schedule. All methods reject with ScheduleNotFoundError when there is none with this
- * id, or it has been deleted.
- */
+/** A handle on one schedule. All methods reject with ScheduleNotFoundError if the schedule does not exist or has been deleted. */
 export interface Schedule<Run = WorkflowRun, Input = unknown> {
   readonly scheduleId: string;
   /**
-   * Starts no runs until `resume`. Times that come meanwhile get none; those under way go on.
+   * Pauses the schedule. Times until `resume` are skipped; runs in progress continue.
    *
    * @example
    * ```ts
@@ -149,7 +146,7 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    */
   pause(options?: { reason?: string | undefined }): Promise<void>;
   /**
-   * Resumes with the next time. Times that were waiting at the pause get no run.
+   * Resumes with the next scheduled time. Times that were waiting when the schedule was paused are skipped.
    *
    * @example
    * ```ts
@@ -158,10 +155,9 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    */
   resume(): Promise<void>;
   /**
-   * Starts a run now, whatever else is under way, and also while the schedule is paused. Resolves when
-   * it has been started.
+   * Starts a run now, even if other runs are in progress or the schedule is paused. Resolves when the run has been started.
+   * @throws the same errors as `startWorkflow`.
    *
-   * @throws what `startWorkflow` throws.
    * @example
    * ```ts
    * const run = await runtime.getSchedule("daily").trigger();
@@ -170,12 +166,11 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    */
   trigger(): Promise<Run>;
   /**
-   * Starts a run for each time from `from` to `to`, both included, that is over and has had none: one
-   * after the other, or all at once with `overlap: "allowAll"`. The schedule remembers its times
-   * after their runs are forgotten. Resolves when the request is committed.
+   * Starts a run for each past time from `from` to `to`, inclusive, that has not had one: sequentially, or all at once with `overlap:
+   * "allowAll"`. The schedule remembers which times had a run even after those runs are deleted. Resolves when the request is committed.
+   * @throws {InvalidArgumentError} if `to` is before `from`.
+   * @throws {UpgradeInProgressError} for `rerun`, until all nodes have a version that supports it.
    *
-   * @throws {InvalidArgumentError} when `to` is before `from`.
-   * @throws {UpgradeInProgressError} for `rerun`, until all nodes have a version that knows it.
    * @example
    * ```ts
    * const [from, to] = [new Date("2026-03-01"), new Date("2026-03-08")];
@@ -184,9 +179,9 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    */
   backfill(range: BackfillOptions): Promise<void>;
   /**
-   * Changes options from now on. Runs in progress keep theirs, and times that wait keep their run.
-   *
+   * Changes the options for future runs. Runs in progress keep their options, and waiting times still get their run.
    * @throws {InvalidArgumentError} as `runtime.schedule` does.
+   *
    * @example
    * ```ts
    * await runtime.getSchedule("daily").update({ cron: "0 7 * * *", endAt: null });
@@ -203,7 +198,7 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    */
   describe(): Promise<ScheduleDescription>;
   /**
-   * Ends the schedule. Runs under way go on.
+   * Deletes the schedule. Runs in progress continue.
    *
    * @example
    * ```ts
@@ -223,16 +218,16 @@ export interface SchedulePage {
   readonly nextCursor: string | null;
 }
 
-/** The calls on schedules. */
+/** Client calls for schedules. */
 export interface ScheduleCalls {
   /**
-   * Starts runs of a workflow at certain times, in its highest version that any node has by then. Call
-   * it at each start of the program: with the same `scheduleId` it is the same schedule, and takes the
-   * options that have changed. A run has the id `<scheduleId>/<time>`, so that each time has one.
+   * Creates or updates a schedule that starts runs of a workflow, each in the highest version that any node has at that time. Call it
+   * whenever the program starts: the same `scheduleId` refers to the same schedule, and changed options are applied. Each run has the
+   * workflow id `<scheduleId>/<time>`, so each time gets one run.
+   * @throws {InvalidArgumentError} for an invalid option, before anything is written.
+   * @throws {WorkflowNotRegisteredError} if no node has the workflow.
+   * @throws {ValidationError} if the input does not match its schema.
    *
-   * @throws {InvalidArgumentError} for an option that is wrong, before anything is written.
-   * @throws {WorkflowNotRegisteredError} when no node has the workflow.
-   * @throws {ValidationError} when the input does not fit its schema.
    * @example
    * ```ts
    * await runtime.schedule(processOrder, {
@@ -248,7 +243,7 @@ export interface ScheduleCalls {
     options: ScheduleOptions<InputOf<Named<W>>>,
   ): Promise<ScheduleOf<Named<W>>>;
   /**
-   * Returns the handle on a schedule, without asking for it.
+   * Returns a handle on a schedule. Does not check that the schedule exists.
    *
    * @example
    * ```ts

@@ -1,6 +1,6 @@
 /**
- * The service contract: what run handles and start calls ask of the code that serves them, on a
- * member or from outside. Payloads are bytes here, so that the contract is the same on a wire.
+ * The service behind run handles and start calls, on a cluster member or in an external client. Payloads are bytes here, so that the same
+ * contract works over the network.
  */
 import type { Attribute } from "../model/attribute.ts";
 import type { IfClosed, IfRunning, Outcome, Place, QueueLimits } from "../model/command.ts";
@@ -17,7 +17,7 @@ import type {
   RunSummary,
 } from "./description.ts";
 
-/** Time for a call, and what ends it earlier. */
+/** Timeout and abort signal of a call. */
 export interface CallBounds {
   readonly timeoutMs: number;
   readonly abortSignal: AbortSignal | undefined;
@@ -36,58 +36,58 @@ export interface StartRequest {
   readonly startDelayMs?: number | undefined;
   /** An encoded payload. */
   readonly attributes?: Uint8Array | undefined;
-  /** Those of them by which the run is found. */
+  /** The attributes that runs can be filtered by. */
   readonly searchable?: readonly Attribute[] | undefined;
   /** An encoded payload. */
   readonly memo?: Uint8Array | undefined;
   readonly retentionMs?: number | undefined;
-  /** Sent in the same step, to the run that is started or found. */
+  /** Delivered atomically with the start, to the new or existing run. */
   readonly signal?: SignalRequest | undefined;
-  /** Where it waits to begin. */
+  /** The run's queue entry. */
   readonly place?: Place | undefined;
-  /** It begins so long after the last start that has found it waiting… */
+  /** The run starts executing this long after the last start that found it waiting. */
   readonly debounceMs?: number | undefined;
-  /** …and at the latest so long after the first. */
+  /** Maximum debounce delay after the first start. */
   readonly debounceMaxMs?: number | undefined;
-  /** By which it is found until it begins, in the place of the workflow id. */
+  /** Identifies the debounced run instead of the workflow id, until it starts executing. */
   readonly debounceKey?: string | undefined;
 }
 
 /** The run that a start has started or found. */
 export interface StartAnswer {
-  /** Another one than that of the request when the run was found by its debounceKey. */
+  /** Differs from the request's if the run was found by its `debounceKey`. */
   readonly workflowId: string;
   readonly runNumber: number;
   readonly started: boolean;
 }
 
-/** A new run with events of another one. */
+/** Request to start a new run with events copied from another. */
 export interface ForkRequest {
-  /** Key of an operation, or seq of the first event that is not copied; null: where the run has failed, or stands. */
+  /** Key of an operation, or seq of the first event that is not copied; null for where the run failed, or its current position. */
   readonly from: string | number | null;
-  /** Null for that of the run. */
+  /** Null to keep that of the original run. */
   readonly workflowId: string | null;
-  /** Null for that of the run. */
+  /** Null to keep that of the original run. */
   readonly workflowVersion: number | null;
-  /** An encoded payload; null for that of the run. */
+  /** An encoded payload; null to keep the input of the original run. */
   readonly input: Uint8Array | null;
-  /** Whether signals and updates are sent on that came behind that place. */
+  /** Whether signals and updates received after the fork point are forwarded. */
   readonly keepSignals: boolean;
   /** Whether the new run waits in the queue of its workflow. */
   readonly queued: boolean;
 }
 
-/** The run that is meant. A `runNumber` of null stands for the newest run of the workflow id. */
+/** The run that a call addresses. A null `runNumber` means the newest run of the workflow id. */
 export interface RunTarget {
   readonly workflowId: string;
   readonly runNumber: number | null;
-  /** A run of another workflow is not meant. @defaultValue any */
+  /** The run must belong to this workflow. @defaultValue any */
   readonly workflowName?: string | undefined;
-  /** The run of that number is meant, and what it has become by continuing as new. @defaultValue false */
+  /** Whether to follow the run with that number when it continues as new. @defaultValue false */
   readonly follow?: boolean | undefined;
 }
 
-/** Time for waiting for a run. Without `timeoutMs` it lasts as long as the run lives. */
+/** Limits of a wait for a run. Without `timeoutMs`, the wait lasts until the run ends. */
 export interface WaitBounds {
   readonly timeoutMs: number | undefined;
   readonly abortSignal: AbortSignal | undefined;
@@ -95,7 +95,7 @@ export interface WaitBounds {
 
 /** The end of a run. It has no outcome when the run was terminated or timed out. */
 export interface RunEnding {
-  /** Number of the run that has ended: it may be one that another continued as. Not told of a child. */
+  /** Number of the run that ended, which may be a successor by continue-as-new. Not set for a child. */
   readonly runNumber?: number | undefined;
   readonly status: RunStatusWord;
   readonly outcome: Outcome | null;
@@ -108,7 +108,7 @@ export interface SignalRequest {
   readonly name: string;
   /** An encoded payload. */
   readonly payload: Uint8Array;
-  /** The sender's own name for the signal; null for one that is never repeated. */
+  /** The sender's deduplication id; null for a signal that is never resent. */
   readonly signalId: string | null;
 }
 
@@ -121,11 +121,11 @@ export interface QueryRequest {
 
 /** One update. */
 export interface UpdateRequest extends QueryRequest {
-  /** By which it is known again. @defaultValue one of the engine's making */
+  /** Deduplication id. @defaultValue generated by the engine */
   readonly updateId: string | null;
 }
 
-/** An update that a run has taken. */
+/** An update that a run has accepted. */
 export interface StartedUpdate {
   readonly name: string;
   readonly updateId: string;
@@ -134,9 +134,9 @@ export interface StartedUpdate {
 /** Description of a run, with payloads as bytes. */
 export interface DescribedRun {
   readonly summary: RunSummary;
-  /** Name and message of the error for which it stands still on the node that answers. */
+  /** Name and message of the error that blocks the run on the node that answers. */
   readonly blockedBy: string | null;
-  /** Where it waits to begin, or has its place; null for neither. */
+  /** The queue in which the run waits or holds a slot; null if there is none. */
   readonly queue: string | null;
   readonly variables: ReadonlyMap<string, Uint8Array>;
   readonly pendingOperations: readonly PendingOperation[];
@@ -150,18 +150,15 @@ export interface DescribedRun {
 export interface EventsRequest {
   /** Seq of the first event. */
   readonly from: number;
-  /**
-   * What to do when `from` is past the last event of a running run: wait for one, or answer with
-   * none.
-   */
+  /** If `from` is past the last event of a running run: true waits for an event, false returns none. */
   readonly wait: boolean;
 }
 
-/** Some events of a run, without gaps. */
+/** Consecutive events of a run. */
 export interface EventsAnswer {
   /** Number of the run that was found. */
   readonly runNumber: number;
-  /** Id of the run. It tells the run from a later one with the same name. */
+  /** Id of the run. Distinguishes it from a later run with the same workflow id and number. */
   readonly runId: Uint8Array;
   readonly events: readonly RunEvent[];
   /** True when no more events will follow. */
@@ -173,43 +170,43 @@ export interface StreamRequest {
   readonly name: string;
   /** Offset of the first part. */
   readonly from: number;
-  /** What to do when there is nothing from there on and the run goes on: wait for more, or answer with none. */
+  /** If the run is open and has no parts from `from` on: true waits for more, false returns none. */
   readonly wait: boolean;
-  /** What this node knows is enough. */
+  /** If true, reads this node's state, which may be stale. */
   readonly isLocal: boolean;
 }
 
-/** Some parts of a stream, without gaps. */
+/** Consecutive parts of a stream. */
 export interface StreamAnswer {
   /** Number of the run that was found. */
   readonly runNumber: number;
-  /** Id of the run. It tells the run from a later one with the same name. */
+  /** Id of the run. Distinguishes it from a later run with the same workflow id and number. */
   readonly runId: Uint8Array;
   readonly parts: readonly StreamRowPart[];
   /** True when no more parts will follow. */
   readonly isLast: boolean;
 }
 
-/** What is changed of a queue; what is absent stays as it is. */
+/** Changes to a queue. Omitted fields are unchanged. */
 export interface QueueChange {
   readonly name: string;
   readonly isPaused?: boolean | undefined;
-  /** Null: those of its definition hold again. */
+  /** Null restores the limits of its definition. */
   readonly limits?: QueueLimits | null | undefined;
 }
 
-/** How a queue stands. */
+/** Status of a queue. */
 export interface DescribedQueue {
   readonly isPaused: boolean;
-  /** Runs that wait for their place. */
+  /** Number of runs that are waiting for a slot. */
   readonly waiting: number;
-  /** Runs that have one. */
+  /** Number of runs that hold a slot. */
   readonly running: number;
-  /** Those that hold, if the node that answers knows any. */
+  /** The limits in effect, if the node that answers knows them. */
   readonly limits: QueueLimits | null;
-  /** They were set by hand. */
+  /** True if the limits were set with `update`. */
   readonly areLimitsSet: boolean;
-  /** Null when there are many. */
+  /** Run counts by key; null if there are too many keys. */
   readonly keys:
     | readonly {
         readonly key: string;
@@ -223,14 +220,13 @@ export interface DescribedQueue {
 export interface ListAnswer {
   readonly runs: readonly RunSummary[];
   readonly nextCursor: string | null;
-  /** Time of the state that this is true of, in ms of machine time. */
+  /** Machine time of the state that was read, in ms. */
   readonly machineTime: number;
 }
 
 /**
- * Serves run handles. Each call makes its own request id, and repeats itself until its time is
- * over. Whatever is for one run rejects with WorkflowIdConflictError when that is of another
- * workflow than is meant.
+ * Serves run handles. Each call generates its own request id and is retried until its timeout. A call for one run rejects with
+ * WorkflowIdConflictError if the run belongs to another workflow than the target names.
  */
 export interface WorkflowService {
   start(request: StartRequest, bounds: CallBounds): Promise<StartAnswer>;
@@ -251,49 +247,43 @@ export interface WorkflowService {
   pause(target: RunTarget, reason: string, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
   resume(target: RunTarget, bounds: CallBounds): Promise<void>;
-  /**
-   * Resolves with the encoded answer. @throws {WorkflowNotFoundError} @throws
-   * {HandlerNotFoundError} @throws {QueryFailedError}
-   */
+  /** Resolves with the encoded result. @throws {WorkflowNotFoundError} @throws {HandlerNotFoundError} @throws {QueryFailedError} */
   query(target: RunTarget, request: QueryRequest, bounds: CallBounds): Promise<Uint8Array>;
   /**
-   * Resolves when the run has taken the update. @throws {WorkflowNotFoundError} @throws
-   * {HandlerNotFoundError} @throws {UpdateRefusedError} @throws {RunEndedError}
+   * Resolves when the run has accepted the update. @throws {WorkflowNotFoundError} @throws {HandlerNotFoundError} @throws
+   * {UpdateRefusedError} @throws {RunEndedError}
    */
   startUpdate(
     target: RunTarget,
     request: UpdateRequest,
     bounds: CallBounds,
   ): Promise<StartedUpdate>;
-  /** Resolves with what the handler has answered. @throws {UpdateNotFoundError} @throws {RunEndedError} */
+  /** Resolves with the outcome of the handler. @throws {UpdateNotFoundError} @throws {RunEndedError} */
   updateOutcome(workflowId: string, update: StartedUpdate, bounds: WaitBounds): Promise<Outcome>;
   /**
-   * Settles a promise of a run. @throws {InvalidArgumentError} when the id is none. @throws
-   * {PromiseNotFoundError} @throws {PromiseSettledError} @throws {RunEndedError}
+   * Settles a promise of a run. @throws {InvalidArgumentError} for a malformed id. @throws {PromiseNotFoundError} @throws
+   * {PromiseSettledError} @throws {RunEndedError}
    */
   settlePromise(promiseId: string, outcome: Outcome, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
   describe(target: RunTarget, bounds: CallBounds & { isLocal: boolean }): Promise<DescribedRun>;
-  /**
-   * Tries steps again that wait, and a run that is blocked on the node that gets the call. @throws
-   * {WorkflowNotFoundError}
-   */
+  /** Retries steps that wait for a retry, and the run if it is blocked on the node that gets the call. @throws {WorkflowNotFoundError} */
   retry(target: RunTarget, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
   events(target: RunTarget, request: EventsRequest, bounds: CallBounds): Promise<EventsAnswer>;
   /** @throws {WorkflowNotFoundError} */
   stream(target: RunTarget, request: StreamRequest, bounds: CallBounds): Promise<StreamAnswer>;
   list(request: RunQuery, bounds: CallBounds): Promise<ListAnswer>;
-  /** Counts runs, by their groups. */
+  /** Returns the number of runs per group. */
   count(request: CountRequest, bounds: CallBounds): Promise<ReadonlyMap<string, number>>;
-  /** Counts the runs that somebody should look at. */
+  /** Counts the runs that need attention. */
   countNeedsLook(bounds: CallBounds): Promise<LookCounts>;
-  /** Changes a queue. */
+  /** Pauses or resumes a queue, or changes its limits. */
   setQueue(change: QueueChange, bounds: CallBounds): Promise<void>;
-  /** Tells how a queue stands. One that nobody has named yet has nothing in it. */
+  /** Returns the status of a queue. An unknown queue is reported as empty. */
   describeQueue(name: string, bounds: CallBounds): Promise<DescribedQueue>;
   /** Returns the log clock, in ms since 1970. */
   now(): number;
-  /** Returns name and version of a run, as far as this node knows them; undefined otherwise. */
+  /** Returns the workflow name and version of a run; undefined if this node does not know the run. */
   workflowOf(target: RunTarget): { readonly name: string; readonly version: number } | undefined;
 }

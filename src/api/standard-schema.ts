@@ -1,6 +1,6 @@
 /**
- * The Standard Schema v1 interface, copied as its authors ask. So schemas of zod, valibot, arktype
- * and others fit, and none of them is a dependency.
+ * The Standard Schema v1 interface, copied as its authors recommend. Schemas of zod, valibot, arktype and others work without being
+ * dependencies.
  */
 import { InvalidArgumentError, ValidationError, type ValidationIssue } from "../errors/index.ts";
 import { isThenable } from "../util/thenable.ts";
@@ -16,7 +16,7 @@ export interface StandardSchemaV1<Input = unknown, Output = Input> {
   };
 }
 
-/** Result of a schema: the value that it makes, or what is wrong. */
+/** Result of a validation: the output value, or the issues found. */
 export type StandardResult<Output> =
   | { readonly value: Output; readonly issues?: undefined }
   | {
@@ -26,7 +26,7 @@ export type StandardResult<Output> =
       }>;
     };
 
-/** @throws {InvalidArgumentError} when `schema` is given and is not a Standard Schema. */
+/** @throws {InvalidArgumentError} if `schema` is defined and is not a Standard Schema. */
 export function checkSchema(
   schema: StandardSchemaV1 | undefined,
   field: string,
@@ -47,11 +47,9 @@ export function checkSchema(
 }
 
 /**
- * Calls `use` with the schema's output for a value, or with the value itself when there is no
- * schema. It waits only for an asynchronous schema. Otherwise the value is used before this
- * returns, so the caller may change it then.
- *
- * @throws {ValidationError} when the value does not fit.
+ * Calls `use` with the schema's output for a value, or with the value itself if there is no schema. Unless the schema is asynchronous,
+ * `use` is called before this returns, so the caller may then change the value.
+ * @throws {ValidationError} if the value does not match the schema.
  */
 export function withValidated<T>(
   checked: { readonly schema: StandardSchemaV1 | undefined; readonly field: string },

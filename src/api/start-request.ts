@@ -1,4 +1,4 @@
-/** Checks the arguments of a start and makes a request of them. */
+/** Validates the arguments of a start, including its queue and debounce options, and builds the request. */
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { type Attribute, searchableOf } from "../model/attribute.ts";
 import type { Place } from "../model/command.ts";
@@ -15,49 +15,45 @@ import type { CallOptions, StartOptions } from "./run.ts";
 import type { CallBounds, SignalRequest, StartRequest } from "./service.ts";
 import { withValidated } from "./standard-schema.ts";
 
-// Where a run waits to begin: the options of a start about its queue, and debounce.
-
-/** Options of a start about when the run begins. */
+/** Start options that control when the run starts executing. */
 export interface BeginOptions {
   /**
-   * Whose run it is, such as a tenant: runs of one key take turns with those of others, and have the
-   * queue's limits `perKey`. Only for a workflow with a queue, or beside `debounce`. @defaultValue none
+   * Partition key, such as a tenant id. Keys take turns in the queue, and the queue's `perKey` limits apply to each. Only for a workflow
+   * with a queue, or together with `debounce`. @defaultValue none
    */
   queueKey?: string | undefined;
-  /** Among runs that wait in a queue the highest begins first. @defaultValue 0 */
+  /** Among the runs waiting in a queue, the one with the highest priority starts first. @defaultValue 0 */
   priority?: number | undefined;
   /**
-   * Many starts become one run: it begins when none has come for `wait`, and at the latest `maxWait`
-   * after the first, with the input of the last. `started` is true for the first only. Starts are for
-   * the same run that have the same `workflowId`, or without one the same `queueKey`.
-   *
-   * A run that has begun keeps its input. A start with its `workflowId` finds it as it is; one with the
-   * `queueKey` alone makes a further run, which waits for later starts again. `ifClosed` is "startNew"
-   * unless it is given.
+   * Merges many starts into one run. The run starts executing, with the input of the last start, when no start has arrived for `wait`, and
+   * at the latest `maxWait` after the first. `started` is true only for the first. Starts are merged if they have the same `workflowId`
+   * or, without one, the same `queueKey`.
+   * Once a run is executing, it keeps its input. A start with its `workflowId` returns it unchanged; a start with only the `queueKey`
+   * creates another run, which is debounced again. `ifClosed` defaults to "startNew".
    */
   debounce?: DebounceOptions | undefined;
 }
 
 /** How long a run waits for later starts. */
 export interface DebounceOptions {
-  /** Such as `"500ms"`. */
+  /** Time without a new start after which the run executes, such as `"500ms"`. */
   wait: Duration;
-  /** @defaultValue no end, as long as starts come */
+  /** Maximum delay after the first start. @defaultValue no limit */
   maxWait?: Duration | undefined;
 }
 
-/** Names of these options. */
+/** Keys of `BeginOptions`. */
 const BEGIN_KEYS: readonly string[] = ["queueKey", "priority", "debounce"];
 
-/** The same, read. */
+/** Parsed `BeginOptions`. */
 interface BeginChoices {
   readonly queueKey: string | undefined;
   readonly priority: number | undefined;
-  /** Null without one. */
+  /** Null without debounce. */
   readonly debounce: { readonly debounceMs: number; readonly debounceMaxMs?: number } | null;
 }
 
-/** @throws {InvalidArgumentError} naming the option that is wrong. */
+/** @throws {InvalidArgumentError} naming the invalid option. */
 function beginChoices(
   { queueKey, priority, debounce }: BeginOptions,
   given: { readonly field: string; readonly hasId: boolean; readonly hasDelay: boolean },
@@ -90,18 +86,17 @@ function beginChoices(
 }
 
 /**
- * Where a run of a workflow waits; undefined when that has no queue.
- *
+ * Returns the queue entry for a run; undefined if its workflow has no queue.
  * @throws {InvalidArgumentError} for a key or a priority without a queue.
  */
-function placeOf(
+function queueEntryOf(
   { name, queue }: { readonly name: string; readonly queue: { readonly name: string } | null },
   { queueKey, priority, debounce }: BeginChoices,
 ): Place | undefined {
   if (queue !== null) return { queue: queue.name, key: queueKey ?? "", priority: priority ?? 0 };
   const expected = `absent: workflow ${JSON.stringify(name)} has no queue`;
   if (priority !== undefined) refuse("startWorkflow.priority", expected, `${priority}`);
-  // Starts that become one run may be known by it.
+  // With debounce, the key identifies the starts to merge, so it needs no queue.
   if (queueKey !== undefined && debounce === null) {
     refuse("startWorkflow.queueKey", expected, JSON.stringify(queueKey));
   }
@@ -129,7 +124,7 @@ const KEYS = {
   ],
 };
 
-/** The options of a start, of whatever workflow. */
+/** Start options, not typed for a particular workflow. */
 export type GivenStart = StartOptions & CallOptions & { signal?: GivenSignal | undefined };
 
 /** Returns the options of a start after checking their keys. */
@@ -148,11 +143,11 @@ export interface StartableWorkflow
   extends Pick<DefinitionDetails, "input" | "runTimeoutMs" | "retentionMs"> {
   readonly name: string;
   readonly version: number;
-  /** Where its runs wait to begin; null when they do not. */
+  /** Queue in which its runs wait to start; null if it has none. */
   readonly queue: { readonly name: string } | null;
 }
 
-/** A workflow that was found by its name, and the input of a start as it takes it. */
+/** A workflow that was looked up by name, and the input to start it with. */
 export interface NewestWorkflow {
   readonly workflow: StartableWorkflow;
   readonly input: unknown;
@@ -161,44 +156,41 @@ export interface NewestWorkflow {
 /** Finds workflows by their names. */
 export interface NewestWorkflows {
   /**
-   * The highest version that any node has, and the input checked by its schema where that is not here.
-   *
-   * @throws {WorkflowNotRegisteredError} when no node has it.
-   * @throws {ValidationError} when the input does not fit the schema.
+   * Returns the highest version that any node has. If the definition is on another node, the input is validated by its schema there.
+   * @throws {WorkflowNotRegisteredError} if no node has the workflow.
+   * @throws {ValidationError} if the input does not match the schema.
    */
   newestOf(name: string, input: unknown): Promise<NewestWorkflow>;
 }
 
-/** The client of a node's own workflows. */
+/** The client that a node's built-in workflows use. */
 export interface InnerClient extends WorkflowClient, NewestWorkflows {
   readonly payloadBytesMax: number;
 }
 
-/** The options of a start in a form that does not change when the caller changes the options. */
+/** Parsed start options, unaffected by later changes to the caller's object. */
 interface StartChoices {
   readonly workflowId: string | undefined;
   readonly ifRunning: StartRequest["ifRunning"];
   readonly ifClosed: StartRequest["ifClosed"];
-  /** Longest time of the run in ms; undefined for the definition's. */
+  /** Run timeout in ms; undefined to use the definition's. */
   readonly runTimeoutMs: number | undefined;
   readonly startDelayMs: number;
   readonly begin: BeginChoices;
   /** The encoded attributes and memo. */
   readonly payloads: Pick<StartRequest, "attributes" | "memo">;
-  /** Those of the attributes by which the run is found. */
+  /** The attributes that runs can be filtered by. */
   readonly searchable: readonly Attribute[];
 }
 
 /**
- * Reads the options of a start. Must be called before anything is awaited.
- *
+ * Parses the options of a start. Must be called before anything is awaited.
  * @throws {InvalidArgumentError} for an option out of range.
- * @throws {UnserializableValueError} or {PayloadTooLargeError} when the attributes or the memo
- * cannot be stored.
+ * @throws {UnserializableValueError} or {PayloadTooLargeError} if the attributes or the memo cannot be stored.
  */
 export function startChoices(options: GivenStart, limitBytes: number): StartChoices {
   const { workflowId, runTimeout, startDelay, attributes, memo } = options;
-  const kept =
+  const encodedAttributes =
     attributes === undefined ? undefined : encodedObject("attributes", attributes, limitBytes);
   return {
     workflowId,
@@ -216,22 +208,19 @@ export function startChoices(options: GivenStart, limitBytes: number): StartChoi
       hasDelay: startDelay !== undefined,
     }),
     payloads: {
-      ...(kept === undefined ? {} : { attributes: kept.payload }),
+      ...(encodedAttributes === undefined ? {} : { attributes: encodedAttributes.payload }),
       ...(memo === undefined ? {} : { memo: encodedObject("memo", memo, limitBytes).payload }),
     },
-    // What is found is what is shown.
-    searchable: searchableOf(kept?.value),
+    // Use the stored value, so that filters match what `describe` shows.
+    searchable: searchableOf(encodedAttributes?.value),
   };
 }
 
 /**
- * Makes the request of a start. The input is read at once, unless the workflow has an asynchronous
- * schema.
- *
- * @throws {ValidationError} when the input does not fit the definition's schema.
- * @throws {UnserializableValueError} or {PayloadTooLargeError} when the input cannot be stored, or
- * is too large together with the attributes and the memo. They travel in one command, which has to
- * fit into an entry and a frame.
+ * Builds a start request. The input is read synchronously, unless the workflow has an asynchronous schema.
+ * @throws {ValidationError} if the input does not match the definition's schema.
+ * @throws {UnserializableValueError} or {PayloadTooLargeError} if the input cannot be stored, or is too large together with the attributes
+ * and the memo. They are sent in one command, which must fit into an entry and a frame.
  */
 export async function startRequest(
   workflow: StartableWorkflow,
@@ -246,10 +235,10 @@ export async function startRequest(
   const { choices, payloadBytesMax: limitBytes, uuid } = given;
   const { retentionMs } = workflow;
   const { startDelayMs, runTimeoutMs = workflow.runTimeoutMs, searchable } = choices;
-  const taken = withValidated({ schema: workflow.input, field: "input" }, input, (value) =>
+  const encodedInput = withValidated({ schema: workflow.input, field: "input" }, input, (value) =>
     encoded(value, "input", limitBytes),
   );
-  const payloads = { ...choices.payloads, input: await taken };
+  const payloads = { ...choices.payloads, input: await encodedInput };
   const signal = given.signal && (await given.signal);
   const all = [...Object.values(payloads), signal?.payload];
   const actualBytes = all.reduce((sum, bytes) => sum + (bytes?.length ?? 0), 0);
@@ -258,7 +247,7 @@ export async function startRequest(
     throw new PayloadTooLargeError({ field, limitBytes, actualBytes });
   }
   const { begin } = choices;
-  const place = placeOf(workflow, begin);
+  const place = queueEntryOf(workflow, begin);
   const isFoundByKey = begin.debounce !== null && choices.workflowId === undefined;
   return {
     workflowId: choices.workflowId ?? uuid(),
@@ -278,9 +267,7 @@ export async function startRequest(
   };
 }
 
-/**
- * Reads the limits of a call. @throws {InvalidArgumentError} when they are invalid or out of range.
- */
+/** Parses the timeout and abort signal of a call. @throws {InvalidArgumentError} if they are invalid or out of range. */
 export function callBounds(call: string, options: CallOptions, fallbackMs: number): CallBounds {
   const { callTimeout, abortSignal } = options;
   return {
@@ -292,7 +279,7 @@ export function callBounds(call: string, options: CallOptions, fallbackMs: numbe
   };
 }
 
-/** @throws {InvalidArgumentError} when a call would last longer than its request id is known. */
+/** @throws {InvalidArgumentError} if the timeout is longer than the deduplication window of request ids. */
 export function checkCallTimeout(timeoutMs: number, call: string): number {
   if (timeoutMs <= DEDUPE_WINDOW_MS) return timeoutMs;
   throw new InvalidArgumentError({
@@ -302,31 +289,31 @@ export function checkCallTimeout(timeoutMs: number, call: string): number {
   });
 }
 
-/** @throws {InvalidArgumentError} when a value is given that is not an AbortSignal. */
+/** @throws {InvalidArgumentError} if `signal` is defined and is not an AbortSignal. */
 export function checkedSignal(
   field: string,
   signal: AbortSignal | undefined,
 ): AbortSignal | undefined {
   if (signal === undefined) return signal;
   if (signal instanceof AbortSignal) {
-    // Every call that is under way listens to it.
+    // Every call in flight adds a listener.
     allowManyListeners(signal);
     return signal;
   }
   throw new InvalidArgumentError({ field, expected: "an AbortSignal", found: typeof signal });
 }
 
-/** A run that has ended takes no signal, and no input. */
+/** An ended run cannot accept a signal or a debounced input, so "useExisting" is not allowed with those. */
 function ifClosedOf({ ifClosed, signal, debounce }: GivenStart): StartRequest["ifClosed"] {
   const others = ["startNew", "startNewIfFailed", "fail"] as const;
   if (signal === undefined && debounce === undefined) {
     return oneOf("startWorkflow.ifClosed", ifClosed, ["useExisting", ...others]);
   }
-  const beside = signal === undefined ? "debounce" : "a signal";
-  return oneOf(`startWorkflow.ifClosed with ${beside}`, ifClosed, others);
+  const conflictingOption = signal === undefined ? "debounce" : "a signal";
+  return oneOf(`startWorkflow.ifClosed with ${conflictingOption}`, ifClosed, others);
 }
 
-/** 0 is none, so that one that is over already takes the shortest there is. */
+/** 0 means no timeout, so a negative timeout, which has already expired, becomes 1 ms. */
 function runTimeoutOf(given: Duration | undefined): number | undefined {
   const timeoutMs = duration("runTimeout", given);
   return timeoutMs === 0 && `${given}`.startsWith("-") ? 1 : timeoutMs;

@@ -1,16 +1,15 @@
-/** Streams: what steps tell while they work, and who reads it. This file has types only. */
+/** Streams: output that steps publish while they run, and the options for reading it. This file has types only. */
 
 /** Writes to one stream of a run. */
 export interface StreamWriter<T = unknown> {
   /**
-   * Writes a chunk: any value that a step could return. Resolves when there is room for more. Chunks
-   * are committed some at a time, all of them before the result of the step.
+   * Writes a chunk: any value that a step can return. Resolves when there is capacity for more. Chunks are committed in batches, all
+   * before the result of the step.
+   * If nothing awaits or catches a chunk's error, the attempt fails with it.
+   * @throws {PayloadTooLargeError} for a chunk larger than `payloadBytesMax`.
+   * @throws {UnserializableValueError} for a chunk that would not decode to an equal value.
+   * @throws {StreamLimitError} if the streams of the run have reached 256 MiB.
    *
-   * When nobody awaits or catches a chunk's error, the attempt fails with it.
-   *
-   * @throws {PayloadTooLargeError} for a chunk of more than `payloadBytesMax`.
-   * @throws {UnserializableValueError} for one that would not come back equal.
-   * @throws {StreamLimitError} when the streams of the run have come to 256 MiB.
    * @example
    * ```ts
    * await ctx.step("answer", async ({ stream }) => {
@@ -22,14 +21,11 @@ export interface StreamWriter<T = unknown> {
   write(chunk: T): Promise<void>;
 }
 
-/**
- * One part of a stream. A `reset` says that `step` is tried again: what it has written so far is
- * void, and what follows is from its new attempt.
- */
+/** One part of a stream. A `reset` means that `step` is retried: discard its earlier chunks; the following ones are from its new attempt. */
 export type StreamPart<T = unknown> =
   | {
       readonly type: "chunk";
-      /** Place in the stream, from 0; resets have one, too. */
+      /** Position in the stream, from 0. Resets count too. */
       readonly offset: number;
       /** Key of the step, as `history()` shows it. */
       readonly step: string;
@@ -41,8 +37,8 @@ export type StreamPart<T = unknown> =
 export interface StreamOptions {
   /** Offset of the first part. @defaultValue 0 */
   from?: number | undefined;
-  /** False ends at what is there; true reads on until the run has ended. @defaultValue true */
+  /** If true, reads until the run has ended. If false, stops at the current end of the stream. @defaultValue true */
   follow?: boolean | undefined;
-  /** Ends the reading: it rejects with the reason of the signal. */
+  /** Aborts the read, which rejects with the signal's reason. */
   abortSignal?: AbortSignal | undefined;
 }

@@ -6,10 +6,7 @@ import type { Duration } from "../util/duration.ts";
 import type { WorkflowContext } from "./context.ts";
 import type { FnNamed, NameIn, NameOf, PayloadOf, Queries, Signals, Updates } from "./messages.ts";
 
-/**
- * The context of one definition. It is inferred; write `ContextOf<typeof definition>` where you
- * must name it.
- */
+/** The context of one definition. It is inferred; write `ContextOf<typeof definition>` where you need to name it. */
 export interface TypedWorkflowContext<
   Input,
   S extends Signals,
@@ -17,8 +14,8 @@ export interface TypedWorkflowContext<
   U extends Updates,
 > extends WorkflowContext {
   /**
-   * Waits for the next signal with this name, in the order of the log. Signals that came before the
-   * wait are not lost. After a timeout the result is undefined, and the next wait gets the signal.
+   * Waits for the next signal with this name, in log order. Signals that arrived earlier are buffered. If the timeout expires, the result
+   * is undefined, and a later signal goes to the next wait.
    *
    * @example
    * ```ts
@@ -27,9 +24,8 @@ export interface TypedWorkflowContext<
    */
   readonly waitForSignal: keyof S extends never ? WaitForAnySignal : WaitForSignal<S>;
   /**
-   * Calls `handle` for each signal with this name, also for those that came before. The run ends
-   * only when its handlers have ended, and fails when one throws. A name can have a handler or
-   * waits, not both.
+   * Calls `handle` for each signal with this name, including those that arrived earlier. The run ends only when its handlers have
+   * finished, and fails if one throws. A name can have a handler or waits, but not both.
    *
    * @example
    * ```ts
@@ -47,9 +43,8 @@ export interface TypedWorkflowContext<
         handle: (ctx: this, payload: PayloadOf<S[K]>) => void | Promise<void>,
       ) => void;
   /**
-   * Answers the queries with this name from the function's own variables, as long as the run is
-   * kept. `answer` returns its value at once and changes nothing: it may call `ctx.now()`, and no
-   * other function of the context.
+   * Registers the handler for queries with this name. It reads the workflow's variables and works as long as the run is retained. `answer`
+   * must be synchronous and have no side effects; of the context it may call only `ctx.now()`.
    *
    * @example
    * ```ts
@@ -62,9 +57,9 @@ export interface TypedWorkflowContext<
     answer: keyof Q extends never ? (input: P) => unknown : FnNamed<Q, K>,
   ): void;
   /**
-   * Answers the updates with this name. `handle` may do all that the function may: change variables,
-   * run steps, wait. What it returns, or throws, is for the caller; the run goes on, and ends only
-   * when its handlers have. `validate` refuses an update by throwing, before anything is written.
+   * Registers the handler for updates with this name. `handle` may do anything that the workflow function may: change variables, run
+   * steps, wait. Its result or error goes to the caller and does not end the run. The run ends only when its handlers have finished.
+   * `validate` rejects an update by throwing, before anything is written.
    *
    * @example
    * ```ts
@@ -85,13 +80,12 @@ export interface TypedWorkflowContext<
     handler: UpdateHandler<this, keyof U extends never ? (input: P) => unknown : FnNamed<U, K>>,
   ): void;
   /**
-   * Ends this run and starts the next one with the same workflow id, which begins with `input` and
-   * an empty history. So a run can live for ever. Await or return it: it rejects with
-   * WorkflowContinuedError, and `finally` blocks run. The next run begins when the function and its
-   * handlers have ended. It gets the signals, updates and the cancellation that nobody has taken.
-   *
+   * Ends this run and starts a new one with the same workflow id, the given `input` and an empty history, so a workflow can run
+   * indefinitely. Await or return the call: it rejects with WorkflowContinuedError, and `finally` blocks run. The new run starts when the
+   * function and its handlers have finished. It inherits unhandled signals, updates and cancellation.
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for an input that cannot be stored.
    * @throws {ContextMisuseError} inside a handler.
+   *
    * @example
    * ```ts
    * await ctx.step("look", () => "nothing new");
@@ -104,21 +98,20 @@ export interface TypedWorkflowContext<
 /** Options for continuing as new. */
 export interface ContinueAsNewOptions {
   /**
-   * Version of the workflow that the next run has. It waits until a node has that version.
-   *
+   * Workflow version of the next run. That run waits until a node has this version.
    * @defaultValue that of this run
    */
   version?: number | undefined;
 }
 
-/** Arguments of `ctx.continueAsNew`. The input may be left out where it can be undefined. */
+/** Arguments of `ctx.continueAsNew`. The input may be omitted if it can be undefined. */
 export type ContinueArgs<Input> = [Input] extends [void]
   ? [input?: undefined, options?: ContinueAsNewOptions]
   : undefined extends Input
     ? [input?: Input, options?: ContinueAsNewOptions]
     : [input: Input, options?: ContinueAsNewOptions];
 
-/** `waitForSignal` of a definition that declares no signals: it takes any name. */
+/** `waitForSignal` of a definition that declares no signals: it accepts any name. */
 export interface WaitForAnySignal {
   <P = unknown>(name: string): Promise<P>;
   <P = unknown>(name: string, options: { timeout: Duration }): Promise<P | undefined>;
@@ -136,8 +129,8 @@ export interface WaitForSignal<S extends Signals> {
 /** Handler of an update. */
 export interface UpdateHandler<Ctx, Fn> {
   /**
-   * Checks an update before it is logged, and never again. It returns at once and changes nothing; of
-   * the context it may call `ctx.now()`. An error refuses the update.
+   * Validates an update before it is logged, and never during replay. Throw to reject the update. Must be synchronous and have no side
+   * effects; of the context it may call only `ctx.now()`.
    */
   validate?:
     | (Fn extends (...input: infer A) => unknown ? (...input: A) => void : never)
