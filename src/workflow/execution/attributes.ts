@@ -1,6 +1,4 @@
-/**
- * Attributes that a run's function changes, and what it knows of them: so that it is told of a limit at the call, the same on every node.
- */
+/** Tracks the attributes that a run's function sets, so that a call that exceeds a limit throws at once, and does so on every node. */
 import { type AttributeChanges, checkAttributes } from "../../api/attributes.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import {
@@ -20,17 +18,20 @@ const FIELD = "ctx.setAttributes";
 export class RunAttributes {
   /** Bytes by name. */
   #sizes = new Map<string, number>();
-  /** What the start was given, as a payload; null for nothing. */
-  #given: Uint8Array | null = null;
-  #givenNames: ReadonlySet<string> | null = null;
+  /** Encoded attributes of the start; null if it had none. */
+  #initial: Uint8Array | null = null;
+  #initialNames: ReadonlySet<string> | null = null;
 
-  /** The run has started. */
+  /** Records the attributes of the start. */
   started({ attributes, searchable = [] }: RunStart): void {
-    this.#given = attributes === undefined ? null : ownCopy(attributes);
+    this.#initial = attributes === undefined ? null : ownCopy(attributes);
     for (const attribute of searchable) this.#note(this.#sizes, attribute);
   }
 
-  /** Takes a change. @throws {InvalidArgumentError} when there would be too many attributes, or too large ones. */
+  /**
+   * Applies a change.
+   * @throws {InvalidArgumentError} when there would be too many attributes, or too large ones.
+   */
   change(attributes: readonly Attribute[]): void {
     const sizes = new Map(this.#sizes);
     for (const attribute of attributes) this.#note(sizes, attribute);
@@ -46,11 +47,11 @@ export class RunAttributes {
     this.#sizes = sizes;
   }
 
-  /** True for a name that the start has given: the state has to remember that it is gone. */
+  /** Whether the start set this name. If so, the state has to record its removal. */
   wasGiven(name: string): boolean {
-    if (this.#given === null) return false;
-    this.#givenNames ??= new Set(Object.keys(decodePayload(this.#given, "attributes") ?? {}));
-    return this.#givenNames.has(name);
+    if (this.#initial === null) return false;
+    this.#initialNames ??= new Set(Object.keys(decodePayload(this.#initial, "attributes") ?? {}));
+    return this.#initialNames.has(name);
   }
 
   #note(sizes: Map<string, number>, attribute: Attribute): void {

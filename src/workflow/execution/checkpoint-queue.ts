@@ -1,7 +1,8 @@
 /**
- * The checkpoint queue of a run: history events that are applied and not yet consumed by the local function.
+ * The checkpoint queue of a run holds history events that are applied but not yet consumed by the local function. Delivery passes them to
+ * the run.
  *
- * Invariant: what it gives out is contiguous by seq, from the first event on; asserted at both ends.
+ * Invariant: events come out contiguous by seq, from the first one on; asserted at both ends.
  */
 
 import { CancelledError } from "../../errors/index.ts";
@@ -21,7 +22,7 @@ import { isPatchKey } from "./patches.ts";
 import type { RunInspector } from "./run-inspector.ts";
 import { giveMessage } from "./waits.ts";
 
-/** Consumed slots are cut off when there are this many, so that taking costs no copy of the rest. */
+/** Consumed slots are removed in batches of this size, so that `take` does not copy the rest each time. */
 const CUT_AT = 1024;
 
 /** FIFO by seq. */
@@ -31,7 +32,7 @@ export class EventQueue {
   /** Seq of the next event to take. */
   #nextSeq = 0;
 
-  /** Events waiting. */
+  /** Number of queued events. */
   get length(): number {
     return this.#events.length - this.#head;
   }
@@ -41,7 +42,7 @@ export class EventQueue {
     return this.#nextSeq - 1;
   }
 
-  /** Whether an event of a type waits. */
+  /** Whether an event of this type is queued. */
   has(type: RunEvent["command"]["type"]): boolean {
     return this.#events.some(({ command }, at) => at >= this.#head && command.type === type);
   }
@@ -53,12 +54,12 @@ export class EventQueue {
     this.#events.push(event);
   }
 
-  /** The next event, left where it is. */
+  /** Returns the next event without removing it. */
   peek(): RunEvent | undefined {
     return this.#events[this.#head];
   }
 
-  /** Takes the event that `peek` showed. */
+  /** Removes and returns the next event. */
   take(): RunEvent {
     const event = this.#events[this.#head];
     invariant(event !== undefined, "took from an empty checkpoint queue");
@@ -75,17 +76,16 @@ export class EventQueue {
     return event;
   }
 
-  /** Drops what waits; nothing more is taken from this queue. */
+  /** Drops the queued events. The queue is not used afterwards. */
   clear(): void {
     this.#events = [];
     this.#head = 0;
   }
 }
 
-// Delivery is what one event of the history does to a run: it starts the function, settles the operation whose key it bears, goes to a
-// mailbox or handler, or has no effect.
+// An event starts the function, settles the operation with its key, goes to a mailbox or handler, or has no effect.
 
-/** Events that settle the operation whose key they bear, or tell of it. */
+/** Events that settle or update the operation with their key. */
 type KeyedCommand = Extract<
   Command,
   {
@@ -106,7 +106,7 @@ export class Delivery {
   readonly #executor: RunExecutor;
   readonly #call: FunctionCall;
   readonly #inspector: RunInspector;
-  /** Seq of the last event that came from outside. */
+  /** Seq of the last signal, update or cancel. */
   #lastSent = -1;
 
   constructor(executor: RunExecutor, parts: { call: FunctionCall; inspector: RunInspector }) {
@@ -148,7 +148,7 @@ export class Delivery {
       case "RunFail":
       case "RunContinueAsNew":
       case "Terminate":
-        // The engine closes the executor when a run ends; an end that is read from the history is not delivered.
+        // The engine closes the executor when a run ends. An end read from the history is not passed to the function.
         this.#executor.consume(event);
         this.#executor.close(command.type);
         return;
@@ -177,7 +177,7 @@ export class Delivery {
       case "MemberJoin":
       case "MemberLeave":
       case "MemberPublish":
-        // No events of a history.
+        // These commands are never history events.
         this.#executor.consume(event);
         return;
       default:
@@ -238,7 +238,7 @@ export class Delivery {
       });
       return;
     }
-    // Of an operation that is settled: a wait's timer after the signal, a second checkpoint of a key.
+    // The operation is already settled: a wait's timer fired after the signal, or a key has a second checkpoint.
     if (key === TIMEOUT_KEY || operations.isCreated(key)) {
       this.#executor.consume(event);
     } else if (command.type === "Checkpoint" && isPatchKey(key)) {
@@ -249,7 +249,7 @@ export class Delivery {
     } else if (!patches.takeOldBranch()) this.#executor.waitForKey(event, key);
   }
 
-  /** What came from outside is for this run, or for the one that it continues as. */
+  /** Passes a signal, update or cancel to this run, or defers it for the run that it continues as. */
   #sent(seq: number, command: Signal | Update | Cancel): void {
     const { continuation } = this.#executor;
     const place = { seq, behind: this.#lastSent };
@@ -266,7 +266,7 @@ export class Delivery {
     this.#call.cancelled(error);
   }
 
-  /** Committed bytes that this node cannot read: a newer codec, say. Another version of us may go on. */
+  /** Blocks the run if this node cannot decode committed bytes (a newer codec, say). Another Raftwork version may be able to. */
   #orBlock(decode: () => void): void {
     try {
       decode();

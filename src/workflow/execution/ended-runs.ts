@@ -1,8 +1,8 @@
 /**
- * EndedRuns answers questions to runs that have ended: the history without its last event is given to the function once more, in memory
- * only.
+ * Replay in memory. ReplayedRun feeds a recorded history to a workflow function; EndedRuns uses it to answer queries to ended runs, by
+ * replaying the history without its last event.
  *
- * Invariant: there are `ENDED_MAX` such functions at most. Each stays for a while, because whoever asks once asks again.
+ * Invariant: at most `ENDED_MAX` ended runs are cached. Each stays for a while, because more queries usually follow.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -17,9 +17,9 @@ import type { RunGuard } from "./run-guard.ts";
 import { TurnQueue } from "./turn-queue.ts";
 import type { DeterminismMismatch } from "./verification.ts";
 
-/** Functions of ended runs that are in memory at a time. */
+/** Maximum number of cached ended runs. */
 const ENDED_MAX = 16;
-/** How long a function stays behind its last question, in ms. */
+/** How long a run stays cached after its last query, in ms. */
 const KEEP_MS = 10_000;
 
 /** A run that has ended, and how its history is read. */
@@ -28,24 +28,24 @@ interface EndedRun extends Pick<ReplayOptions, "run" | "definition"> {
   readonly events: () => Promise<readonly RunEvent[]>;
 }
 
-/** What came of a question. */
+/** Result of a query. */
 type AskedEnded<T> =
   | { readonly type: "answered"; readonly answer: T }
-  /** The code that is here takes another path than the run did. */
+  /** The code on this node takes a different path than the run did. */
   | { readonly type: "unable"; readonly blockedBy: Error };
 
-interface Kept {
+interface CachedRun {
   readonly replayed: Promise<ReplayedRun>;
-  /** Questions that wait for it. */
+  /** Number of queries in progress. */
   asking: number;
   timer: TimerHandle | null;
 }
 
-/** The functions of ended runs. */
+/** Cache of replayed ended runs. */
 export class EndedRuns {
   readonly #options: Pick<ReplayOptions, "settings" | "scheduler" | "guard">;
-  /** By run id; those that were asked last are at the end. */
-  readonly #kept = new Map<string, Kept>();
+  /** By run id, least recently queried first. */
+  readonly #cached = new Map<string, CachedRun>();
   #waiting: (() => void)[] = [];
   #isClosed = false;
 
@@ -57,46 +57,46 @@ export class EndedRuns {
     this.#options = { settings: { ...settings, verifyDeterminism: "off" }, scheduler, guard };
   }
 
-  /** Asks the function of a run as it was before its end. Rejects with what the question throws, or the reading of the events. */
+  /** Queries the function of a run as it was just before its end. Rejects if the query throws or the events cannot be read. */
   async ask<T>(ended: EndedRun, question: (executor: RunExecutor) => T): Promise<AskedEnded<T>> {
     const key = Buffer.from(ended.run.runId).toString("hex");
-    const kept = await this.#takeOrReplay(key, ended);
+    const cached = await this.#takeOrReplay(key, ended);
     try {
-      const { executor } = await kept.replayed;
+      const { executor } = await cached.replayed;
       const { blockedBy } = executor;
       if (blockedBy !== null) return { type: "unable", blockedBy };
       return { type: "answered", answer: question(executor) };
     } finally {
-      kept.asking -= 1;
-      if (kept.asking === 0) this.#asked(key, kept);
+      cached.asking -= 1;
+      if (cached.asking === 0) this.#release(key, cached);
     }
   }
 
-  /** Lets go of all functions. Idempotent. */
+  /** Releases all cached runs. Idempotent. */
   close(): void {
     this.#isClosed = true;
-    for (const [key, kept] of this.#kept) this.#forget(key, kept);
+    for (const [key, cached] of this.#cached) this.#forget(key, cached);
   }
 
-  /** The function of a run, counted as being asked. */
-  async #takeOrReplay(key: string, ended: EndedRun): Promise<Kept> {
+  /** Returns the cached run, replaying it if needed, and counts one more query in progress. */
+  async #takeOrReplay(key: string, ended: EndedRun): Promise<CachedRun> {
     for (;;) {
-      const known = this.#kept.get(key);
+      const known = this.#cached.get(key);
       if (known !== undefined) {
         known.asking += 1;
         this.#disarm(known);
-        this.#kept.delete(key);
-        this.#kept.set(key, known);
+        this.#cached.delete(key);
+        this.#cached.set(key, known);
         return known;
       }
-      if (this.#kept.size < ENDED_MAX || this.#makeRoom()) break;
+      if (this.#cached.size < ENDED_MAX || this.#evictOne()) break;
       await new Promise<void>((resolve) => {
         this.#waiting.push(resolve);
       });
     }
-    const kept: Kept = { replayed: this.#replay(ended), asking: 1, timer: null };
-    this.#kept.set(key, kept);
-    return kept;
+    const cached: CachedRun = { replayed: this.#replay(ended), asking: 1, timer: null };
+    this.#cached.set(key, cached);
+    return cached;
   }
 
   async #replay({ run, definition, events }: EndedRun): Promise<ReplayedRun> {
@@ -114,47 +114,47 @@ export class EndedRuns {
     return replay;
   }
 
-  /** Forgets the function that nobody has asked for longest; false when all are being asked. */
-  #makeRoom(): boolean {
-    for (const [key, kept] of this.#kept) {
-      if (kept.asking > 0) continue;
-      this.#forget(key, kept);
+  /** Evicts the least recently queried run. Returns false if all have queries in progress. */
+  #evictOne(): boolean {
+    for (const [key, cached] of this.#cached) {
+      if (cached.asking > 0) continue;
+      this.#forget(key, cached);
       return true;
     }
     return false;
   }
 
-  #asked(key: string, kept: Kept): void {
+  #release(key: string, cached: CachedRun): void {
     const waiting = this.#waiting.shift();
-    if (this.#isClosed || waiting !== undefined) this.#forget(key, kept);
+    if (this.#isClosed || waiting !== undefined) this.#forget(key, cached);
     else {
-      kept.timer = this.#options.scheduler.setTimeout(() => {
-        this.#forget(key, kept);
+      cached.timer = this.#options.scheduler.setTimeout(() => {
+        this.#forget(key, cached);
       }, KEEP_MS);
     }
     waiting?.();
   }
 
-  #forget(key: string, kept: Kept): void {
-    this.#disarm(kept);
-    if (this.#kept.get(key) === kept) this.#kept.delete(key);
-    kept.replayed.then(
+  #forget(key: string, cached: CachedRun): void {
+    this.#disarm(cached);
+    if (this.#cached.get(key) === cached) this.#cached.delete(key);
+    cached.replayed.then(
       (replay) => {
         replay.close();
       },
       () => {
-        // Whoever asked was told.
+        // The callers of `ask` have received this error.
       },
     );
   }
 
-  #disarm(kept: Kept): void {
-    if (kept.timer !== null) this.#options.scheduler.clearTimeout(kept.timer);
-    kept.timer = null;
+  #disarm(cached: CachedRun): void {
+    if (cached.timer !== null) this.#options.scheduler.clearTimeout(cached.timer);
+    cached.timer = null;
   }
 }
 
-/** An ended run as executors see runs: nothing of it is pending. */
+/** Presents an ended run to an executor as an active run with nothing pending. */
 export function asActive(
   run: Omit<ActiveRun, "is" | "pending" | "pendingOperations" | "lastSeq">,
 ): ActiveRun {
@@ -167,10 +167,6 @@ export function asActive(
   };
 }
 
-// ReplayedRun gives a recorded history to the function of a run, in an executor of its own that nobody drives: no step is run, and nothing
-// is written. So old histories are checked, and runs that have ended answer questions.
-
-/** What a replay needs. */
 interface ReplayOptions {
   readonly run: ActiveRun;
   readonly definition: Pick<RegisteredWorkflow, "fn" | "steps">;
@@ -181,11 +177,14 @@ interface ReplayOptions {
 
 const TURN_BUDGET_MS = 5;
 
-/** One run that is replayed. */
+/**
+ * Feeds a recorded history to a workflow function, in its own executor. No step runs and nothing is written. Used to check old histories
+ * and to query ended runs.
+ */
 export class ReplayedRun implements ExecutorHost {
   readonly settings: ExecutorSettings;
   readonly executor: RunExecutor;
-  /** Values that differ from the committed ones, as far as `settings` has them compared. */
+  /** Values that differ from the committed ones, if `settings` enables the comparison. */
   readonly mismatches: DeterminismMismatch[] = [];
   readonly #scheduler: Scheduler;
   readonly #turns: TurnQueue;
@@ -208,13 +207,13 @@ export class ReplayedRun implements ExecutorHost {
     });
     const { fn, steps } = definition;
     this.executor = new RunExecutor({ run, fn, steps, host: this });
-    // Whoever ran it first was told of them.
+    // Ignore unhandled rejections: the original execution reported them.
     this.#stopWatching = watchRejections(() => this.#turns.current === this.executor);
   }
 
   /**
-   * Resolves when the function has consumed all events, which must go on where the last ones ended. Rejects with what blocks it. What is
-   * behind an end is for nobody, and so is the end itself.
+   * Feeds events, which must continue the previous ones. Resolves when the function has consumed them; rejects if the run is blocked. An
+   * ending event and anything after it are skipped.
    */
   feed(given: readonly RunEvent[]): Promise<void> {
     const end = given.findIndex(({ command }) => isRunEnding(command));
@@ -229,7 +228,7 @@ export class ReplayedRun implements ExecutorHost {
     });
   }
 
-  /** The run has ended behind what it was fed: its function goes on to its end. */
+  /** Runs the function to its end. Call it when the run ended after the events that were fed. */
   async goOnToEnd(): Promise<void> {
     while (this.executor.goOnToEnd()) {
       await new Promise<void>((resolve, reject) => {
@@ -239,7 +238,7 @@ export class ReplayedRun implements ExecutorHost {
     }
   }
 
-  /** Lets go of the function. Idempotent. */
+  /** Releases the function. Idempotent. */
   close(): void {
     this.#stopWatching();
     this.#turns.stop();

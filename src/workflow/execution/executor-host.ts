@@ -1,4 +1,4 @@
-/** What an executor is made of and stands on, and what it tells of. */
+/** Options, settings and host interface of an executor. */
 
 import type { StepFn } from "../../api/context.ts";
 import type { AnyWorkflowFn } from "../../api/definition.ts";
@@ -9,48 +9,48 @@ import type { Operation, OperationOptions } from "./operation.ts";
 import type { StepOptionsReader } from "./step-options.ts";
 import type { DeterminismMismatch } from "./verification.ts";
 
-/** What the executors of a group have in common. */
+/** Settings shared by the executors of a group. */
 export interface ExecutorSettings {
   readonly nonDurableAwait: "error" | "warn";
-  /** How long a head whose key is not created may wait with `nonDurableAwait: "warn"`, in ms. */
+  /** With `nonDurableAwait: "warn"`, how long an event waits for the function to create its key, in ms. */
   readonly foreignAwaitMs: number;
   readonly payloadBytesMax: number;
-  /** Whether values that this node can compute again are compared with the committed ones; `sampled`: one run in 16. */
+  /** Whether values that this node can recompute are compared with the committed ones; `sampled`: one run in 16. */
   readonly verifyDeterminism: "always" | "sampled" | "off";
   /** @defaultValue none */
   readonly interceptStep?: StepInterceptor | undefined;
 }
 
-/** Something a human should know of a run. */
+/** A warning about a run, for the operator. */
 export interface RunWarning {
   readonly message: string;
   readonly error?: unknown;
-  /** Keys of operations that it is about. */
+  /** Keys of the operations concerned. */
   readonly keys?: readonly string[];
 }
 
-/** What was done in one turn, for whoever drives the run. */
+/** Changes of one turn, for the dispatcher. */
 export interface TurnWork {
-  /** Operations that were created, in order; some may be settled again. */
+  /** Operations that were created, in order; some may already be settled. */
   readonly created: readonly Operation[];
-  /** Operations that were settled by something else than their own event: nobody needs their outcome any more. */
+  /** Operations settled by something other than their own event. Their outcome is no longer needed. */
   readonly released: readonly Operation[];
 }
 
-/** What an executor tells the engine of. */
+/** Callbacks from an executor to the engine. */
 export interface ExecutorHost {
   readonly settings: ExecutorSettings;
-  /** There is something to deliver: `turn` and then `drained` are to be called. */
+  /** The executor has something to deliver: the host must call `turn` and then `drained`. */
   ready(executor: RunExecutor): void;
   /** A turn has drained. */
   drained(executor: RunExecutor, work: TurnWork): void;
   /** A turn has drained, and the next event waits for an operation that the function has not created. */
   waitsForKey(executor: RunExecutor): void;
-  /** The run stands still on this node. */
+  /** The run is blocked on this node. */
   blocked(executor: RunExecutor, error: Error): void;
-  /** Something a human should know, kept with the run. */
+  /** Reports a warning about the run. */
   warned(executor: RunExecutor, warning: RunWarning): void;
-  /** This node has computed something else than what was committed. The run goes on with what was committed. */
+  /** This node computed a value that differs from the committed one. The run continues with the committed value. */
   mismatched(executor: RunExecutor, mismatch: DeterminismMismatch): void;
   /** The logger of a run, before LiveLogger gates it. */
   loggerOf(executor: RunExecutor): Logger;
@@ -61,8 +61,8 @@ export interface ExecutorHost {
 }
 
 /**
- * Where an executor stands. `judging`: the conditions of a turn are being asked. `asked`: a query is. `closed`: the run has ended. `dropped`: this executor
- * left the memory, its run goes on.
+ * State of an executor. `judging`: conditions are being evaluated. `asked`: a query is running. `closed`: the run has ended. `dropped`:
+ * this executor was discarded, but its run continues.
  */
 export type ExecutorState =
   | "idle"
@@ -75,21 +75,21 @@ export type ExecutorState =
   | "closed"
   | "dropped";
 
-/** What an executor is made of. */
 export interface ExecutorOptions {
   readonly run: ActiveRun;
   readonly fn: AnyWorkflowFn;
   readonly host: ExecutorHost;
-  /** Of the run's definition. */
+  /** Applies the step defaults of the run's definition. */
   readonly steps: StepOptionsReader;
 }
 
-// StepInterceptor stands between the leader and the functions of steps: test runtimes count and replace them.
-
-/** Gives the function that is run in place of a step's own one. Called once for each step operation that is created. */
+/**
+ * Returns the function to run instead of a step's own. Called once for each step operation that is created. Test runtimes use it to count
+ * and replace steps.
+ */
 export type StepInterceptor = (stepName: string, fn: StepFn<unknown>) => StepFn<unknown>;
 
-/** An operation with the interceptor's function, if it is a step and there is one. */
+/** Applies the interceptor, if there is one, to a step. Returns other operations unchanged. */
 export function intercepted(
   options: OperationOptions,
   interceptStep: StepInterceptor | undefined,

@@ -1,13 +1,13 @@
 /**
- * RunExecutor runs the function of one run on this node: it feeds it the events of its checkpoint queue, one per
- * turn, and keeps the operations it has created and not seen settled.
+ * RunExecutor runs the function of one run on this node: it feeds it the events of its checkpoint queue, one per turn, and tracks its
+ * pending operations.
  *
- * The same on leader and follower. Nothing here proposes: after each drained turn the host is told, and the
- * leader's driver does what is pending.
+ * It works the same on leader and follower. Nothing here proposes: the host is notified after each drained turn, and the leader's
+ * dispatcher handles the pending operations.
  *
- * Invariants: events are consumed in order of seq, each once; an operation is settled by an event of the history, or by local
- * state that follows from it; what the function does outside of its turns changes nothing (but with `nonDurableAwait:
- * "warn"`); once dropped, whatever its function still does has no effect.
+ * Invariants: events are consumed in order of seq, each once; an operation is settled by a history event, or by local state derived from
+ * the history; the function changes nothing outside of its turns (except with `nonDurableAwait: "warn"`); once the executor is dropped,
+ * its function has no effect.
  */
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -71,16 +71,16 @@ export class RunExecutor implements TurnTaker {
   #state: ExecutorState = "idle";
   /** The condition that is settled in the next turn. */
   #judged: JudgedCondition | null = null;
-  /** It is fed no more events: see `goOnToEnd`. */
-  #isWhole = false;
+  /** No more events will be fed: see `goOnToEnd`. */
+  #hasAllEvents = false;
   #now = 0;
   #historyBytes = 0;
   #logger: Logger | null = null;
   /** How the run ended, once it has. */
   #closedStatus: string | null = null;
-  /** It has consumed a Pause and no Resume behind it: none of its steps begins. */
+  /** True after a Pause is consumed and until the next Resume. No step starts meanwhile. */
   isPaused = false;
-  /** It has consumed a Resume, and steps that were held until then have not begun yet. */
+  /** True after a Resume is consumed and until the held steps have been started. */
   hasResumed = false;
   watchId = 0;
   #blockedBy: Error | null = null;
@@ -96,7 +96,6 @@ export class RunExecutor implements TurnTaker {
     this.#delivery = new Delivery(this, { call: this.call, inspector: this.#inspector });
   }
 
-  /** Where it stands. */
   get state(): ExecutorState {
     return this.#state;
   }
@@ -111,13 +110,13 @@ export class RunExecutor implements TurnTaker {
     return this.#historyBytes;
   }
 
-  /** What the function does is new, and this node leads: the run is driven live, or comes back for an event. */
+  /** True if this node leads and the function is not replaying: the run is live, or was hydrated for a new event. */
   get isLive(): boolean {
     const { isLive, dispatchFrom, freshFrom } = this.lead;
     return isLive || (dispatchFrom !== null && this.consumedThrough >= freshFrom);
   }
 
-  /** Writes what is new. */
+  /** Logs only while the run is live. */
   get logger(): Logger {
     this.#logger ??= new LiveLogger(this.#host.loggerOf(this), () => this.isLive);
     return this.#logger;
@@ -134,7 +133,7 @@ export class RunExecutor implements TurnTaker {
     return seq !== null && this.consumedThrough >= seq;
   }
 
-  /** True when updates wait for the run to go on. */
+  /** True if the run is held and has queued updates. */
   get holdsUpdates(): boolean {
     return this.isHeld && this.#queue.has("Update");
   }
@@ -144,19 +143,19 @@ export class RunExecutor implements TurnTaker {
     return this.call.ending;
   }
 
-  /** Why it stands still; null while it does not. */
+  /** Why the run is blocked; null if it is not. */
   get blockedBy(): Error | null {
     return this.#blockedBy;
   }
 
-  /** True when calls of the function have no effect any more, and it is not to be told. */
+  /** True once the function's calls have no effect. They do not throw either. */
   get isDropped(): boolean {
     return this.#state === "dropped";
   }
 
   /**
-   * True between two turns, with nothing to deliver and the function waiting for events or for local state: dropping the executor now
-   * loses nothing that a replay would not bring back.
+   * True between turns, when there is nothing to deliver and the function waits for events or local state. Dropping the executor then
+   * loses nothing that a replay would not restore.
    */
   get isAtRest(): boolean {
     if (this.#state !== "idle") return false;
@@ -164,15 +163,15 @@ export class RunExecutor implements TurnTaker {
     return !this.awaitsForeign;
   }
 
-  /** True from the delivery of an event until the turn that it began has drained, conditions that it led to included. */
+  /** True from the delivery of an event until its turn has drained, including the conditions that it satisfied. */
   get isInTurn(): boolean {
     if (this.#state === "turn" || this.#state === "judging") return true;
     return this.#state === "ready" && this.#judged !== null;
   }
 
   /**
-   * True when what was there when the term began is consumed: its operations may be driven. Of a function that is not heard any more
-   * they are forgotten, which does not mean that nobody needs what the state has of them.
+   * True once the events that existed at the start of the term are consumed, so that operations may be dispatched. False for a halted
+   * executor: it has forgotten its operations, but their records in the state may still be needed.
    */
   get mayGoLive(): boolean {
     const { isLive, dispatchFrom } = this.lead;
@@ -180,20 +179,20 @@ export class RunExecutor implements TurnTaker {
     return this.consumedThrough >= dispatchFrom;
   }
 
-  /** Neither ended nor waiting for anything that the log could bring. */
+  /** True if the function has not ended and waits for nothing that the log could deliver. */
   get awaitsForeign(): boolean {
     const { isCalled, ending, hasEnded } = this.call;
     if (!isCalled || ending !== null || this.operations.awaitable > 0) return false;
-    // A function may wait for ever while its handlers do the work.
+    // A function may wait indefinitely while its handlers do the work.
     return hasEnded || this.signals.handlers === 0 || this.signals.running > 0;
   }
 
-  /** Created and not settled, in order of creation. */
+  /** Pending operations, in order of creation. */
   pending(): Iterable<Operation> {
     return this.operations.pending();
   }
 
-  /** Takes the next event of the history, with bytes that nobody changes. */
+  /** Queues the next history event. The caller must not change its bytes afterwards. */
   append(event: RunEvent): void {
     if (this.#halted) return;
     this.#queue.append(event);
@@ -201,21 +200,21 @@ export class RunExecutor implements TurnTaker {
   }
 
   /**
-   * The run has ended behind what it was fed: its function took the old branch of markers that are not answered. True when it goes on with
-   * that in a turn, behind which this is to be called again.
+   * Called when the run ended after the events that were fed, so unanswered patch markers took the old branch. Returns true if that needs
+   * a turn; call it again after the turn.
    */
   goOnToEnd(): boolean {
     if (this.#state !== "idle" || !this.patches.isOpen) return false;
-    this.#isWhole = true;
+    this.#hasAllEvents = true;
     this.#state = "ready";
     this.#host.ready(this);
     return true;
   }
 
-  /** The run has ended: nothing of it has an effect any more. `last` is its last event. */
+  /** Closes the executor because the run has ended. `last` is its last event. */
   close(status: string, last?: RunEvent): void {
     if (this.#state === "closed") return;
-    // A function that has not seen all may not have ended as it will.
+    // A function that has not consumed all events may still end differently.
     const hasSeenAll = last !== undefined && this.consumedThrough >= last.seq - 1;
     if (hasSeenAll && !this.#halted) this.#inspector.verifyEnding(this.ending, last);
     this.#state = "closed";
@@ -223,7 +222,7 @@ export class RunExecutor implements TurnTaker {
     this.#forget();
   }
 
-  /** This executor leaves the memory, whatever it is doing; another one is fed the same history. */
+  /** Discards this executor, whatever it is doing. A new one can replay the same history. */
   drop(): void {
     if (this.#state === "closed") return;
     this.#state = "dropped";
@@ -245,17 +244,17 @@ export class RunExecutor implements TurnTaker {
     }
     const event = this.#queue.peek();
     if (event === undefined) {
-      if (!this.#isWhole || !this.patches.takeOldBranch()) this.#state = "idle";
+      if (!this.#hasAllEvents || !this.patches.takeOldBranch()) this.#state = "idle";
     } else this.#delivery.deliver(event);
   }
 
-  /** The turn has drained: what it created can be driven, what it awaits can be judged. */
+  /** Called when the turn has drained: evaluates conditions and reports new operations to the host. */
   drained(): void {
     if (this.#state === "waitingForKey") this.#host.waitsForKey(this);
     if (this.#state !== "turn") return;
     this.#state = "judging";
     this.#judged = this.conditions.judge();
-    // A predicate may have been asked to drop its own run.
+    // A predicate may have caused its own run to be dropped.
     if (this.#halted) return;
     if (this.#judged !== null) {
       this.#state = "ready";
@@ -263,7 +262,7 @@ export class RunExecutor implements TurnTaker {
       return;
     }
     this.#state = "idle";
-    if (this.awaitsForeign) this.#foreign();
+    if (this.awaitsForeign) this.#onNonDurableAwait();
     // The check above may have blocked the run.
     if (this.#halted) return;
     const created = this.operations.takeCreated();
@@ -272,12 +271,12 @@ export class RunExecutor implements TurnTaker {
     this.#wake();
   }
 
-  /** A listener of an abort signal of the function threw. Bound. */
+  /** Called when a listener on one of the function's abort signals throws. */
   readonly listenerFailed = (error: unknown): void => {
     this.#host.warned(this, { message: "an abort listener threw", error });
   };
 
-  /** The run goes on. */
+  /** Called when a Resume is consumed. */
   resumed(): void {
     this.isPaused = false;
     this.hasResumed = true;
@@ -292,14 +291,14 @@ export class RunExecutor implements TurnTaker {
     }
   }
 
-  /** The head is consumed. */
+  /** Removes the head of the queue and advances the run's time. */
   consume(event: RunEvent): void {
     this.#queue.take();
     this.#now = event.machineTime;
     this.#historyBytes = event.historyBytes;
   }
 
-  /** The head bears a key that the function has not created, and its last turn has drained. */
+  /** Called when the function's last turn has drained and it has not created the key of the next event. */
   waitForKey(event: RunEvent, key: string): void {
     if (this.settings.nonDurableAwait === "error") {
       this.block(this.#inspector.divergence(event.seq, key));
@@ -316,13 +315,12 @@ export class RunExecutor implements TurnTaker {
   // ---- calls of the context
 
   /**
-   * Checks that a context call comes out of the run's turn.
-   *
-   * @throws {ContextMisuseError} when it does not.
+   * Checks that a context call is made in the run's turn.
+   * @throws {ContextMisuseError} when it is not.
    */
   enter(call: string): void {
     if (this.#state === "turn") {
-      // oxlint-disable-next-line typescript/unbound-method -- only named: the stack begins above it
+      // oxlint-disable-next-line typescript/unbound-method -- not called: only marks where the stack starts
       this.#inspector.noteCall(this.enter);
       return;
     }
@@ -331,13 +329,13 @@ export class RunExecutor implements TurnTaker {
   }
 
   /**
-   * True when what the function does has an effect: in a turn. Outside of one it is a turn of its own when that is allowed;
-   * otherwise the run is blocked.
+   * Returns true if the function's actions take effect, which they do in a turn. Outside of a turn they count as a turn of their own if
+   * non-durable awaits are allowed; otherwise the run is blocked.
    */
   isActing(): boolean {
     if (this.#state === "turn") return true;
     if (this.#halted) return false;
-    this.#foreign();
+    this.#onNonDurableAwait();
     if (this.#halted) return false;
     if (this.#state !== "idle" && this.#state !== "waitingForKey") return true;
     const before = this.#state;
@@ -349,34 +347,34 @@ export class RunExecutor implements TurnTaker {
     return true;
   }
 
-  /** Asks a predicate for the first time, with nothing of the context at hand but the time. */
+  /** Evaluates a predicate for the first time. The predicate may use only the time from the context. */
   ask(predicate: () => boolean): PredicateAnswer {
     const before = this.#state;
     this.#state = "judging";
     const answer = askPredicate(predicate);
-    // It may have been asked to drop its own run.
+    // The predicate may have caused its own run to be dropped.
     if (!this.#halted) this.#state = before;
     return answer;
   }
 
-  /** Asks a function of the user's between two turns, with nothing of the context at hand but the time. Changes nothing. */
+  /** Calls a user function between turns. It may use only the time from the context, so it changes nothing. */
   askedBetweenTurns<T>(ask: () => T): T {
     const before = this.#state;
     this.#state = "asked";
     try {
       return ask();
     } finally {
-      // It may have been asked to drop its own run.
+      // The function may have caused its own run to be dropped.
       if (!this.#halted) this.#state = before;
     }
   }
 
-  /** Makes a new operation; one of a cancelled scope is rejected at once. */
+  /** Creates an operation. In a cancelled scope it is rejected at once. */
   create(options: OperationOptions): Operation {
     const chosen = intercepted(options, this.settings.interceptStep);
     const operation = new Operation(chosen, this.consumedThrough);
     if (this.#halted) return operation;
-    // Waits and timers may be in a race with a wait that comes later; of all others it is enough to know while there is one.
+    // Waits and timers may be in a race with a later wait. Other operations need tracking only while a wait is open.
     const isRacing = options.work.type === "wait" || options.work.type === "timer";
     if (isRacing || this.signals.hasOpenWait) void this.hear(operation.promise);
     this.operations.add(operation);
@@ -384,12 +382,12 @@ export class RunExecutor implements TurnTaker {
     return operation;
   }
 
-  /** Has it known who listens to a promise that the function is given: that decides which wait a signal is for. */
+  /** Tracks the listeners of a promise that the function receives. They decide which wait gets a signal. */
   hear<P extends Promise<unknown>>(promise: P): P {
     return this.call.rules < 1 ? promise : hear(promise);
   }
 
-  /** Decodes committed bytes for the function. A node that cannot read them stands still, and gives nothing. */
+  /** Decodes committed bytes for the function. If this node cannot, the run is blocked and the promise never settles. */
   decode<T>(decode: () => unknown): Promise<T> {
     try {
       return Promise.resolve(decode() as T);
@@ -399,14 +397,14 @@ export class RunExecutor implements TurnTaker {
     }
   }
 
-  /** A scope has done its work. */
+  /** Ends a scope and removes its handlers. */
   scopeEnded(scope: Scope): void {
     this.signals.scopeEnded(scope);
     this.queries.scopeEnded(scope);
     scope.end();
   }
 
-  /** Stands still: what happened is not the run's fault, and another version of the code may go on. */
+  /** Blocks the run. It has not failed: other code may be able to continue it. */
   block(error: Error): void {
     if (this.#halted) return;
     this.#state = "blocked";
@@ -415,7 +413,7 @@ export class RunExecutor implements TurnTaker {
     this.#host.blocked(this, error);
   }
 
-  // ---- inside
+  // ---- private
 
   get #halted(): boolean {
     return this.#state === "blocked" || this.#state === "closed" || this.#state === "dropped";
@@ -428,7 +426,7 @@ export class RunExecutor implements TurnTaker {
     this.#host.ready(this);
   }
 
-  #foreign(): void {
+  #onNonDurableAwait(): void {
     if (this.settings.nonDurableAwait === "warn") this.#inspector.warnForeign();
     else this.block(this.#inspector.nonDurableAwait());
   }
@@ -449,27 +447,26 @@ function toError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));
 }
 
-// Lead is what the node that leads notes of a run in its term. Other nodes have no use for it.
-
-/** Notes on one executor. */
+/** The leader's per-term notes on one executor. Followers do not use them. */
 class Lead {
-  /** Seq through which the run must have consumed before its operations are driven; null: this node does not lead. */
+  /** Seq that the run must have consumed before its operations are dispatched; null if this node does not lead. */
   dispatchFrom: number | null = null;
-  /** Seq of the first event that a function of this run was never given in this term: what it logs from there on is new. */
+  /** Seq of the first event that no executor of this run has been given in this term. Log lines from there on are new. */
   freshFrom: number = Infinity;
-  /** True once pending operations have been driven in this term. */
+  /** True once pending operations have been dispatched in this term. */
   isLive = false;
-  /** Term in which its end was proposed. */
+  /** Term in which the run's end was proposed. */
   endingProposedIn: number | null = null;
-  /** Timers of the old branch may be left, which waits for the answer to a marker. */
+  /** Timers of the old branch may be left over. Their removal waits for the answer to a patch marker. */
   hasToCleanUp = false;
-  /** Its end was about to be proposed when operations were created: these have not been driven. */
+  /** Operations were created when the run's end was about to be proposed, and have not been dispatched. */
   isLeftAlone = false;
 }
 
-// Where a call on the context comes from when it does not come out of the run's turn.
-
-/** For a ContextMisuseError; null when the call is to have its effect, or to be without one. */
+/**
+ * Describes where a context call outside of the run's turn came from, for a ContextMisuseError. Returns null if the call should not throw:
+ * it is allowed, or it is ignored.
+ */
 function outsideOfTurn(
   executor: RunExecutor,
   host: ExecutorHost,
@@ -477,7 +474,7 @@ function outsideOfTurn(
 ): string | null {
   const { state } = executor;
   const isInStep = host.hasClosures(executor);
-  // Of a function that was replaced nothing is heard any more, but a step of it may still be running.
+  // Calls of a dropped function are ignored, but one of its steps may still be running.
   if (state === "dropped" && !isInStep) return null;
   if (state === "judging") return "inside the predicate of a condition";
   if (state === "asked") {
@@ -489,9 +486,7 @@ function outsideOfTurn(
   return executor.isActing() ? null : "after awaiting something that is not a context call";
 }
 
-// LiveLogger writes only while a run is driven live, so that replay and other nodes repeat no line.
-
-/** A logger with a gate. */
+/** Logs only while the run is live, so that replay and other nodes repeat no line. */
 class LiveLogger implements Logger {
   readonly #logger: Logger;
   readonly #isLive: () => boolean;
@@ -522,26 +517,25 @@ class LiveLogger implements Logger {
   }
 }
 
-// OperationTable knows which operations a run's function has created and which of them are pending, over all scopes.
-//
-// Settled operations leave nothing behind but the count of their scope. So a run's memory does not grow with its history.
-
 const NONE: readonly Operation[] = Object.freeze([]);
 const NO_KEYS: readonly string[] = Object.freeze([]);
 
-/** Operations of one run on one node. */
+/**
+ * The operations of one run on this node, over all scopes. A settled operation leaves only a count in its scope, so a run's memory does
+ * not grow with its history.
+ */
 class OperationTable {
   /** The scope of the run itself. */
   readonly root: Scope = new Scope();
   readonly #pending = new SmallMap<Operation>();
   #created: Operation[] = [];
   #released: Operation[] = [];
-  /** Pending operations that nobody awaits. */
+  /** Number of pending internal operations, which the function cannot await. */
   #inner = 0;
   #lastKey: string | null = null;
   #cancelledChildren: Set<string> | null = null;
 
-  /** Pending operations that somebody can await. */
+  /** Number of pending operations that the function can await. */
   get awaitable(): number {
     return this.#pending.size - this.#inner;
   }
@@ -551,7 +545,7 @@ class OperationTable {
     return this.#lastKey;
   }
 
-  /** Adds an operation; one of a cancelled scope has its key and is rejected at once. */
+  /** Adds an operation. In a cancelled scope it keeps its key and is rejected at once. */
   add(operation: Operation): void {
     const { key, scope } = operation;
     invariant(!this.#pending.has(key), () => `${key} is pending already`);
@@ -576,7 +570,7 @@ class OperationTable {
     return this.#pending.get(key);
   }
 
-  /** Takes a pending operation out, to settle it by the event that bears its key. */
+  /** Removes a pending operation, to be settled by the event with its key. */
   take(key: string): Operation | undefined {
     const operation = this.#pending.get(key);
     if (operation === undefined) return undefined;
@@ -585,18 +579,18 @@ class OperationTable {
     return operation;
   }
 
-  /** Takes a pending operation out because something else settles it: what a leader does for it is of no use any more. */
+  /** Removes a pending operation that something else settles, so the leader's work on it is no longer needed. */
   release(operation: Operation): void {
     if (this.take(operation.key) === undefined) return;
     this.#released.push(operation);
   }
 
-  /** Keys of children that are to end because the scope of their start was cancelled; some may have ended, or never have begun. */
+  /** Keys of children to cancel because the scope that started them was cancelled. Some may have ended, or never have started. */
   get cancelledChildren(): Iterable<string> {
     return this.#cancelledChildren ?? NO_KEYS;
   }
 
-  /** Cancels a scope: what is pending in it rejects in order of creation, but for children that are waited for while they clean up. */
+  /** Cancels a scope. Its pending operations reject in order of creation, except children that are awaited while they clean up. */
   cancel(scope: Scope, error: Error): void {
     const scopes = new Set(scope.cancel(error));
     if (scopes.size === 0) return;
@@ -612,7 +606,7 @@ class OperationTable {
         this.release(operation);
         operation.cancel(cancelledBy);
       }
-      // It may be one that has ended before its operation.
+      // The scope may have ended before its operation.
       scopes.add(operation.scope);
     }
     for (const cancelled of scopes) cancelled.abort();
@@ -623,7 +617,7 @@ class OperationTable {
     return this.#pending.values();
   }
 
-  /** What was created since this was asked last, in order. */
+  /** Returns the operations created since the last call, in order. */
   takeCreated(): readonly Operation[] {
     if (this.#created.length === 0) return NONE;
     const created = this.#created;
@@ -631,7 +625,7 @@ class OperationTable {
     return created;
   }
 
-  /** What was released since this was asked last, in order. */
+  /** Returns the operations released since the last call, in order. */
   takeReleased(): readonly Operation[] {
     if (this.#released.length === 0) return NONE;
     const released = this.#released;

@@ -1,10 +1,10 @@
 /**
- * FunctionCall is the call of a run's function, from its start to the end of the run: when the function has returned or thrown and
- * its handlers have ended, or as soon as a handler has failed. A handler that was cancelled with its run or scope has not: the function
- * may have to clean up.
+ * FunctionCall tracks a run's function from its start to the end of the run. The run ends when the function has returned or thrown and its
+ * handlers have ended, or as soon as a handler fails. A handler that is cancelled with its run or scope does not count as failed, because
+ * the function may have to clean up.
  *
- * Invariant: the function is called at most once; the first end is the one that counts. Until the state knows of it a signal may still
- * come, and its handler be called: then the run ends when that has.
+ * Invariants: the function is called at most once, and the first end counts. Until the end is in the state, a signal may still arrive and
+ * call its handler; the run then ends when that handler has.
  */
 import type { AnyWorkflowFn } from "../../api/definition.ts";
 import { CancelledError } from "../../errors/index.ts";
@@ -42,11 +42,11 @@ export class FunctionCall {
   #earlierRandom: readonly EarlierDice[] = [];
   #keepsIds = false;
   #isCalled = false;
-  /** What the function did. */
+  /** How the function ended. */
   #end: FunctionEnd | null = null;
-  /** The same, where it was encoded in the turn that brought it. */
+  /** The same, if it was encoded in the turn in which it happened. */
   #encodedEnd: RunEndingCommand | null = null;
-  /** How a handler ended that was cancelled with the run. */
+  /** End of a handler that was cancelled with the run. */
   #cancelledEnd: RunEndingCommand | null = null;
   #ending: FunctionEnding | null = null;
   #isCalledLate = false;
@@ -67,32 +67,32 @@ export class FunctionCall {
     return this.#end !== null;
   }
 
-  /** True once a handler has been called behind the end of the function. */
+  /** True once a handler has been called after the function ended. */
   get isCalledLate(): boolean {
     return this.#isCalledLate;
   }
 
-  /** By which its history is fed to it: see replay-rules.ts. */
+  /** Version of the rules by which the history is replayed: see replay-rules.ts. */
   get rules(): number {
     return this.#rules;
   }
 
-  /** The run whose child this one is; null when it is nobody's. */
+  /** The parent run; null if this run is not a child. */
   get parent(): ParentRef | null {
     return this.#parent;
   }
 
-  /** Time for which a schedule has started the run, in ms since 1970; null when none has. */
+  /** Time for which a schedule started the run, in ms since 1970; null if no schedule did. */
   get scheduledTime(): number | null {
     return this.#scheduledTime;
   }
 
-  /** Bytes of the attributes and the memo that go with the run. */
+  /** Bytes of the run's attributes and memo. */
   get storedBytes(): number {
     return this.#storedBytes;
   }
 
-  /** The run whose dice the function is given now, when that is another one: events of that are replayed in a fork. */
+  /** While a fork replays copied events, the id of the run that seeds its random numbers; otherwise null. */
   get earlierRandom(): Uint8Array | null {
     if (this.#earlierRandom.length === 0) return null;
     const { consumedThrough } = this.#executor;
@@ -106,20 +106,20 @@ export class FunctionCall {
     return this.#earlierRandom.find(({ before }) => consumedThrough <= before)?.runId ?? null;
   }
 
-  /** What its history is measured by: the same on all nodes. */
+  /** History limits of the run, the same on all nodes. */
   get historyLimits(): HistoryLimits {
     return this.#historyLimits;
   }
 
-  /** How the run ends; null while it goes on. */
+  /** How the run ends; null while it is running. */
   get ending(): FunctionEnding | null {
     return this.#ending;
   }
 
-  /** The run has started; with a start delay or a queue the function is called later, with what the last start has brought until then. */
+  /** Handles a RunStart event. With a start delay or a queue the function is called later, with the input of the last start until then. */
   started(start: RunStart): void {
     if (this.#start !== null) {
-      // A forked run begins with the last one, or with another one that it was given.
+      // A fork keeps its input: the last one of the original run, or the one that the caller passed.
       const { forkedFrom, input } = this.#start;
       this.#start = { ...this.#start, input: forkedFrom === undefined ? start.input : input };
       return;
@@ -144,35 +144,35 @@ export class FunctionCall {
     this.#start = null;
     const input = decodePayload(start.input, "input");
     this.#isCalled = true;
-    // An async function does not throw here, and its promise is native.
+    // An async function does not throw synchronously, and its promise is native.
     this.#fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);
   }
 
-  /** A run that is cancelled before the first instruction has none to carry out. */
+  /** Ends a run that is cancelled before its function is called. */
   cancelled(error: CancelledError): void {
     if (this.#isCalled || this.#ending !== null) return;
     this.#ending = this.#encode({ type: "threw", error });
   }
 
-  /** A handler is called. */
+  /** Called when a handler starts. */
   handlerBegan(): void {
     if (this.#end === null) return;
     this.#isCalledLate = true;
-    // That of a handler that has failed stands.
+    // An ending caused by a failed handler is final.
     if (this.#ending?.allSeen === true) this.#ending = null;
   }
 
-  /** The function has ended, and handlers wait for what does not come any more: how the run ends without them. */
+  /** Returns how the run ends without its handlers. Used when the function has ended and they wait for something that will not come. */
   endWithoutHandlers(): FunctionEnding | null {
     return this.#end === null ? null : this.#endOf(this.#end);
   }
 
-  /** Another call of a handler has ended. */
+  /** Called when a handler ends. */
   handlerEnded(): void {
     this.#maybeEnd();
   }
 
-  /** Whatever else is under way, the run has failed; unless it is cancelled, or a scope around the handler, and the handler with it. */
+  /** Fails the run, whatever else is in progress, unless the handler was cancelled with the run or an enclosing scope. */
   handlerFailed(error: unknown, scope: Scope): void {
     if (this.#ending !== null || !this.#executor.isActing()) return;
     const end = this.#encode({ type: "threw", error });
@@ -180,12 +180,12 @@ export class FunctionCall {
       this.#cancelledEnd ??= end;
       this.#maybeEnd();
     } else if (scope.cancelledBy !== null && isCancellation(error)) {
-      // Who has called the scope is told, and may cope with it.
+      // The caller of the scope gets the cancellation and may handle it.
       this.#maybeEnd();
     } else this.#ending = end;
   }
 
-  /** Nothing of it has an effect any more. */
+  /** Drops the start and the ending, so that neither takes effect. */
   forget(): void {
     this.#start = null;
     this.#ending = null;
@@ -202,7 +202,7 @@ export class FunctionCall {
   #functionEnded(end: FunctionEnd): void {
     if (!this.#executor.isActing()) return;
     this.#end = end;
-    // What it threw is what it was then. To what it returned its handlers may still add.
+    // An error is encoded as it was thrown. A result is encoded later, because handlers may still add to it.
     const isEncodedNow = end.type === "threw" || this.#rules < 1;
     if (isEncodedNow && this.#executor.continuation.next === null) {
       this.#encodedEnd = this.#encode(end);

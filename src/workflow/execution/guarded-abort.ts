@@ -1,20 +1,20 @@
 /**
- * An AbortController for users whose listeners cannot end the process: what a listener throws Node throws again in a tick
- * of its own, where nobody can catch it. Here it is caught where it is thrown.
+ * An AbortController whose listeners cannot end the process. Node rethrows a listener's error in a separate tick, where it cannot be
+ * caught, so each listener is wrapped here.
  *
- * Caveat: listeners of a signal that users derive from this one (`AbortSignal.any`) are theirs, and Node's.
+ * Caveat: listeners on a signal derived from this one (`AbortSignal.any`) are not guarded.
  */
 
 import { allowManyListeners } from "../../util/abort-signal.ts";
 import { catchRejection } from "../../util/thenable.ts";
 
-/** Takes what a listener throws, or rejects with. */
+/** Receives the error that a listener throws or rejects with. */
 export type ListenerFailed = (error: unknown) => void;
 
 type Add = AbortSignal["addEventListener"];
 type Listener = Parameters<Add>[1];
 
-/** Makes a controller whose listeners are guarded. Its signal is a native one in everything else. */
+/** Creates a controller whose listeners are guarded. Its signal is otherwise native. */
 export function guardedController(failed: ListenerFailed): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
@@ -29,7 +29,7 @@ export function guardedController(failed: ListenerFailed): AbortController {
     wrappers.set(listener, wrapper);
     return wrapper;
   };
-  // `onabort` adds its handler by the first of these too.
+  // The `onabort` setter also goes through `addEventListener`.
   for (const name of ["addEventListener", "removeEventListener"] as const) {
     const native: Add = signal[name];
     Object.defineProperty(signal, name, {
@@ -46,9 +46,9 @@ export function guardedController(failed: ListenerFailed): AbortController {
 function guarded(listener: Listener, failed: ListenerFailed): (event: Event) => void {
   return function (this: unknown, event: Event): void {
     try {
-      const given: unknown =
+      const result: unknown =
         typeof listener === "function" ? listener.call(this, event) : listener.handleEvent(event);
-      catchRejection(given, failed);
+      catchRejection(result, failed);
     } catch (error) {
       failed(error);
     }

@@ -1,41 +1,41 @@
 /**
- * Hearing knows whether somebody can still hear of a promise: a wait that has lost its race must not take the signal that the next one is
- * for.
+ * Tracks whether a promise is "heard", that is, whether its result can still reach a listener. A wait that has lost its race must not take
+ * the signal meant for the next wait.
  *
- * Who listens is seen by a prototype of such promises that has a `then` and a `constructor` of its own. `await` reads the latter only.
- * Combinators (Promise.race and the like) read it, too, and then call `then` with functions of the engine, of which they share one or both
- * among their promises. Once such a function was called for one promise, the others are heard there no more.
+ * Tracked promises get a prototype with its own `then` and `constructor`. `await` reads only `constructor`. Combinators (Promise.race and
+ * the like) read it too, and then call `then` with native callbacks, one or both of which they share among their promises. Once a shared
+ * callback has been called for one promise, that combinator no longer listens to the others.
  *
- * Whatever is not understood counts as somebody who listens. The order of microtasks is that of any promise; a test compares them.
+ * Any other use counts as a listener. The order of microtasks is the same as for a native promise; a test compares them.
  */
 
-/** A function of the engine that promises are given. */
-interface GivenFunction {
+/** A native callback that was passed to `then`. */
+interface NativeCallback {
   isCalled: boolean;
-  /** Somebody has given it to a promise without a combinator: of those nothing is known. */
+  /** User code passed it to `then`, not a combinator, so a call of it proves nothing. */
   isByHand: boolean;
 }
 
-/** What is known of the listeners of one promise. */
+/** The listeners of one promise. */
 class Listeners {
   /** Reads of `constructor`: one for each `await`, and one for each combinator. */
   #reads = 0;
   #combined = 0;
-  /** By combinators that may still hear of it. */
-  #given: (readonly GivenFunction[])[] = [];
-  #isHeardForEver = false;
+  /** Callbacks of the combinators that may still listen. */
+  #callbacks: (readonly NativeCallback[])[] = [];
+  #hasPermanentListener = false;
   heardAgain: (() => void) | null = null;
 
   get isHeard(): boolean {
-    if (this.#isHeardForEver || this.#reads > this.#combined) return true;
-    this.#given = this.#given.filter(
+    if (this.#hasPermanentListener || this.#reads > this.#combined) return true;
+    this.#callbacks = this.#callbacks.filter(
       (functions) => !functions.some(({ isCalled, isByHand }) => isCalled && !isByHand),
     );
-    return this.#given.length > 0 || this.#combined === 0;
+    return this.#callbacks.length > 0 || this.#combined === 0;
   }
 
   get isAwaited(): boolean {
-    return (this.#isHeardForEver || this.#reads > 0) && this.isHeard;
+    return (this.#hasPermanentListener || this.#reads > 0) && this.isHeard;
   }
 
   read(): void {
@@ -43,14 +43,14 @@ class Listeners {
     this.#reads += 1;
   }
 
-  combined(functions: readonly GivenFunction[]): void {
-    this.#given.push(functions);
+  combined(functions: readonly NativeCallback[]): void {
+    this.#callbacks.push(functions);
     this.#combined += 1;
   }
 
   heardByHand(): void {
     this.#listens();
-    this.#isHeardForEver = true;
+    this.#hasPermanentListener = true;
   }
 
   #listens(): void {
@@ -59,41 +59,41 @@ class Listeners {
 }
 
 const known = new WeakMap<object, Listeners>();
-const givenFunctions = new WeakMap<object, GivenFunction>();
-/** Whose `constructor` was read last: a combinator calls `then` right behind that. */
+const nativeCallbacks = new WeakMap<object, NativeCallback>();
+/** Listeners of the promise whose `constructor` was read last. A combinator calls `then` right after that read. */
 let lastRead: Listeners | null = null;
-/** Reads are our own. */
+/** True while this module itself causes the reads. */
 let isInside = false;
 
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const nativeThen: Promise<unknown>["then"] = Promise.prototype.then;
 type Reaction = ((given: unknown) => unknown) | null | undefined;
 
-/** Begins to know who listens to a promise, and gives it back. Only of those from now on. */
+/** Starts tracking the listeners of a promise, and returns it. Earlier listeners are not seen. */
 export function hear<P extends Promise<unknown>>(promise: P): P {
   if (known.has(promise)) return promise;
   known.set(promise, new Listeners());
   return Object.setPrototypeOf(promise, HEARD) as P;
 }
 
-/** Takes it for no mistake when nobody listens to a promise that is rejected. */
+/** Suppresses the unhandled rejection of a promise without counting as a listener. */
 export function acceptUnheard(promise: Promise<unknown>): void {
   isInside = true;
   void Reflect.apply(nativeThen, promise, [undefined, () => {}]);
   isInside = false;
 }
 
-/** True when somebody has listened to a promise and can still hear of it. */
+/** True if a promise has a listener that its result can still reach. */
 export function isAwaited(promise: Promise<unknown>): boolean {
   return known.get(promise)?.isAwaited ?? true;
 }
 
-/** False when all who have listened were races that are over. True for one that nobody has listened to yet. */
+/** False if all listeners were races that are over. True if there has been no listener yet. */
 export function isHeard(promise: Promise<unknown>): boolean {
   return known.get(promise)?.isHeard ?? true;
 }
 
-/** Calls back when somebody listens to a promise that was not heard any more. */
+/** Calls back when a promise that was no longer heard gets a new listener. */
 export function whenHeardAgain(promise: Promise<unknown>, callback: () => void): void {
   const listeners = known.get(promise);
   if (listeners !== undefined) listeners.heardAgain = callback;
@@ -116,7 +116,7 @@ const HEARD: object = Object.create(Promise.prototype, {
       const listeners = known.get(this);
       const isRead = lastRead !== null && lastRead === listeners;
       lastRead = null;
-      const isCombined = isOfEngine(onFulfilled) && isOfEngine(onRejected);
+      const isCombined = isNativeCallback(onFulfilled) && isNativeCallback(onRejected);
       const functions = isCombined
         ? [onFulfilled, onRejected].map((one) => given(one, isRead))
         : [];
@@ -129,20 +129,20 @@ const HEARD: object = Object.create(Promise.prototype, {
         noted(onRejected, rejected),
       ]);
       isInside = false;
-      // A race may be won by what follows from a promise.
+      // A derived promise may win a race too.
       return isCombined ? derived : hear(derived);
     },
   },
 }) as object;
 
-function given(reaction: object, isRead: boolean): GivenFunction {
-  const found = givenFunctions.get(reaction) ?? { isCalled: false, isByHand: false };
-  givenFunctions.set(reaction, found);
+function given(reaction: object, isRead: boolean): NativeCallback {
+  const found = nativeCallbacks.get(reaction) ?? { isCalled: false, isByHand: false };
+  nativeCallbacks.set(reaction, found);
   if (!isRead) found.isByHand = true;
   return found;
 }
 
-function noted(reaction: Reaction, function_: GivenFunction | undefined): Reaction {
+function noted(reaction: Reaction, function_: NativeCallback | undefined): Reaction {
   if (function_ === undefined || typeof reaction !== "function") return reaction;
   return (value) => {
     function_.isCalled = true;
@@ -152,8 +152,8 @@ function noted(reaction: Reaction, function_: GivenFunction | undefined): Reacti
 
 const ANONYMOUS_NATIVE = "function () { [native code] }";
 
-/** Functions of the engine have no name; those that `bind` gives have one. */
-function isOfEngine(reaction: Reaction): reaction is (given: unknown) => unknown {
+/** Native callbacks have no name, unlike functions made by `bind`. */
+function isNativeCallback(reaction: Reaction): reaction is (given: unknown) => unknown {
   return (
     typeof reaction === "function" &&
     reaction.name === "" &&

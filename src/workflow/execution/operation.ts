@@ -1,7 +1,7 @@
 /**
- * An operation: one call on the context whose outcome is durable, from its creation to its settlement.
+ * An operation is one context call with a durable outcome, from its creation until it is settled.
  *
- * Invariant: it is settled at most once: by an event of the run's history, or by local state that follows from it.
+ * Invariant: it is settled at most once, by an event of the run's history or by local state derived from the history.
  */
 import type { StepFn } from "../../api/context.ts";
 import type { StepQueue } from "../../api/queue.ts";
@@ -30,7 +30,7 @@ import type { Scope } from "./scope.ts";
 /** Where the attempts of a step may run. */
 export type RunOn = "any" | "leader" | "others" | { readonly label: string };
 
-/** A function that runs on one node, and where, how long and how often. Durations are in ms, null for none. */
+/** A step's function with its placement, timeouts and retry policy. Durations are in ms, null for none. */
 export interface StepWork {
   readonly type: "step";
   readonly fn: StepFn<unknown>;
@@ -40,13 +40,13 @@ export interface StepWork {
   readonly heartbeatTimeoutMs: number | null;
   readonly isAtMostOnce: boolean;
   readonly runOn: RunOn;
-  /** It needs room in each of them. */
+  /** The step needs capacity in each of them. */
   readonly queues: readonly StepQueue[];
-  /** The higher one goes first. */
+  /** Higher goes first. */
   readonly priority: number;
 }
 
-/** What the leader knows that makes a call to another run. */
+/** What the leader needs to make a call to another run. */
 export interface SendHost {
   /** Rows of the group. */
   readonly state: RowSource;
@@ -58,7 +58,7 @@ export interface SendHost {
   knowsWorkflow(name: string, version: number): boolean;
 }
 
-/** The operation that a call to another run belongs to, and who makes the call. */
+/** The run and operation that make a call to another run. */
 export interface SendPlace {
   readonly run: ActiveRun;
   readonly key: string;
@@ -70,7 +70,7 @@ export interface SendWork {
   readonly type: "send";
   /** Null unless it starts a child. */
   readonly child: ChildPolicy | null;
-  /** Makes the call as leader. Rejects with what the caller is to be told; nothing is sent then. */
+  /** Builds the call on the leader. If it rejects, nothing is sent and the caller gets the error. */
   readonly prepare: (place: SendPlace) => Promise<SentCall>;
 }
 
@@ -78,7 +78,7 @@ export interface SendWork {
 export interface CopiedChild {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** Makes its start again. */
+  /** Builds its start again. */
   readonly prepare: SendWork["prepare"];
 }
 
@@ -87,10 +87,10 @@ export interface AttributesWork extends Pick<AttributesSet, "attributes" | "remo
   readonly type: "attributes";
 }
 
-/** What a leader has to do so that the operation gets its outcome; `wait`: nothing, events or local state will do. */
+/** The leader's work for an operation. `wait` means none: events or local state settle it. */
 export type OperationWork =
   | StepWork
-  /** With a request id it is the answer to that update. */
+  /** With a request id, this is the result of that update. */
   | {
       readonly type: "assign";
       readonly outcome: Outcome;
@@ -104,13 +104,13 @@ export type OperationWork =
   | { readonly type: "child"; readonly child: ChildPolicy; readonly copied: CopiedChild | null }
   | { readonly type: "wait" };
 
-/** What follows from the settlement of an operation, in the turn that brings it. */
+/** Callbacks that run in the turn that settles an operation. */
 export interface OperationHooks {
-  /** Turns the committed value into what the caller gets. @defaultValue the value itself */
+  /** Maps the committed value to the caller's result. @defaultValue the value itself */
   readonly map?: (value: unknown, payload: Uint8Array) => unknown;
-  /** What the caller gets when the timer fires. @defaultValue undefined */
+  /** Returns the caller's result when the timer fires. @defaultValue undefined */
   readonly fired?: () => unknown;
-  /** What the caller gets of the answer to a call, or of the end of a child; throws what it is told. */
+  /** Maps the answer to a call, or the end of a child, to the caller's result. Throws the caller's error. */
   readonly answered?: (event: Sent | ChildEnded) => unknown;
   /** A failure was committed. */
   readonly failed?: () => void;
@@ -118,7 +118,6 @@ export interface OperationHooks {
   readonly cancelled?: () => void;
 }
 
-/** What an operation is made of. */
 export interface OperationOptions {
   readonly key: string;
   readonly name: string;
@@ -127,17 +126,17 @@ export interface OperationOptions {
   /** Machine time of the call in ms; total durations count from it. */
   readonly calledAt: number;
   readonly hooks?: OperationHooks | undefined;
-  /** Nobody is given its promise: it is the engine's own. @defaultValue false */
+  /** Internal operation: the function never gets its promise. @defaultValue false */
   readonly isInner?: boolean | undefined;
 }
 
-/** What of a step counts for its retry policy and its total timeout. */
+/** The attempts and time that count towards a step's retry policy and total timeout. */
 interface StepCount {
   /** Attempts up to this one do not count. */
   readonly attemptsBefore: number;
-  /** Failed attempts behind it that do not count either. */
+  /** Number of later failed attempts that do not count either. */
   readonly excusedAttempts: number;
-  /** Machine time in ms from which its durations count: its call, or when its run went on last. */
+  /** Machine time in ms from which durations count: the step's call, or the last resume of its run. */
   readonly since: number;
 }
 
@@ -157,7 +156,7 @@ export class Operation {
   /** Seq of the event that was consumed last when it was called, or of the Admit of the queued fork in which it was pending. */
   calledBehind: number;
   readonly isInner: boolean;
-  /** What the caller of the context awaits. */
+  /** The promise that the function awaits. */
   readonly promise: Promise<unknown>;
   readonly #hooks: OperationHooks | undefined;
   #resolve: (value: unknown) => void = unset;
@@ -166,8 +165,8 @@ export class Operation {
   #isSettled = false;
   #excusedAttempts = 0;
   #newestFailed = 0;
-  /** Null while nothing is counted anew. */
-  #anew: Pick<StepCount, "attemptsBefore" | "since"> | null = null;
+  /** Null until counting is restarted. */
+  #restarted: Pick<StepCount, "attemptsBefore" | "since"> | null = null;
 
   constructor(options: OperationOptions, calledBehind: number) {
     this.key = options.key;
@@ -184,32 +183,35 @@ export class Operation {
     });
   }
 
-  /** From where its attempts and its time are counted. */
+  /** Starting point for counting attempts and time. */
   get counted(): StepCount {
-    const { attemptsBefore, since } = this.#anew ?? { attemptsBefore: 0, since: this.calledAt };
+    const { attemptsBefore, since } = this.#restarted ?? {
+      attemptsBefore: 0,
+      since: this.calledAt,
+    };
     return { attemptsBefore, since, excusedAttempts: this.#excusedAttempts };
   }
 
-  /** An attempt failed, and another one follows. */
+  /** Records a failed attempt that will be retried. */
   attemptFailed({ attempt, failure }: { attempt: number; failure: Failure }): void {
     this.#newestFailed = attempt;
     if (isEngineFailure(failure)) this.#excusedAttempts += 1;
   }
 
-  /** Its run goes on at this machine time: attempts and time are counted anew. */
+  /** Restarts the count of attempts and time, because the run resumed at machine time `since`. */
   countAnew(since: number): void {
-    this.#anew = { attemptsBefore: this.#newestFailed, since };
+    this.#restarted = { attemptsBefore: this.#newestFailed, since };
     this.#excusedAttempts = 0;
   }
 
-  /** True once its caller has been given an answer. */
+  /** True once it is resolved, rejected or cancelled. */
   get isSettled(): boolean {
     return this.#isSettled;
   }
 
   /**
-   * Keeps the copy that the leader decoded to check its own bytes: when these very bytes come back committed,
-   * that copy is what the function gets, and they are not decoded again.
+   * Keeps the copy that the leader decoded to check its payload. If the same bytes are committed, the function gets this copy and they are
+   * not decoded again.
    */
   prepare(payload: Uint8Array, value: unknown): void {
     this.#prepared = { payload, value };
@@ -234,22 +236,22 @@ export class Operation {
   }
 
   /**
-   * Another run has answered, or has ended.
-   *
-   * @throws {MalformedBytesError} @throws {UnknownCommandError} when this node cannot read what it says; the operation stays pending.
+   * Settles the operation with another run's answer or end. If this node cannot read the event, the operation stays pending.
+   * @throws {MalformedBytesError}
+   * @throws {UnknownCommandError}
    */
   answer(event: Sent | ChildEnded): void {
     try {
       this.resolve(this.#hooks?.answered?.(event));
     } catch (error) {
-      const isUnread =
+      const isUnreadable =
         isInstance(error, MalformedBytesError) || isInstance(error, UnknownCommandError);
-      if (isUnread) throw error;
+      if (isUnreadable) throw error;
       this.reject(error);
     }
   }
 
-  /** What a cancellation of its scope does to the child that it is for; null when it is for none. */
+  /** What cancelling the scope does to this operation's child; null if it has none. */
   get onCancel(): ChildPolicy["onCancel"] | null {
     const { work } = this;
     return work.type === "send" || work.type === "child" ? (work.child?.onCancel ?? null) : null;
@@ -258,7 +260,7 @@ export class Operation {
   /** Cancelled with its scope. */
   cancel(error: Error): void {
     this.#hooks?.cancelled?.();
-    // Nobody could handle the rejection of a promise that nobody has.
+    // Rejecting an internal promise would be an unhandled rejection.
     if (this.isInner) this.#isSettled = true;
     else this.reject(error);
   }
@@ -285,7 +287,7 @@ export class Operation {
   }
 }
 
-/** What a function gets that is not to go on: it is never settled. */
+/** Never settles. Returned to a function that must not continue. */
 export const NEVER: Promise<never> = new Promise(() => {});
 
 /** True when two payloads are the same, byte for byte. */
@@ -297,7 +299,7 @@ function unset(): never {
   throw new InvariantError("an operation was settled before its promise was made");
 }
 
-// Failures of steps that are the engine's doing: a call on the runtime that could not be served just then.
+// Error codes of runtime calls that could not be served at the moment. The step is not at fault.
 
 const ENGINE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
   "ERR_NO_QUORUM",
@@ -309,12 +311,12 @@ const ENGINE_CODES: ReadonlySet<string> = new Set<ErrorCode>([
 ]);
 
 /**
- * True when a step failed because the engine did not serve a call of it, also when it has wrapped that error in one of its own. Such
- * an attempt is none of those that the step has: leadership, load and shutdown never fail a run.
+ * True if a step failed because the engine could not serve one of its calls, even if the step wrapped that error. Such an attempt does not
+ * count towards the retry limit: leader changes, load and shutdown never fail a run.
  */
 export function isEngineFailure(failure: Failure): boolean {
   for (let at: Failure | null = failure; at !== null; at = at.cause) {
-    // How another run failed is told, not suffered.
+    // The causes below belong to another run's failure, not to this step.
     if (at.code === "ERR_WORKFLOW_FAILED") return false;
     if (ENGINE_CODES.has(at.code)) return true;
   }

@@ -1,8 +1,9 @@
 /**
- * Patches answers `ctx.patched`: whether a run takes the branch that came to the code later.
+ * Patches answers `ctx.patched`: whether a run takes the branch that was added to the code later.
  *
- * Invariant: a run has one answer for each marker, whatever scope asks, and it follows from the history: an event `patch:id` says it, or the
- * next event is one that only the old branch makes. A marker that nobody asks for has no effect, so it can be taken out of the code.
+ * Invariant: a run has one answer per marker, in all scopes, and the history determines it: either an event `patch:id` records it, or the
+ * next event is one that only the old branch produces. A marker that the code does not ask for has no effect, so it can be removed from
+ * the code.
  */
 import type { Outcome } from "../../model/command.ts";
 import { operationKey } from "../../model/operation-key.ts";
@@ -45,7 +46,7 @@ export class Patches {
     const operation = executor.create({
       key,
       name: id,
-      // A cancelled run has clean-up to do, whose code may have changed, too.
+      // Shielded, because the clean-up code of a cancelled run may be patched too.
       scope: new Scope(executor.operations.root, { segment: PREFIX, isShielded: true }),
       work: { type: "patch" },
       calledAt: executor.now,
@@ -56,12 +57,12 @@ export class Patches {
     return operation.promise as Promise<boolean>;
   }
 
-  /** The history has an answer that nobody has asked for yet. */
+  /** Records an answer from the history that the function has not asked for yet. */
   learn(key: string, outcome: Outcome): void {
     if (outcome.type === "value") this.#answer(key, decodePayload(outcome.payload, key) === true);
   }
 
-  /** The history goes on as only the old branch does: the first open answer is false. False when none is open. */
+  /** Answers the first open marker with false, because the history continues on the old branch. Returns false if none is open. */
   takeOldBranch(): boolean {
     for (const [key, operation] of this.#open ?? []) {
       this.#executor.operations.release(operation);

@@ -1,4 +1,4 @@
-/** Promises of a run's function that are settled from outside. */
+/** Durable promises, which are settled from outside the function: creating them, settling them from a run, and their ids. */
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import { describeValue } from "../../api/options.ts";
@@ -39,13 +39,11 @@ export function makePromise<T>(
   assertWellFormed(name, "ctx.promise: name");
   const work = waitWork("ctx.promise", options);
   const { key, promise } = calls.create(countedAs("promise", name), { name, work });
-  // It may be rejected while the function still tells others of its id.
+  // It may be rejected while the function is still handing out its id.
   acceptUnheard(promise);
   const id = promiseId(calls.executor.run, key);
   return Object.freeze({ id, value: promise as Promise<T | undefined> });
 }
-
-// Settlements of promises by a run's function: those of other runs, and its own.
 
 /** `ctx.resolvePromise`. */
 export function resolveOther(calls: ScopeCalls, id: string, value: unknown): Promise<void> {
@@ -66,13 +64,13 @@ export function rejectOther(calls: ScopeCalls, id: string, error: unknown): Prom
   return settle(calls, id, () => outcome);
 }
 
-/** `outcomeOf` is asked by the leader. */
+/** Settles a promise of this run or another. The leader calls `outcomeOf`. */
 function settle(calls: ScopeCalls, id: string, outcomeOf: () => Outcome): Promise<void> {
   const promise = parsePromiseId(id, "the id of the promise");
   const { workflowId, runNumber, key: promiseKey } = promise;
-  // oxlint-disable-next-line typescript/require-await -- what it throws is for whoever called
+  // oxlint-disable-next-line typescript/require-await -- async, so that a throw becomes a rejection
   const prepare = async ({ run, key, host }: SendPlace): Promise<PromiseSettled> => {
-    // The id has come here by the log, behind the start of the run that has made it.
+    // The id arrived through the log, so the start of the run that made it is already applied.
     const record = readValue(host.state, runKey(promise), decodeRunRecord);
     if (record === undefined || !isMadeBy(promise, record.runId)) throw new PromiseNotFoundError();
     const { requestId } = sendIds(run.runId, key);
@@ -93,11 +91,11 @@ function settle(calls: ScopeCalls, id: string, outcomeOf: () => Outcome): Promis
   return operation.promise as Promise<void>;
 }
 
-// Ids of promises: what a link may bear. An id names the run and the key of the promise, and proves with a token that the run has made it.
+// A promise id is safe to put in a URL. It names the run and the promise's key, and has a token that proves that the run made it.
 //
-// Invariant: whoever has the id of one promise cannot make that of another one. The token is made of the run's id, which no id shows.
+// Invariant: the id of one promise does not allow forging another. The token is derived from the run id, which no promise id reveals.
 
-/** A promise, as its id names it. */
+/** A parsed promise id. */
 export interface NamedPromise extends RunName {
   readonly key: string;
   readonly token: Uint8Array;
@@ -105,17 +103,20 @@ export interface NamedPromise extends RunName {
 
 const PREFIX = "rwp_";
 const FORM = /^rwp_[\w-]+$/;
-/** No name and no id of a run has it. */
+/** Cannot occur in a name or a workflow id. */
 const SEPARATOR = "\u0000";
 
-/** The id of a promise that a run makes. */
+/** Builds the id of a run's promise. */
 function promiseId(run: RunName & { readonly runId: Uint8Array }, key: string): string {
   const name = [run.runNumber, key, run.workflowId].join(SEPARATOR);
   const bytes = Buffer.concat([tokenOf(run.runId, key), Buffer.from(name)]);
   return PREFIX + bytes.toString("base64url");
 }
 
-/** Takes an id apart. @throws {InvalidArgumentError} when it is none that `promiseId` gives. */
+/**
+ * Parses a promise id.
+ * @throws {InvalidArgumentError} when `promiseId` did not produce it.
+ */
 export function parsePromiseId(id: string, field: string): NamedPromise {
   const given: unknown = id;
   if (typeof given === "string" && FORM.test(given)) {
@@ -131,7 +132,7 @@ export function parsePromiseId(id: string, field: string): NamedPromise {
   throw new InvalidArgumentError({
     field,
     expected: "the whole id of a promise, as ctx.promise gives it",
-    // Not the text: whoever reads a log could complete it.
+    // Omit the text: a reader of the logs could reconstruct the id from it.
     found:
       typeof given === "string" ? `a text of ${given.length} characters` : describeValue(given),
   });

@@ -1,7 +1,7 @@
 /**
- * Queries are the handlers by which a run's function answers questions about its local state, and the asking itself.
+ * Query handlers of a run's function, which read its local state, and the code that calls them.
  *
- * Invariant: a question changes nothing. It is asked between two turns, the context is closed meanwhile, and conditions are not judged
+ * Invariant: a query changes nothing. It runs between two turns, context calls are refused meanwhile, and conditions are not evaluated
  * after it.
  */
 import { types } from "node:util";
@@ -15,24 +15,24 @@ import type { RunExecutor } from "./executor.ts";
 import type { Scope } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
 
-/** What answers the queries of a name. */
+/** The handler for one query name. */
 interface QueryHandler {
-  /** The scope it was registered in: it goes with that. */
+  /** The scope that registered it. The handler is removed when the scope ends. */
   readonly scope: Scope;
   readonly answer: (input: unknown) => unknown;
 }
 
-/** One question: a query, or whether an update may be taken. */
+/** A query, or the validation of an update. */
 export interface Question {
   readonly type: "query" | "validation";
   readonly name: string;
   /** An encoded payload. */
   readonly input: Uint8Array;
-  /** What the run has become by continuing as new is meant, too. @defaultValue false */
+  /** Also follow the run across continue-as-new. @defaultValue false */
   readonly follow?: boolean | undefined;
 }
 
-/** The answer of a run that is about to continue as new: the next one has to be asked. No payload is empty. */
+/** Answer of a run that is about to continue as new: ask the next run. Unambiguous, because no payload is empty. */
 export const ASK_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
@@ -61,7 +61,7 @@ export class Queries {
     this.#handlers.set(name, handler);
   }
 
-  /** The handlers of a scope go with it. */
+  /** Removes the handlers of a scope. */
   scopeEnded(scope: Scope): void {
     for (const [name, handler] of this.#handlers) {
       if (handler.scope === scope) this.#handlers.delete(name);
@@ -84,14 +84,14 @@ export function handleQueries(
 }
 
 /**
- * Asks the function of a run, which must be between two turns. Gives the encoded answer.
- *
- * @throws {HandlerNotFoundError} @throws {QueryFailedError}
+ * Runs a query and returns the encoded answer. The run must be between two turns.
+ * @throws {HandlerNotFoundError}
+ * @throws {QueryFailedError}
  */
 export function answerQuery(executor: RunExecutor, question: Question): Uint8Array {
   const { name, input, follow = false } = question;
   const { workflowId } = executor.run;
-  // What was sent to it meanwhile is shown by the next run only.
+  // Only the next run reflects the messages that were sent meanwhile.
   if (follow && executor.ending?.type === "RunContinueAsNew") return ASK_NEXT_RUN;
   const handler = executor.queries.get(name);
   if (handler === undefined) {
@@ -102,19 +102,19 @@ export function answerQuery(executor: RunExecutor, question: Question): Uint8Arr
   const field = `answer of query ${JSON.stringify(name)}`;
   const limitBytes = executor.settings.payloadBytesMax;
   try {
-    const given = decodePayload(input, `input of query ${JSON.stringify(name)}`);
-    const answer = executor.askedBetweenTurns(() => handler.answer(given));
+    const decodedInput = decodePayload(input, `input of query ${JSON.stringify(name)}`);
+    const answer = executor.askedBetweenTurns(() => handler.answer(decodedInput));
     return encodeChecked(assertNoPromise(answer, field), { field, limitBytes }).payload;
   } catch (cause) {
     throw new QueryFailedError({ workflowId, queryName: name, cause });
   }
 }
 
-/** @throws {InvalidArgumentError} when the answer of a synchronous function of the user's is a promise. */
+/** @throws {InvalidArgumentError} when a user function that must be synchronous returned a promise. */
 export function assertNoPromise(answer: unknown, field: string): unknown {
   if (!types.isPromise(answer)) return answer;
   answer.catch(() => {
-    // Its answer comes too late, whatever it is.
+    // The result comes too late to be used.
   });
   const expected = "a value that is there at once";
   throw new InvalidArgumentError({ field, expected, found: "a promise" });

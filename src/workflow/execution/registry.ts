@@ -23,7 +23,7 @@ export interface RegisteredWorkflow extends DefinitionDetails {
   readonly steps: StepOptionsReader;
 }
 
-/** A queue with the first workflow that has named it. */
+/** A queue and the first workflow that named it. */
 interface NamedQueue extends CheckedQueue {
   readonly workflow: { readonly name: string; readonly version: number };
 }
@@ -37,9 +37,8 @@ export class Registry {
 
   /**
    * Adds a definition.
-   *
    * @throws {WorkflowAlreadyRegisteredError} for the same name and version twice.
-   * @throws {InvalidArgumentError} when `defineWorkflow` did not make it, or there are too many to be published.
+   * @throws {InvalidArgumentError} when `defineWorkflow` did not make it, or there are too many to publish.
    */
   add(definition: AnyWorkflow): RegisteredWorkflow {
     const details = definitionDetails(definition);
@@ -72,7 +71,7 @@ export class Registry {
     return registered;
   }
 
-  /** What runs of a queue are limited by as the definitions here say; undefined when none names it. */
+  /** Returns a queue's limits according to the registered definitions; undefined if none names it. */
   limitsOf(queue: string): QueueLimits | undefined {
     return this.#queues.get(queue)?.limits;
   }
@@ -82,7 +81,7 @@ export class Registry {
     return this.#byName.get(name)?.get(version);
   }
 
-  /** What members say to each other of it: names and versions, ascending. */
+  /** Names and versions in ascending order, as published to the other members. */
   published(): readonly PublishedWorkflow[] {
     this.#published ??= [...this.#byName.keys()].toSorted().map((name) => ({
       name,
@@ -91,7 +90,7 @@ export class Registry {
     return this.#published;
   }
 
-  /** One queue has one set of limits, or nobody could say which hold. */
+  /** Registers a queue. All definitions that name it must agree on its limits. */
   #addQueue(queue: CheckedQueue | null, workflow: { name: string; version: number }): void {
     if (queue === null) return;
     const known = this.#queues.get(queue.name);

@@ -1,27 +1,27 @@
 /**
- * RejectionWatch gives rejections that nobody handled to the run in whose turn they happened: they become warnings of
- * that run and never end the process. All other rejections are left to what Node does with them.
+ * Attributes unhandled rejections to the run in whose turn they happened. They become warnings of that run and never end the process. All
+ * other rejections are left to Node.
  *
- * Node reports unhandled rejections between two macrotasks, and a turn is a macrotask of its own, so the run whose
- * turn it is when a report comes is the one it belongs to. One handler serves all runtimes of the process.
+ * Node reports unhandled rejections between two macrotasks, and a turn is a macrotask of its own, so a report belongs to the run whose
+ * turn it is. One handler serves all runtimes of the process.
  *
- * The functions of steps are called in such macrotasks too, and what they reject with there is told apart in the same way. What
- * goes wrong later, behind an await of their own, has no run to its name and is left to Node.
+ * Step functions are called in such macrotasks too, so their immediate rejections are attributed in the same way. A rejection after one of
+ * their own awaits cannot be attributed, and is left to Node.
  */
 
-/** Takes the rejection of one of its runs; false when it is not about one. */
+/** Handles a rejection. Returns false if it belongs to none of the taker's runs. */
 export type RejectionTaker = (reason: unknown) => boolean;
 
-/** Who takes rejections in this process, and the handler that asks them. */
+/** The takers of this process, and the handler that calls them. */
 interface Watch {
   readonly takers: Set<RejectionTaker>;
   readonly handler: (reason: unknown) => void;
 }
 
-/** On `globalThis`, so that two copies of the package have one handler: of two, each would take the other for somebody who judges. */
+/** Stored on `globalThis`, so that two copies of the package share one handler. With two, each would leave a rejection to the other. */
 const WATCH_KEY: unique symbol = Symbol.for("raftwork.rejectionWatch");
 
-/** Adds a taker; returns its removal. */
+/** Adds a taker. Returns a function that removes it. */
 export function watchRejections(taker: RejectionTaker): () => void {
   const { takers, handler } = watchOfProcess();
   if (takers.size === 0) process.on("unhandledRejection", handler);
@@ -45,12 +45,12 @@ function newWatch(): Watch {
 
 function onUnhandledRejection(takers: ReadonlySet<RejectionTaker>, reason: unknown): void {
   for (const taker of takers) if (taker(reason)) return;
-  // Other handlers judge for themselves. Without one Node would end the process, if this handler were not there; unless it was
-  // told to do something else, and that it does beside its handlers.
+  // If there are other handlers, they decide. Otherwise rethrow, because Node would end the process without this handler. If a flag
+  // selects another mode, Node applies it regardless of handlers.
   if (process.listenerCount("unhandledRejection") === 1 && throwsByDefault()) throw reason;
 }
 
-/** What Node does with rejections that nobody handles; `throw` unless a flag says otherwise, the last one if there are several. */
+/** Whether Node's mode for unhandled rejections is `throw`, the default. The last flag wins. */
 function throwsByDefault(): boolean {
   const flags = [process.env["NODE_OPTIONS"] ?? "", ...process.execArgv].join(" ");
   const modes = Array.from(

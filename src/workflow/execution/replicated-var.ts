@@ -1,8 +1,8 @@
 /**
  * VariableCell is a replicated variable inside a run's function.
  *
- * It keeps two encoded values: the last assigned of those consumed, which `value` shows, and the last one assigned, which `update`
- * goes on from. Encoded, because then no copy that was given out can change it.
+ * It keeps two values: the newest consumed assignment, which `value` returns, and the newest assignment made, which `update` starts from.
+ * Both are stored encoded, so that changing a returned copy cannot change them.
  */
 import type { ReplicatedVar, StepFn, StepOptions } from "../../api/context.ts";
 import { describeValue, optionsObject } from "../../api/options.ts";
@@ -15,16 +15,18 @@ import type { OperationHooks, OperationWork } from "./operation.ts";
 import { countedAs } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
 
-/** What a variable needs of its run. */
 export interface VariableOptions {
   readonly limitBytes: number;
-  /** Checks that a call comes out of the run's turn. @throws {ContextMisuseError} when it does not. */
+  /**
+   * Checks that a call is made in the run's turn.
+   * @throws {ContextMisuseError} when it is not.
+   */
   readonly enter: (call: string) => void;
   /** Makes the operation of one assignment. */
   readonly assign: (work: OperationWork, hooks: OperationHooks) => Promise<unknown>;
 }
 
-/** First byte of a payload that is plain JSON: what it decodes to can be frozen as a whole. */
+/** First byte of a plain JSON payload, whose decoded value can be frozen completely. */
 const PLAIN_JSON = 0;
 const NOTHING = new Uint8Array(0);
 
@@ -34,11 +36,11 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   readonly #options: VariableOptions;
   #consumed: Uint8Array = NOTHING;
   #assigned: Uint8Array = NOTHING;
-  /** Assignments made, and the newest of them that is consumed: a leader under load may commit two in the wrong order. */
+  /** Number of assignments made, and the newest consumed one. A leader under load may commit two out of order. */
   #assignments = 0;
   #consumedAssignment = 0;
-  /** The frozen copy of `#consumed`, once it was asked for. */
-  #shown: { readonly value: T } | null = null;
+  /** Frozen copy of `#consumed`, made on the first read. */
+  #frozen: { readonly value: T } | null = null;
 
   constructor(name: string, options: VariableOptions) {
     this.#name = name;
@@ -46,10 +48,10 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   }
 
   get value(): T {
-    if (this.#shown !== null) return this.#shown.value;
+    if (this.#frozen !== null) return this.#frozen.value;
     const value = deepFreeze(decodePayload(this.#consumed, this.#name)) as T;
-    // Dates, maps and typed arrays cannot be frozen, so everyone who asks gets a copy of their own.
-    if (this.#consumed[0] === PLAIN_JSON) this.#shown = { value };
+    // Dates, maps and typed arrays cannot be frozen, so each read returns a new copy.
+    if (this.#consumed[0] === PLAIN_JSON) this.#frozen = { value };
     return value;
   }
 
@@ -71,13 +73,13 @@ export class VariableCell<T> implements ReplicatedVar<T> {
     return this.#assign(value, (committed) => committed) as Promise<T>;
   }
 
-  /** The first value is committed. */
+  /** Called when the initial value is committed. */
   opened(payload: Uint8Array): void {
     this.#consume(payload);
     this.#assigned = this.#consumed;
   }
 
-  /** A value as the outcome of an assignment: one that cannot be kept is a failure, the same on every node. */
+  /** Encodes the outcome of an assignment. A value that cannot be stored becomes a failure, the same on every node. */
   encode(value: unknown): Outcome {
     const field = `variable ${JSON.stringify(this.#name)}`;
     try {
@@ -91,7 +93,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
   #assign(value: T, result: (committed: unknown) => unknown): Promise<unknown> {
     const outcome = this.encode(value);
     const before = this.#assigned;
-    // Before the operation is made: one of a cancelled scope is taken back at once.
+    // Set before the operation is created, because a cancelled scope reverts it at once.
     const made = outcome.type === "value" ? ownCopy(outcome.payload) : null;
     if (made !== null) this.#assigned = made;
     const work: OperationWork = { type: "assign", outcome };
@@ -102,18 +104,17 @@ export class VariableCell<T> implements ReplicatedVar<T> {
         if (assignment > this.#consumedAssignment) {
           this.#consumedAssignment = assignment;
           this.#consume(payload);
-          // What was committed counts, also where this node has made something else of it: by other limits, or by code that is not
-          // deterministic.
+          // The committed value wins, even if this node computed another one because of different limits or non-deterministic code.
           if (assignment === this.#assignments) this.#assigned = this.#consumed;
         }
         return result(committed);
       },
       failed: () => {
-        // The leader had a smaller limit: it was never set there.
+        // The leader had a smaller limit, so the value was never set there.
         if (this.#assigned === made) this.#assigned = before;
       },
       cancelled: () => {
-        // It was never set: what is updated next is what is there.
+        // The value was never set, so the next update starts from the consumed one.
         this.#assigned = this.#consumed;
       },
     });
@@ -121,7 +122,7 @@ export class VariableCell<T> implements ReplicatedVar<T> {
 
   #consume(payload: Uint8Array): void {
     this.#consumed = ownCopy(payload);
-    this.#shown = null;
+    this.#frozen = null;
   }
 }
 

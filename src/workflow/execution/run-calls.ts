@@ -1,7 +1,7 @@
 /**
- * Calls of a run's function that reach other runs: children, starts, signals, cancels.
+ * Calls from a run's function to other runs (children, starts, signals, cancels), their handles and their errors.
  *
- * Each is an operation. What it was given is encoded at the call; the leader makes a command of that, and with it comes the outcome. A
+ * Each call is an operation. Its arguments are encoded at the call; the leader builds a command from them, which yields the outcome. A
  * child has a second operation under the same key, from its start to its end.
  */
 import {
@@ -60,20 +60,20 @@ const CHILD_KEYS = [...START_KEYS, "parentClosePolicy", "cancellation", "keepOnC
 
 type SignalledOptions = InnerStartOptions & { signal?: GivenSignal | undefined };
 
-/** What a start was given. */
-interface GivenStart<Options> {
-  /** A name stands for the highest version that any node has when the run is started. */
+/** Arguments of a start. */
+interface StartArguments<Options> {
+  /** A name means the highest version that any node has when the run is started. */
   readonly definition: AnyWorkflow | string;
   readonly input: unknown;
   readonly options: Options | undefined;
-  /** Time for which a schedule starts the run, in ms since 1970. @defaultValue no schedule does */
+  /** Time for which a schedule starts the run, in ms since 1970. @defaultValue not scheduled */
   readonly scheduledTime?: number | undefined;
 }
 
 /** `ctx.startChild`. */
 export function startChild(
   calls: ScopeCalls,
-  { definition: given, input, options, scheduledTime }: GivenStart<ChildOptions>,
+  { definition: given, input, options, scheduledTime }: StartArguments<ChildOptions>,
 ): Promise<ChildHandle> {
   const field = "ctx.startChild";
   const definition = typeof given === "string" ? null : given;
@@ -101,8 +101,8 @@ export function startChild(
       ["startNew", "startNewIfFailed", "fail"],
     ),
   };
-  const asGiven = { definition: given, input, options: start, scheduledTime };
-  const work = startWork(calls, asGiven, { field, child });
+  const startArguments = { definition: given, input, options: start, scheduledTime };
+  const work = startWork(calls, startArguments, { field, child });
   const name = nameOf(given);
   const { run, call } = calls.executor;
   const operation: Operation = calls.create(countedAs("child", name), {
@@ -120,7 +120,7 @@ export function startChild(
         const { cancelledBy } = operation.scope;
         if (cancelledBy === null)
           return new ChildHandle(calls, { definition, workflowId, runNumber }, ended);
-        // It was cancelled while the child was being started, and that cleans up first.
+        // The scope was cancelled while the child was starting. Wait for the child to clean up.
         const over = (): never => {
           throw cancelledBy;
         };
@@ -134,7 +134,7 @@ export function startChild(
 /** `ctx.startWorkflow`. */
 export function startOther(
   calls: ScopeCalls,
-  { definition, input, options }: GivenStart<SignalledOptions> & { definition: AnyWorkflow },
+  { definition, input, options }: StartArguments<SignalledOptions> & { definition: AnyWorkflow },
 ): Promise<StartedHandle> {
   const field = "ctx.startWorkflow";
   const given = optionsObject(field, options, { known: [...START_KEYS, "signal"] });
@@ -178,7 +178,7 @@ export function getOther(
   });
 }
 
-/** The operation of a child that has been started: its end settles it. */
+/** Creates the operation that the end of a started child settles. */
 function awaitChild(
   { executor }: ScopeCalls,
   { key, name, scope, calledAt }: Operation,
@@ -202,22 +202,25 @@ function awaitChild(
       answered: (event) => {
         if (event.type !== "ChildEnded") return undefined;
         const { cancelledBy } = scope;
-        // It has done what it was asked to.
+        // The child was cancelled as requested.
         if (cancelledBy !== null && event.status === "cancelled") throw cancelledBy;
         const last = decodeCommand(event.end, { group: 0, index: 0 });
         return resultOf(workflowId, endingOf(event.status, last));
       },
     },
   });
-  // Whoever does not ask for the outcome need not handle it. By the native function, which does not count as somebody who listens.
+  // A rejection is not unhandled if the function never awaits the child. The native `then` does not count as a listener (see hearing.ts).
   void Reflect.apply(promiseThen, promise, [undefined, () => {}]);
   return promise;
 }
 
-/** What a leader does to start a run. @throws {InvalidArgumentError} for an option that is none. */
+/**
+ * Returns the leader's work for starting a run.
+ * @throws {InvalidArgumentError} for an invalid option.
+ */
 function startWork(
   { executor }: ScopeCalls,
-  { definition, input, options = {}, scheduledTime }: GivenStart<SignalledOptions>,
+  { definition, input, options = {}, scheduledTime }: StartArguments<SignalledOptions>,
   { field, child }: { readonly field: string; readonly child: ChildPolicy | null },
 ): SendWork {
   const details = typeof definition === "string" ? undefined : detailsOf(definition, field);
@@ -256,7 +259,10 @@ function startWork(
   return { type: "send", child, prepare };
 }
 
-/** What a run is started of, and with. @throws {WorkflowNotRegisteredError} when no node has it. */
+/**
+ * Resolves the workflow and the input of a start.
+ * @throws {WorkflowNotRegisteredError} when no node has the workflow.
+ */
 async function startable(
   {
     definition,
@@ -282,7 +288,10 @@ function nameOf(definition: AnyWorkflow | string): string {
   return typeof definition === "string" ? definition : definition.name;
 }
 
-/** The signal of a start as it is now; undefined when there is none. @throws {InvalidArgumentError} */
+/**
+ * Captures the signal of a start as it is now; undefined if there is none.
+ * @throws {InvalidArgumentError}
+ */
 function signalNow(
   signal: GivenSignal | undefined,
   { field, limitBytes }: { readonly field: string; readonly limitBytes: number },
@@ -309,11 +318,11 @@ function detailsOf(definition: AnyWorkflow, field: string): DefinitionDetails {
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const promiseThen: Promise<unknown>["then"] = Promise.prototype.then;
 
-// Handles on other runs, as a run's function has them. Their calls are operations of the scope whose context gave the handle.
+// Handles on other runs. Their calls are operations of the scope whose context returned the handle.
 
 /** The run that a handle is for. */
 interface OtherTarget {
-  /** Null when it was given by its id alone. */
+  /** Null if the run was named by its id alone. */
   readonly definition: AnyWorkflow | null;
   readonly workflowId: string;
   /** Null for the newest one. */
@@ -405,7 +414,7 @@ class OtherRunHandle {
   }
 }
 
-/** The handle that `ctx.startWorkflow` gives. */
+/** The handle that `ctx.startWorkflow` returns. */
 class StartedHandle extends OtherRunHandle {
   readonly runNumber: number;
   readonly started: boolean;
@@ -421,7 +430,7 @@ class StartedHandle extends OtherRunHandle {
   }
 }
 
-/** The handle that `ctx.startChild` gives. */
+/** The handle that `ctx.startChild` returns. */
 class ChildHandle extends OtherRunHandle {
   readonly runNumber: number;
   readonly #ended: Promise<unknown>;
@@ -443,23 +452,21 @@ class ChildHandle extends OtherRunHandle {
   }
 }
 
-// What became of a call from run to run, as the errors that such a call has from outside.
-
-/** What was asked for. */
-interface AskedCall {
+/** A call from one run to another. */
+interface RequestedCall {
   readonly workflowId: string;
   /** Null for the newest run. */
   readonly runNumber: number | null;
   /** Null for any workflow. */
   readonly workflow: { readonly name: string; readonly version: number } | null;
-  /** For messages; "cancel" is none that needs a run that goes on. */
+  /** Name of the call, for error messages. Only "cancel" succeeds on an ended run. */
   readonly call: string;
   readonly historyLimits: HistoryLimits;
 }
 
-/** Gives a Sent back that says that the call was taken. Throws what a caller from outside would get. */
-export function checkSent(event: Sent | ChildEnded, asked: AskedCall): Sent {
-  invariant(event.type === "Sent", "an end comes behind a start");
+/** Returns the Sent event if the call was accepted. Otherwise throws the error that an external caller would get. */
+export function checkSent(event: Sent | ChildEnded, asked: RequestedCall): Sent {
+  invariant(event.type === "Sent", "a child ended before its start was answered");
   const { workflowId, runNumber, workflow, call } = asked;
   switch (event.outcome) {
     case "started":
@@ -505,11 +512,9 @@ function named(workflow: { workflowName: string; workflowVersion: number }): str
   return `${JSON.stringify(workflow.workflowName)} version ${workflow.workflowVersion}`;
 }
 
-// Encodes what a run's function gives to a call, as it is at that moment.
-
 /**
- * Gives the bytes of a value as it is now. A value that cannot be sent is told to whoever asks for them: that is the leader, whose answer
- * all nodes get.
+ * Encodes a value now and returns a getter for the bytes. If encoding fails, the getter throws. Only the leader calls it, so all nodes get
+ * the leader's error.
  */
 export function encodedNow(
   value: unknown,

@@ -1,4 +1,4 @@
-/** RunContext is the context that a workflow's function is given, one for each scope: it makes operations out of calls. */
+/** RunContext is the `ctx` of a workflow function, one per scope. It turns calls into operations. */
 import type { AttributeChanges } from "../../api/attributes.ts";
 import type {
   ReplicatedVar,
@@ -55,10 +55,10 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   readonly #executor: RunExecutor;
   readonly #scope: Scope;
   readonly #calls: ScopeCalls;
-  /** The saga that its scope is in; null when there is none. */
+  /** The enclosing saga; null if there is none. */
   readonly #saga: SagaRun | null;
 
-  /** `outer` is what a context of the same run knows already, if there is one. */
+  /** `outer` holds the values inherited from an enclosing context, if there is one. */
   constructor(
     executor: RunExecutor,
     scope: Scope,
@@ -107,7 +107,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   now(): number {
-    // Predicates and queries may look at the time; nothing else of the context makes sense there.
+    // Predicates and queries may read the time, although they may not use the rest of the context.
     const { state } = this.#executor;
     if (state !== "judging" && state !== "asked") this.#executor.enter("ctx.now()");
     return this.#executor.now;
@@ -115,12 +115,12 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   random(): number {
     this.#executor.enter("ctx.random()");
-    return this.#dice().random();
+    return this.#scopeRandom().random();
   }
 
   uuid(): string {
     this.#executor.enter("ctx.uuid()");
-    return this.#dice().uuid();
+    return this.#scopeRandom().uuid();
   }
 
   step<T>(name: string, fn: StepFn<T>, options?: SagaStepOptions<T>): Promise<T> {
@@ -153,7 +153,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   sleepUntil(time: Date | number): Promise<void> {
     this.#executor.enter("ctx.sleepUntil()");
     const given: unknown = timeToMs(time);
-    // Only of a number: Math.ceil takes null for 0, and throws a TypeError at a bigint.
+    // Numbers only: Math.ceil treats null as 0, and throws a TypeError for a bigint.
     const deadlineMs = typeof given === "number" ? Math.max(0, Math.ceil(given)) : Number.NaN;
     if (!Number.isSafeInteger(deadlineMs)) {
       throw new InvalidArgumentError({
@@ -185,7 +185,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return waitForSignal<P>(this.#calls, name, options);
   }
 
-  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- as the contract has it
+  // oxlint-disable-next-line typescript/no-unnecessary-type-parameters -- required by the interface
   onSignal<P = unknown>(
     name: string,
     handle: (ctx: this, payload: P) => void | Promise<void>,
@@ -193,14 +193,14 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     this.#executor.enter("ctx.onSignal()");
     assertWellFormed(name, "ctx.onSignal: name");
     assertFunction(handle, "ctx.onSignal: handle");
-    handleSignals(this.#calls, name, (scope, payload) => handle(this.#inside(scope), payload as P));
+    handleSignals(this.#calls, name, (scope, payload) => handle(this.#nested(scope), payload as P));
   }
 
   scope<T>(name: string, fn: (ctx: this) => Promise<T>, options?: ScopeOptions): Promise<T> {
     this.#executor.enter("ctx.scope()");
     assertWellFormed(name, "ctx.scope: name");
     assertFunction(fn, "ctx.scope: fn");
-    const run = (scope: Scope): Promise<T> => fn(this.#inside(scope));
+    const run = (scope: Scope): Promise<T> => fn(this.#nested(scope));
     return runScope(this.#calls, { name, run, ...scopeBounds(options) });
   }
 
@@ -217,7 +217,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
       name,
       items: itemsOf(items),
       concurrency: concurrencyOf(options),
-      run: (scope, item, index) => fn(this.#inside(scope), item, index),
+      run: (scope, item, index) => fn(this.#nested(scope), item, index),
     });
   }
 
@@ -263,7 +263,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return this.#executor.call.scheduledTime;
   }
 
-  /** Starts a child for a time of a schedule, by the name of its workflow. Only the built-in workflow of schedules calls it. */
+  /** Starts a child by workflow name for a scheduled time. Only the built-in schedule workflow calls it. */
   startScheduled(
     workflowName: string,
     input: unknown,
@@ -314,7 +314,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     this.#executor.enter("ctx.saga()");
     assertWellFormed(name, "ctx.saga: name");
     assertFunction(fn, "ctx.saga: fn");
-    const run = (scope: Scope, saga: SagaRun): Promise<T> => fn(this.#inside(scope, saga));
+    const run = (scope: Scope, saga: SagaRun): Promise<T> => fn(this.#nested(scope, saga));
     return runSaga(this.#calls, { name, outer: this.#saga, run });
   }
 
@@ -344,7 +344,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     assertWellFormed(name, "ctx.onUpdate: name");
     checkUpdateHandler(handler);
     const { handle, validate } = handler as UpdateFunctions<this>;
-    const call = (scope: Scope, input: unknown): unknown => handle(this.#inside(scope), input);
+    const call = (scope: Scope, input: unknown): unknown => handle(this.#nested(scope), input);
     handleUpdates(this.#calls, name, { validate, handle: call });
   }
 
@@ -353,21 +353,22 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return this.#executor.continuation.ask(this.#scope, input, options);
   }
 
-  #dice(): RunRandom {
+  #scopeRandom(): RunRandom {
     const { earlierRandom } = this.#executor.call;
     const runId = earlierRandom === null ? this.runId : Buffer.from(earlierRandom).toString("hex");
     return this.#scope.dice(runId);
   }
 
-  /** The context of a scope inside this one; the same kind, so that it fits where this one does. */
-  #inside(scope: Scope, saga: SagaRun | null = this.#saga): this {
+  /** Creates the context of a nested scope, with the same type as this one. */
+  #nested(scope: Scope, saga: SagaRun | null = this.#saga): this {
     return new RunContext(this.#executor, scope, { runId: this.runId, saga }) as this;
   }
 }
 
-// `ctx.whenLive`: what is to happen once, and not again on every replay and every node. No path of the function may hang on it.
-
-/** Calls a function of the user's where what the run does is new, with nothing of the context at hand but the time. */
+/**
+ * `ctx.whenLive`: calls `fn` only while the run is live, not on replay or on other nodes. The workflow's control flow must not depend on
+ * it. `fn` may use only the time from the context.
+ */
 function callWhenLive(executor: RunExecutor, fn: () => unknown): void {
   if (!executor.isLive) return;
   const failed = (error: unknown): void => {

@@ -1,4 +1,4 @@
-/** How a function ended, as the command that ends its run. */
+/** The end of a run: encoding the function's end as a command, reading it from the last event, and continue-as-new. */
 
 import { checkVersion } from "../../api/definition.ts";
 import { optionsObject } from "../../api/options.ts";
@@ -37,24 +37,23 @@ import { giveMessage } from "./waits.ts";
 /** The command that ends a run. */
 export type RunEndingCommand = RunComplete | RunFail;
 
-/** The function has asked to continue as new: what the next run begins with, of which the leader makes its start. */
+/** The function has asked to continue as new. The leader builds the next run's start from this. */
 export interface ContinuedEnding extends RunRef, SeenHistory {
   readonly type: "RunContinueAsNew";
   readonly input: Uint8Array;
   readonly workflowVersion: number;
-  /** How the function ended when it was not by that: nobody is told of it but the log. */
+  /** How the function ended, if not by continue-as-new. It is only logged. */
   readonly lost: FunctionEnd | null;
 }
 
-/** How a run ends as its function would have it. */
+/** The end of a run, as computed by its function. */
 export type FunctionEnding = RunEndingCommand | ContinuedEnding;
 
-/** What the function did. */
+/** The function's result or error. */
 export type FunctionEnd =
   | { readonly type: "returned"; readonly result: unknown }
   | { readonly type: "threw"; readonly error: unknown };
 
-/** What an end is encoded with. */
 export interface EndingOptions {
   readonly run: ActiveRun;
   readonly consumedThrough: number;
@@ -64,8 +63,8 @@ export interface EndingOptions {
 }
 
 /**
- * Encodes an end in the turn it happened in. A result that cannot be kept fails the run: it would be the same on every
- * node and in every replay.
+ * Encodes the function's end. A result that cannot be stored fails the run, because it would be the same on every node and in every
+ * replay.
  */
 export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndingCommand {
   const { run, consumedThrough, limitBytes, isCancelled } = options;
@@ -85,7 +84,7 @@ export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndin
   }
 }
 
-/** Encodes the input of the next run when the last handler has ended. One that cannot be kept any more fails the run. */
+/** Encodes the input of the next run, once the last handler has ended. If it can no longer be stored, the run fails. */
 export function encodeContinuing(
   end: FunctionEnd,
   { input, version }: NextRun,
@@ -95,8 +94,8 @@ export function encodeContinuing(
   const { workflowId, runId } = run;
   try {
     const { payload } = encodeChecked(input, { field: "ctx.continueAsNew: input", limitBytes });
-    const isMeant = end.type === "threw" && isInstance(end.error, WorkflowContinuedError);
-    const lost = isMeant ? null : end;
+    const isIntended = end.type === "threw" && isInstance(end.error, WorkflowContinuedError);
+    const lost = isIntended ? null : end;
     const next = { input: payload, workflowVersion: version, lost };
     return { type: "RunContinueAsNew", workflowId, runId, consumedThrough, ...next };
   } catch (error) {
@@ -104,17 +103,17 @@ export function encodeContinuing(
   }
 }
 
-/** With this the leader fails a run whose history is full, whatever its function does. */
+/** Code with which the leader fails a run whose history is full, whatever its function does. */
 const HISTORY_FULL: HistoryLimitError["code"] = "ERR_HISTORY_LIMIT";
 
-/** The outcome of a run in its last event; null when it came by no function's end. */
+/** Returns the outcome in a run's last event; null if the function did not end the run. */
 export function outcomeOfEnd(command: Command | ContinuedEnding): Outcome | null {
   if (command.type === "RunComplete") return { type: "value", payload: command.value };
   if (command.type !== "RunFail" || command.failure.code === HISTORY_FULL) return null;
   return { type: "failure", failure: command.failure };
 }
 
-/** True for the last event of a run, but for that of one that ran out of time. */
+/** True for a command that ends a run. The timer of a run timeout is not included. */
 export function isRunEnding({ type }: Command): boolean {
   return (
     type === "RunComplete" ||
@@ -126,7 +125,10 @@ export function isRunEnding({ type }: Command): boolean {
 
 const DEPTH_MAX = 16;
 
-/** True for a CancelledError, one that it caused, and what Promise.any makes of nothing but those. What a saga could not undo is a failure. */
+/**
+ * True for a CancelledError, an error caused by one, and an AggregateError (Promise.any) of only those. A saga that could not be undone
+ * counts as a failure.
+ */
 export function isCancellation(error: unknown, depth = 0): boolean {
   if (isInstance(error, CancelledError)) return true;
   if (depth > DEPTH_MAX || !isInstance(error, Error)) return false;
@@ -148,26 +150,26 @@ export function endingOf(status: RunStatusWord, command: Command): RunEnding {
       return { status, outcome: null, reason: command.reason === "" ? null : command.reason };
     case "TimerFired":
     case "RunContinueAsNew":
-      // Of the run's own timeout, or the beginning of the next run.
+      // The run timed out or continued as new.
       return { status, outcome: null, reason: null };
     default:
       throw new InvariantError(`a run ended with ${command.type}`);
   }
 }
 
-// Continuation is what a run becomes when its function has asked to continue as new: from then on what is sent to the run is set aside for
-// the next one, so that nothing interrupts its clean-up.
+// Once the function has asked to continue as new, messages to the run are set aside for the next run, so that nothing interrupts its
+// clean-up.
 //
-// Invariant: what was accepted is taken once, here or in the next run. While a handler waits for something, or the clean-up does, messages
-// are given to this run, those that were set aside first: else it might wait for ever.
+// Invariant: an accepted message is consumed once, here or in the next run. While a handler or the clean-up is waiting, messages go to
+// this run, those set aside first; otherwise it might wait forever.
 
-/** What the next run begins with. */
+/** Input and version of the next run. */
 interface NextRun {
   readonly input: unknown;
   readonly version: number;
 }
 
-/** What this run has not taken. */
+/** A message or cancel that is set aside for the next run. */
 interface SetAside extends EventPosition {
   /** Null for a Cancel. */
   readonly message: Signal | Update | null;
@@ -180,20 +182,20 @@ export class Continuation {
   readonly #executor: RunExecutor;
   #next: NextRun | null = null;
   #aside: SetAside[] = [];
-  /** What the function waited for when it asked: that counts as given up. */
-  #givenUp: ReadonlySet<Operation> | null = null;
+  /** Waits that were open when the function asked to continue as new. They count as abandoned. */
+  #abandonedWaits: ReadonlySet<Operation> | null = null;
 
   constructor(executor: RunExecutor) {
     this.#executor = executor;
   }
 
-  /** What the next run begins with; null while the function has not asked for one. */
+  /** Input and version of the next run; null until the function asks for one. */
   get next(): NextRun | null {
     return this.#next;
   }
 
   /**
-   * `ctx.continueAsNew`. Always rejects: in a cancelled run as every other call does, else with a WorkflowContinuedError. The first call
+   * `ctx.continueAsNew`. Always rejects: with the cancellation in a cancelled run, otherwise with a WorkflowContinuedError. The first call
    * counts.
    */
   ask(scope: Scope, input: unknown, options: ContinueAsNewOptions | undefined): Promise<never> {
@@ -205,12 +207,14 @@ export class Continuation {
     const cancelledBy = operations.root.cancelledBy ?? scope.cancelledBy;
     if (cancelledBy !== null) return Promise.reject(cancelledBy);
     if (this.#next === null) {
-      // It is encoded when the last handler has ended, which may add to it. Here a mistake can still be told.
+      // The input is encoded after the last handler, which may add to it. Check it here, where an error still reaches the caller.
       const limitBytes = settings.payloadBytesMax - call.storedBytes;
       const field = call.storedBytes > 0 ? `${INPUT}, beside attributes and memo` : INPUT;
       encodeChecked(input, { field, limitBytes });
       this.#next = { input, version };
-      this.#givenUp = new Set(this.#waits().filter((wait) => handlersAround(wait.scope) === 0));
+      this.#abandonedWaits = new Set(
+        this.#waits().filter((wait) => handlersAround(wait.scope) === 0),
+      );
     }
     return Promise.reject(new WorkflowContinuedError(run));
   }
@@ -220,23 +224,23 @@ export class Continuation {
     return this.#next !== null && !this.#isAwaited();
   }
 
-  /** Keeps a signal or an update for the next run; false when this one is to take it. */
+  /** Keeps a signal or an update for the next run. Returns false if this run must handle it. */
   setAside(message: Signal | Update, place: EventPosition): boolean {
     if (!this.setsAside) return false;
     this.#aside.push({ ...place, message });
     return true;
   }
 
-  /** Keeps a Cancel for the next run: who cancels gets a run that ends cancelled. False when this one is to end by it. */
+  /** Keeps a Cancel for the next run, so that the caller gets a run that ends as cancelled. Returns false if this run must handle it. */
   setAsideCancel(place: EventPosition): boolean {
     if (this.#next === null) return false;
     this.#aside.push({ ...place, message: null });
     return true;
   }
 
-  /** Something begins to wait for a signal or a condition. */
+  /** Called when a wait for a signal or a condition starts. */
   waitBegan(): void {
-    if (this.#aside.length > 0) void this.#giveBack();
+    if (this.#aside.length > 0) void this.#deliverSetAside();
   }
 
   /** Names of the messages that were set aside. */
@@ -250,7 +254,7 @@ export class Continuation {
     const ranges: { from: number; through: number }[] = [];
     for (const { seq, behind } of places.toSorted((one, other) => one.seq - other.seq)) {
       const last = ranges.at(-1);
-      // What lies between two messages was never sent to the run, and is not carried over.
+      // Events between two messages were not sent to the run and are not carried over, so a range may span them.
       if (last !== undefined && last.through === behind) last.through = seq;
       else ranges.push({ from: seq, through: seq });
     }
@@ -260,11 +264,11 @@ export class Continuation {
   clear(): void {
     this.#next = null;
     this.#aside = [];
-    this.#givenUp = null;
+    this.#abandonedWaits = null;
   }
 
-  async #giveBack(): Promise<void> {
-    // Whoever waits goes on first, to where it awaits something.
+  async #deliverSetAside(): Promise<void> {
+    // Let the waiting code run to its next await first.
     await Promise.resolve();
     if (!this.#isAwaited() || !this.#executor.isActing()) return;
     const aside = this.#aside;
@@ -285,7 +289,7 @@ export class Continuation {
   #waits(): Operation[] {
     const { signals, conditions } = this.#executor;
     const waits = [...signals.openWaits(), ...conditions.openWaits()];
-    return waits.filter((wait) => this.#givenUp?.has(wait) !== true);
+    return waits.filter((wait) => this.#abandonedWaits?.has(wait) !== true);
   }
 }
 

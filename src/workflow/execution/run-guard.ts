@@ -1,37 +1,40 @@
 /**
- * RunGuard is what stands between a node and runs that take it down: it is told of every turn, so that one that does not return is
- * noticed from outside, and it knows the runs that are suspect of having ended an earlier life of the node.
+ * RunGuard protects a node from runs that take it down. It is notified of every turn, so that a turn that never returns is detected from
+ * outside, and it knows which runs are suspected of having crashed the node before.
  */
 import type { RunName } from "../../model/state-keys.ts";
 
-/** What takes turns, as a guard sees it. */
+/** The owner of a turn, as the guard sees it. */
 export interface WatchedTurns {
   readonly run: RunName;
-  /** The guard's own: whatever it needs to know the run again. 0 before its first turn. */
+  /** Set by the guard to recognize the run. 0 before its first turn. */
   watchId: number;
 }
 
-/** What the engine tells a guard, and asks it. Called on the way of every turn: it must cost next to nothing. */
+/** The engine's interface to the guard. Called for every turn, so it must be very cheap. */
 export interface RunGuard {
-  /** A turn of a run begins: from here on to `turnEnded` it is code of that run that is carried out. */
+  /** Called when a turn starts. The run's code executes from here until `turnEnded`. */
   turnBegan(turns: WatchedTurns): void;
   turnEnded(): void;
-  /** Why a run is not to be executed on this node, in words; null when it may be. */
+  /** Returns why a run must not be executed on this node; null if it may be. */
   suspicionOf(run: RunName): string | null;
-  /** Somebody retries the run, or it has ended: nothing is held against it any more. */
+  /** Clears the suspicion against a run, because it is retried or has ended. */
   acquit(run: RunName): void;
   /**
-   * After unclean ends, and for so long that another one would count: runs come into memory one at a time, and `hydrating` is told of
-   * each before it does.
+   * True after unclean exits, for as long as another one would count as a crash loop. Runs are then hydrated one at a time, and
+   * `hydrating` is called before each.
    */
   readonly isRecovering: boolean;
-  /** The last unclean end came while this run was coming back. That may be chance: it comes back last, and then it shows. */
+  /**
+   * True if the last unclean exit happened while this run was hydrating. That may be a coincidence, so the run is hydrated last to find
+   * out.
+   */
   isAccused(run: RunName): boolean;
-  /** The run that comes back now; null when all have. Durable against the death of the process when it returns. */
+  /** Records the run that is being hydrated; null when all are. Once it returns, the record survives a crash of the process. */
   hydrating(run: RunName | null): void;
 }
 
-/** Watches nothing and suspects nobody: for nodes whose process is a test's. */
+/** A guard that watches and suspects nothing, for nodes that run in a test's process. */
 export const noGuard: RunGuard = {
   turnBegan: () => {},
   turnEnded: () => {},

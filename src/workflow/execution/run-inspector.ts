@@ -1,7 +1,4 @@
-/**
- * RunInspector finds out whether a run's function does on this node what it did where its history was made, and says what is
- * wrong when it does not.
- */
+/** RunInspector checks that a run's function does on this node what its history records, and builds the errors for when it does not. */
 import { NonDeterminismError, NonDurableAwaitError } from "../../errors/index.ts";
 import type { Command, Outcome } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -11,28 +8,28 @@ import type { Operation, OperationWork } from "./operation.ts";
 import { type FunctionEnding, outcomeOfEnd } from "./run-ending.ts";
 import { compareOutcomes } from "./verification.ts";
 
-/** One run in so many is looked at with `verifyDeterminism: "sampled"`. */
+/** With `verifyDeterminism: "sampled"`, one run in this many is verified. */
 const SAMPLE = 16;
 
-/** What may settle, or happen to, an operation of each kind of work. Only promises have keys that a PromiseSettled bears. */
+/** Event types that are valid for each kind of work. Only the keys of promises occur in a PromiseSettled. */
 const FITTING: Readonly<Record<OperationWork["type"], readonly Command["type"][]>> = {
   step: ["Checkpoint", "StepAttemptFailed"],
   assign: ["Checkpoint", "UpdateCompleted"],
   timer: ["TimerFired", "PromiseSettled"],
   patch: ["Checkpoint"],
-  // One that could not be sent has a failure for its outcome.
+  // A call that could not be sent has a Checkpoint with a failure.
   send: ["Sent", "Checkpoint"],
   child: ["ChildEnded"],
   wait: ["PromiseSettled"],
   attributes: ["AttributesSet"],
 };
 
-/** Looks at one run on this node. */
+/** Checks one run on this node. */
 export class RunInspector {
   readonly #executor: RunExecutor;
   readonly #host: ExecutorHost;
   readonly #verifies: boolean;
-  /** In production a stack costs more than the rest of a call. */
+  /** Off in production, where capturing a stack would cost more than the rest of a call. */
   readonly #notesCalls: boolean;
   #lastCall: CallSite | null = null;
   #hasWarnedForeign = false;
@@ -47,12 +44,12 @@ export class RunInspector {
       (verifyDeterminism === "sampled" && (executor.run.runId[0] ?? 0) % SAMPLE === 0);
   }
 
-  /** The function calls the context. `callee` is our own function that it came through. */
+  /** Records the call site of a context call. `callee` is the internal function that it came through. */
   noteCall(callee: (...args: never[]) => unknown): void {
     if (this.#notesCalls) this.#lastCall = takeCallSite(callee);
   }
 
-  /** Blocks the run when an event cannot be one of this operation. */
+  /** Returns false, and blocks the run, if the event's type does not fit the operation. */
   fits(operation: Operation, { command, seq }: RunEvent): boolean {
     if (FITTING[operation.work.type].includes(command.type)) return true;
     this.#executor.block(this.divergence(seq, `${operation.key} (${command.type})`));
@@ -74,7 +71,7 @@ export class RunInspector {
     }
   }
 
-  /** The history has an operation next that the function has not created. */
+  /** Builds the error for a history event whose operation the function has not created. */
   divergence(historyIndex: number, expectedKey: string): NonDeterminismError {
     const { run } = this.#executor;
     return new NonDeterminismError({
@@ -87,7 +84,7 @@ export class RunInspector {
     });
   }
 
-  /** The function awaits what no node can replay. */
+  /** Builds the error for a function that awaits something that cannot be replayed. */
   nonDurableAwait(): NonDurableAwaitError {
     const { workflowId } = this.#executor.run;
     const { lastKey } = this.#executor.operations;
@@ -95,7 +92,7 @@ export class RunInspector {
     return new NonDurableAwaitError({ workflowId, lastKey, lastCall });
   }
 
-  /** Warns of that, once. */
+  /** Warns of a non-durable await, once per executor. */
   warnForeign(): void {
     if (this.#hasWarnedForeign) return;
     this.#hasWarnedForeign = true;
@@ -121,19 +118,19 @@ export class RunInspector {
   }
 }
 
-// Where in the user's code the context was called last: a stack is taken at each call, with `verifyDeterminism: "always"`, because that
-// costs 2 to 10 us, and made into text only when it is asked for.
+// Call sites locate the last context call in user code. Capturing a stack costs 2 to 10 us, so it is done only with `verifyDeterminism:
+// "always"`, and the stack is formatted only on demand.
 
-/** A stack that has been taken. */
+/** A captured stack. */
 interface CallSite {
-  /** Formatted by the engine when it is read. */
+  /** Formatted by the JavaScript engine when it is read. */
   readonly stack?: string | undefined;
 }
 
-/** Own frames above the user's, and that: the call of the context, for variables with one more between. */
+/** Frames to capture: the context method, one more for variables, and the user's frame. */
 const FRAMES = 3;
 
-/** Takes the stack above `callee`. */
+/** Captures the stack above `callee`. */
 export function takeCallSite(callee: (...args: never[]) => unknown): CallSite {
   const site: CallSite = {};
   const { stackTraceLimit } = Error;
@@ -145,14 +142,14 @@ export function takeCallSite(callee: (...args: never[]) => unknown): CallSite {
 
 /** File, line and column of the first frame that is not ours; null when there is none. */
 export function describeCallSite(site: CallSite | null): string | null {
-  const places = placesOf(site);
-  const [here = ""] = placesOf(takeCallSite(takeCallSite));
+  const locations = locationsOf(site);
+  const [here = ""] = locationsOf(takeCallSite(takeCallSite));
   const ownFolder = here.slice(0, Math.max(here.lastIndexOf("/"), here.lastIndexOf("\\")) + 1);
-  return places.find((place) => ownFolder === "" || !place.includes(ownFolder)) ?? null;
+  return locations.find((location) => ownFolder === "" || !location.includes(ownFolder)) ?? null;
 }
 
-/** File, line and column of each frame. Source maps name the files of this folder, too, as something else than they are. */
-function placesOf(site: CallSite | null): string[] {
+/** Returns file, line and column of each frame. Source maps may change the paths of this folder's files too. */
+function locationsOf(site: CallSite | null): string[] {
   const frames = textOf(site)
     .split("\n")
     .filter((line) => /^\s*at /.test(line));
@@ -161,7 +158,7 @@ function placesOf(site: CallSite | null): string[] {
   );
 }
 
-/** A user may have a stack formatted as something else, or fail to. */
+/** A user's stack formatter may return a non-string, or throw. */
 function textOf(site: CallSite | null): string {
   try {
     const stack: unknown = site?.stack;

@@ -1,9 +1,9 @@
 /**
- * SagaRun undoes what a part of a run has done when that part fails: its compensations run as steps, newest first, in a scope that no
- * cancellation reaches.
+ * SagaRun undoes a part of a run when that part fails: its compensations run as steps, newest first, in a scope shielded from
+ * cancellation.
  *
- * Invariant: nothing is undone while a step of the saga is under way, and none begins once something is undone. A saga inside another one
- * belongs to it: it undoes itself first, and what it has completed is undone with the other.
+ * Invariants: no compensation runs while a step of the saga is in progress, and no step starts once the saga is being undone. A nested
+ * saga undoes itself first; if it has completed, it is undone with the outer one.
  */
 import type { StepFn, StepOptions } from "../../api/context.ts";
 import type { SagaStepOptions } from "../../api/saga.ts";
@@ -14,7 +14,7 @@ import { countedAs, type Scope } from "./scope.ts";
 import { assertFunction, ScopeCalls } from "./scope-calls.ts";
 import { runScope } from "./scoped-calls.ts";
 
-/** One step of a saga, as it is called. */
+/** Arguments of one saga step. */
 interface SagaStep<T> {
   readonly name: string;
   readonly fn: StepFn<T>;
@@ -27,13 +27,13 @@ interface Compensation {
   readonly work: StepWork;
 }
 
-/** What one saga has to undo. */
+/** The compensations of one saga. */
 export class SagaRun {
   readonly #name: string;
   /** The saga around this one. */
   readonly #outer: SagaRun | null;
   #compensations: Compensation[] = [];
-  /** Steps without an outcome, those of inner sagas too. */
+  /** Pending steps, including those of nested sagas. */
   readonly #steps = new Set<Promise<unknown>>();
   readonly #innerSagas = new Set<Promise<unknown>>();
   #failedWith: CancelledError | null = null;
@@ -43,7 +43,7 @@ export class SagaRun {
     this.#outer = outer;
   }
 
-  /** What steps reject with that are called too late; null while the saga and those around it go on. */
+  /** Error for steps that are called after this saga or an enclosing one has failed; null until then. */
   get failedWith(): CancelledError | null {
     return this.#failedWith ?? this.#outer?.failedWith ?? null;
   }
@@ -63,13 +63,13 @@ export class SagaRun {
       this.#compensations.push({ name, work: steps.work("saga.step", undo, undoOptions) });
       return result;
     });
-    this.#follow(promise);
+    this.#trackStep(promise);
     return step;
   }
 
   /** `saga.addCompensation`. */
-  add(calls: ScopeCalls, name: string, given: [StepFn<void>, StepOptions | undefined]): void {
-    const [fn, options] = given;
+  add(calls: ScopeCalls, name: string, args: [StepFn<void>, StepOptions | undefined]): void {
+    const [fn, options] = args;
     const work = calls.executor.steps.work("saga.addCompensation", fn, options);
     this.#compensations.push({ name, work });
   }
@@ -95,7 +95,7 @@ export class SagaRun {
     const failedWith = new CancelledError({ what, reason: "a part of it has failed" });
     this.#failedWith = failedWith;
     await Promise.allSettled(this.#steps);
-    // Whatever else goes on in it would work on what is undone.
+    // Cancel the rest of the scope, which would otherwise work on undone results.
     executor.operations.cancel(scope, failedWith);
     await Promise.allSettled(this.#innerSagas);
     const compensations = this.#compensations.toReversed();
@@ -116,9 +116,9 @@ export class SagaRun {
     if (errors.length > 0) throw new SagaFailedError({ sagaName: this.#name, errors, cause });
   }
 
-  #follow(step: Promise<unknown>): void {
+  #trackStep(step: Promise<unknown>): void {
     keepWhilePending(this.#steps, step);
-    if (this.#outer !== null) this.#outer.#follow(step);
+    if (this.#outer !== null) this.#outer.#trackStep(step);
   }
 }
 
@@ -137,7 +137,7 @@ export function runSaga<T>(calls: ScopeCalls, { name, outer, run }: SagaCall<T>)
     try {
       return await run(scope, saga);
     } catch (error) {
-      // It has not failed: the next run goes on with what is done.
+      // Continue-as-new is not a failure: the next run builds on the completed steps.
       if (isInstance(error, WorkflowContinuedError)) throw error;
       await saga.undo(new ScopeCalls(calls.executor, scope), error);
       throw error;

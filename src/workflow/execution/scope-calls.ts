@@ -1,6 +1,6 @@
 /**
- * ScopeCalls makes operations out of the calls on one context: it has what every call needs, so that each kind of call can be in a file
- * of its own.
+ * ScopeCalls creates the operations for the calls on one context. It holds what every call needs, so that each kind of call can have its
+ * own file. Argument checks shared by those calls are here too.
  */
 
 import { describeValue, optionsObject } from "../../api/options.ts";
@@ -10,7 +10,7 @@ import type { RunExecutor } from "./executor.ts";
 import type { Operation, OperationOptions, OperationWork } from "./operation.ts";
 import type { Scope } from "./scope.ts";
 
-/** What an operation is made of when its scope is known. */
+/** Options of an operation, apart from those that its scope supplies. */
 type CallOptions = Pick<OperationOptions, "name" | "work" | "hooks">;
 
 /** The calls of one scope of a run. */
@@ -23,7 +23,7 @@ export class ScopeCalls {
     this.scope = scope;
   }
 
-  /** Makes the next operation of those that are counted together, as `step:charge`. */
+  /** Creates the next operation of the counter `base`, such as `step:charge`. */
   create(base: string, { name, work, hooks }: CallOptions): Operation {
     const { scope, executor } = this;
     const key = `${scope.path}${base}#${scope.count(base)}`;
@@ -31,9 +31,10 @@ export class ScopeCalls {
   }
 }
 
-// Checks of what a function gives to calls on its context.
-
-/** What a wait has its leader do: nothing, or a timer when it is bounded. @throws {InvalidArgumentError} for other options. */
+/**
+ * Returns the leader's work for a wait: none, or a timer if it has a timeout.
+ * @throws {InvalidArgumentError} for invalid options.
+ */
 export function waitWork(call: string, options: { timeout: Duration } | undefined): OperationWork {
   const field = `${call}: options`;
   const { timeout } = optionsObject<{ timeout?: Duration }>(field, options, { known: ["timeout"] });
@@ -41,13 +42,16 @@ export function waitWork(call: string, options: { timeout: Duration } | undefine
   return { type: "timer", due: { durationMs: parseTimeLeft(timeout, `${field}.timeout`) } };
 }
 
-/** @throws {InvalidArgumentError} when `value` is no function. */
+/** @throws {InvalidArgumentError} when `value` is not a function. */
 export function assertFunction(value: unknown, field: string): void {
   if (typeof value === "function") return;
   throw new InvalidArgumentError({ field, expected: "a function", found: describeValue(value) });
 }
 
-/** False when it is not given. @throws {InvalidArgumentError} when it is neither true nor false. */
+/**
+ * Returns the value, or false if it is undefined.
+ * @throws {InvalidArgumentError} when it is not a boolean.
+ */
 export function booleanOf(value: boolean | undefined, field: string): boolean {
   const given: unknown = value ?? false;
   if (typeof given === "boolean") return given;

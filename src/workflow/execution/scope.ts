@@ -1,10 +1,10 @@
 /**
- * Scope is a named part of a run: it numbers its own operations, has dice of its own, and is cancelled as a whole. The run itself
- * is the scope without a parent.
+ * A scope is a named part of a run: it numbers its own operations, has its own random numbers, and is cancelled as a whole. The run itself
+ * is the root scope.
  *
- * Invariant: a cancelled scope stays cancelled, and so does every scope below it that is not shielded, those that come later too.
- * Of a scope that has ended only what it has made is kept (ended-scopes.ts), so a run's memory does not grow with its history; what it has
- * left pending is cancelled all the same, because a scope asks those around it.
+ * Invariants: a cancelled scope stays cancelled, and so does every unshielded scope below it, including later ones. Of an ended scope only
+ * the counts are kept (`EndedScopes`), so a run's memory does not grow with its history. Operations that it left pending can still be
+ * cancelled, because a scope checks its ancestors.
  */
 
 import { hash } from "node:crypto";
@@ -12,8 +12,7 @@ import { escapeName, operationKey } from "../../model/operation-key.ts";
 import { invariant } from "../../util/assert.ts";
 import { guardedController, type ListenerFailed } from "./guarded-abort.ts";
 
-/** How a scope is made. */
-interface ScopeMaking {
+interface NewScopeOptions {
   /** One part of the path, as `item#3` or `signal:paid#0`. */
   readonly segment: string;
   readonly isShielded: boolean;
@@ -21,16 +20,16 @@ interface ScopeMaking {
   readonly isTimed?: boolean;
 }
 
-/** Numbers of scope instances that are counted, and opened one after the other. */
+/** A range of scope instance numbers that are counted now and opened one by one. */
 interface ReservedNumbers {
   readonly base: string;
   /** The next one to be opened. */
   next: number;
-  /** Behind the last one. */
+  /** Exclusive. */
   readonly end: number;
 }
 
-/** Says which operations of a kind and name are counted together, as `step:charge`. */
+/** Returns the name of the counter for operations of a kind and name, such as `step:charge`. */
 export function countedAs(
   kind: "step" | "var" | "signal" | "update" | "promise" | "scope" | "child" | "send",
   name: string,
@@ -38,10 +37,10 @@ export function countedAs(
   return operationKey("", { kind, name, count: null });
 }
 
-/** In the path of a scope: the calls of handlers that it is in. */
+/** Matches the handler calls in a scope's path. */
 const HANDLER_CALLS = /(?<=^|\/)(?:signal|update):[^/]*\//g;
 
-/** How many calls of handlers a scope is in. */
+/** Returns the number of handler calls that enclose a scope. */
 export function handlersAround({ path }: Scope): number {
   return path.match(HANDLER_CALLS)?.length ?? 0;
 }
@@ -53,49 +52,49 @@ export function scopeSegment(name: string, count: number): string {
 
 /** A part of a run on this node. */
 export class Scope {
-  /** Of scope instances, ending with a slash; "" for the run itself. */
+  /** Path of scope instances, ending with a slash; "" for the run itself. */
   readonly path: string;
   readonly #parent: Scope | null;
   readonly #segment: string;
   readonly #isShielded: boolean;
   readonly #isTimed: boolean;
   readonly #counts = new Map<string, number>();
-  /** Those when it was cancelled: what is called later has a number, and no events. */
+  /** Counts at the time of cancellation. Later calls get a number but have no events. */
   #countsBeforeCancel: ReadonlyMap<string, number> | null = null;
   #hasEnded = false;
-  /** It has left its parent, with all in it, and what it has made is remembered there. */
+  /** True once the scope and all its children have ended, and only its shape remains in the parent. */
   #isRemembered = false;
-  /** By the name in their segments. */
+  /** Ended children, by the name in their segments. */
   #ended: Map<string, EndedScopes> | null = null;
   #children: Map<string, Scope> | null = null;
-  /** Those with instances that are not opened yet. */
+  /** Reservations that still have unopened instances. */
   #reserved: Set<ReservedNumbers> | null = null;
   #variables: Set<string> | null = null;
   #cancelledBy: Error | null = null;
   #controller: AbortController | null = null;
-  #dice: RunRandom | null = null;
+  #random: RunRandom | null = null;
 
-  /** The scope of the run itself without arguments. */
-  constructor(parent: Scope | null = null, making?: ScopeMaking) {
+  /** Without arguments, creates the root scope. */
+  constructor(parent: Scope | null = null, options?: NewScopeOptions) {
     this.#parent = parent;
-    this.#segment = making?.segment ?? "";
-    this.#isShielded = making?.isShielded ?? false;
-    this.#isTimed = making?.isTimed ?? false;
+    this.#segment = options?.segment ?? "";
+    this.#isShielded = options?.isShielded ?? false;
+    this.#isTimed = options?.isTimed ?? false;
     this.path = parent === null ? "" : `${parent.path}${this.#segment}/`;
     if (parent !== null && !this.#isShielded) this.#cancelledBy = parent.cancelledBy;
     if (this.#cancelledBy !== null) this.#countsBeforeCancel = new Map();
   }
 
-  /** What calls in this scope reject with; null while it is not cancelled. */
+  /** Error that calls in this scope reject with; null while it is not cancelled. */
   get cancelledBy(): Error | null {
     if (this.#cancelledBy !== null || this.#parent === null || this.#isShielded) {
       return this.#cancelledBy;
     }
-    // Nobody tells a scope that has ended.
+    // Cancellation is not propagated to ended scopes, so ask the parent.
     return this.#parent.cancelledBy;
   }
 
-  /** Aborted when the scope is cancelled. `failed` is told of listeners that throw. */
+  /** Returns a signal that is aborted when the scope is cancelled. `failed` receives the errors of its listeners. */
   abortSignal(failed: ListenerFailed): AbortSignal {
     if (this.#controller === null) {
       this.#controller = guardedController(failed);
@@ -104,21 +103,21 @@ export class Scope {
     return this.#controller.signal;
   }
 
-  /** Dice of this scope; the run id in hexadecimal seeds them. Another id than before means new ones. */
+  /** Returns the scope's random generator, seeded by the hexadecimal run id. A different id creates a new generator. */
   dice(runId: string): RunRandom {
-    if (this.#dice?.runId !== runId) this.#dice = new RunRandom(runId, this.path);
-    return this.#dice;
+    if (this.#random?.runId !== runId) this.#random = new RunRandom(runId, this.path);
+    return this.#random;
   }
 
-  /** Numbers `many` operations that are counted together; gives the first number. */
+  /** Advances the counter `base` by `many` and returns the first of those numbers. */
   count(base: string, many = 1): number {
-    if (this.#isRemembered) this.#goesOn();
+    if (this.#isRemembered) this.#invalidateShape();
     const first = this.#counts.get(base) ?? 0;
     this.#counts.set(base, first + many);
     return first;
   }
 
-  /** False when the scope has a variable of this name already. */
+  /** Returns false if the scope already has a variable of this name. */
   addVariable(name: string): boolean {
     this.#variables ??= new Set();
     if (this.#variables.has(name)) return false;
@@ -127,14 +126,14 @@ export class Scope {
   }
 
   /** Opens a scope in this one. */
-  open(making: ScopeMaking): Scope {
-    const child = new Scope(this, making);
+  open(options: NewScopeOptions): Scope {
+    const child = new Scope(this, options);
     this.#children ??= new Map();
-    this.#children.set(making.segment, child);
+    this.#children.set(options.segment, child);
     return child;
   }
 
-  /** Numbers `many` instances that are opened later: until then the function has made nothing in them. */
+  /** Reserves numbers for `many` instances that are opened later. Until then none of their keys counts as created. */
   reserve(base: string, many: number): ReservedNumbers {
     const next = this.count(base, many);
     const reserved = { base, next, end: next + many };
@@ -143,7 +142,7 @@ export class Scope {
     return reserved;
   }
 
-  /** Opens the next of these. */
+  /** Opens the next reserved instance. */
   openReserved(reserved: ReservedNumbers, name: string): Scope {
     const number = reserved.next;
     reserved.next += 1;
@@ -153,45 +152,45 @@ export class Scope {
 
   /** Opens the scope of a handler: the instances of `base` up to `number` count as opened. */
   openNumbered(base: string, number: number): Scope {
-    if (this.#isRemembered) this.#goesOn();
+    if (this.#isRemembered) this.#invalidateShape();
     const counted = `${base}/`;
     this.#counts.set(counted, Math.max(this.#counts.get(counted) ?? 0, number + 1));
     return this.open({ segment: `${base}#${number}`, isShielded: false });
   }
 
-  /** The key of the answer to the update whose handler had this number: it counts as made. */
+  /** Returns the key for the result of the update with this number, and counts it as created. */
   answerKey(base: string, number: number): string {
-    if (this.#isRemembered) this.#goesOn();
+    if (this.#isRemembered) this.#invalidateShape();
     this.#counts.set(base, Math.max(this.#counts.get(base) ?? 0, number + 1));
     return `${this.path}${base}#${number}`;
   }
 
-  /** A scope beside this one's that nothing cancels. */
+  /** Returns a shielded scope that is not registered as a child of this one. */
   unbound(): Scope {
     return new Scope(this, { segment: "", isShielded: true });
   }
 
-  /** The scope has done its work. Its calls still work, and so do the scopes in it that go on. */
+  /** Ends the scope. Calls on it, and child scopes that are still running, keep working. */
   end(): void {
     this.#hasEnded = true;
     this.#maybeRemember();
   }
 
-  /** Cancels this scope and all below that are not shielded; gives those that were not cancelled before. */
+  /** Cancels this scope and all unshielded scopes below it. Returns those that were not cancelled before. */
   cancel(error: Error): Scope[] {
     const cancelled: Scope[] = [];
     this.#cancel(error, cancelled);
     return cancelled;
   }
 
-  /** Tells the listeners of the abort signal. */
+  /** Aborts the scope's abort signal. */
   abort(): void {
     this.#controller?.abort(this.cancelledBy);
   }
 
   /**
-   * True when the function has made this key, whether or not it is settled, such that the history can name it. `from` is where the
-   * scope's own path ends in the key.
+   * True if the function has created this key, settled or not, so that it may occur in the history. `from` is where the scope's own path
+   * ends in the key.
    */
   hasMade(key: string, from = 0): boolean {
     const to = key.indexOf("/", from);
@@ -215,7 +214,7 @@ export class Scope {
   }
 
   #hasMadeOwn(numbered: string): boolean {
-    // Of a scope itself the history has its timer only.
+    // The only history event with a scope's own key is its timer.
     if (numbered.startsWith("scope:")) {
       const segment = numbered.slice("scope:".length);
       const child = this.#children?.get(segment);
@@ -239,7 +238,7 @@ export class Scope {
     if (this.#children !== null && this.#children.size > 0) return;
     this.#isRemembered = true;
     parent.#children?.delete(this.#segment);
-    // What is remembered of the parent may be what is remembered of others like it.
+    // The parent's shape may be shared with other instances, so it must not change.
     if (parent.#isRemembered) return;
     const at = this.#segment.lastIndexOf("#");
     parent.#endedOf(this.#segment.slice(0, at)).add(Number(this.#segment.slice(at + 1)), {
@@ -251,11 +250,11 @@ export class Scope {
     parent.#maybeRemember();
   }
 
-  /** It is used although it has ended; what holds it has perhaps ended, too. */
-  #goesOn(): void {
+  /** Called when an ended scope is used again: its stored shape is no longer valid. Its parent may have ended too. */
+  #invalidateShape(): void {
     const parent = this.#parent;
     if (parent === null) return;
-    if (parent.#isRemembered) parent.#goesOn();
+    if (parent.#isRemembered) parent.#invalidateShape();
     else parent.#endedOf(this.#segment.slice(0, this.#segment.lastIndexOf("#"))).forget();
   }
 
@@ -269,90 +268,90 @@ export class Scope {
   }
 }
 
-// EndedScopes remembers what was made in the scope instances of one name that have ended: an event of anything else in them is of
-// other code.
+// EndedScopes records which keys were created in the ended scope instances of one name. An event with any other key in them comes from
+// different code.
 //
-// Instances side by side that have made the same are remembered as one, so a loop costs as much memory as one of its rounds. Where they
-// differ there is a limit: beyond it the lowest numbers are forgotten, and whatever is asked of these is unknown.
+// Adjacent instances with the same shape share one record, so a loop costs as much memory as one iteration. If shapes differ, a size limit
+// applies: beyond it the lowest numbers are dropped, and their shape is "unknown".
 
-/** What was made in a scope. It has ended: nothing here changes any more. */
+/** The keys created in an ended scope. It never changes. */
 interface ScopeShape {
-  /** Numbers given, by what is counted together. */
+  /** Counts by counter name. */
   readonly counts: ReadonlyMap<string, number>;
-  /** The same when the scope was cancelled: what came later has no events. Null when it was not. */
+  /** Counts at the time of cancellation; later calls have no events. Null if it was not cancelled. */
   readonly countsBeforeCancel: ReadonlyMap<string, number> | null;
   /** The scope had a timeout. */
   readonly isTimed: boolean;
-  /** By name; an instance that was counted and is not here may still begin. */
+  /** Ended children by name. An instance that was counted but is missing here may still start. */
   readonly ended: ReadonlyMap<string, EndedScopes> | null;
 }
 
-/** What is remembered of an instance; null when it has not ended. */
+/** The shape of an instance; null if it has not ended. */
 type EndedShape = ScopeShape | "unknown" | null;
 
-/** Instances side by side that have made the same. */
-interface Stretch {
+/** A range of adjacent instances with the same shape. */
+interface ShapeRange {
   from: number;
-  /** The last one. */
+  /** Inclusive. */
   to: number;
   readonly shape: ScopeShape;
   readonly size: number;
 }
 
-/** Names and counts remembered, those of scopes inside included. */
+/** Maximum number of stored names and counts, including those of nested scopes. */
 const SIZE_MAX = 256;
 
 /** The instances of one name in one scope. */
 export class EndedScopes {
   /** In order of numbers. */
-  #stretches: Stretch[] = [];
+  #ranges: ShapeRange[] = [];
   #unknownBelow = 0;
   #size = 0;
 
-  /** Names and counts that are remembered. */
+  /** Number of stored names and counts. */
   get size(): number {
     return this.#size;
   }
 
-  /** An instance has ended. */
+  /** Records an ended instance. */
   add(number: number, shape: ScopeShape): void {
     if (number < this.#unknownBelow) return;
-    const at = this.#firstBehind(number);
-    const [before, behind] = [this.#stretches[at - 1], this.#stretches[at]];
+    const at = this.#firstAfter(number);
+    const [before, after] = [this.#ranges[at - 1], this.#ranges[at]];
     invariant(before === undefined || before.to < number, `scope instance ${number} ended twice`);
     if (before?.to === number - 1 && isSame(before.shape, shape)) before.to = number;
-    else if (behind?.from === number + 1 && isSame(behind.shape, shape)) behind.from = number;
+    else if (after?.from === number + 1 && isSame(after.shape, shape)) after.from = number;
     else {
-      const stretch = { from: number, to: number, shape, size: sizeOf(shape) };
-      this.#stretches.splice(at, 0, stretch);
-      this.#size += stretch.size;
+      const range = { from: number, to: number, shape, size: sizeOf(shape) };
+      this.#ranges.splice(at, 0, range);
+      this.#size += range.size;
       this.#forgetLowest();
       return;
     }
-    if (before === undefined || behind === undefined) return;
-    if (before.to < behind.from - 1 || !isSame(before.shape, behind.shape)) return;
-    before.to = behind.to;
-    this.#stretches.splice(at, 1);
-    this.#size -= behind.size;
+    if (before === undefined || after === undefined) return;
+    if (before.to < after.from - 1 || !isSame(before.shape, after.shape)) return;
+    before.to = after.to;
+    this.#ranges.splice(at, 1);
+    this.#size -= after.size;
   }
 
-  /** An instance makes something although it has ended: nothing is known of any. */
+  /** Makes all shapes unknown. Called when an ended instance creates an operation. */
   forget(): void {
-    this.#stretches = [];
+    this.#ranges = [];
     this.#unknownBelow = Infinity;
     this.#size = 0;
   }
 
-  /** What is remembered of an instance. */
+  /** Returns the shape of an instance. */
   shapeOf(number: number): EndedShape {
     if (number < this.#unknownBelow) return "unknown";
-    const stretch = this.#stretches[this.#firstBehind(number) - 1];
-    return stretch === undefined || stretch.to < number ? null : stretch.shape;
+    const range = this.#ranges[this.#firstAfter(number) - 1];
+    return range === undefined || range.to < number ? null : range.shape;
   }
 
-  /** True when both remember the same of the same instances. */
+  /** True if both have the same shapes for the same instances. */
   isSame(other: EndedScopes): boolean {
-    const [own, theirs] = [this.#stretches, other.#stretches];
+    const [own, theirs] = [this.#ranges, other.#ranges];
     if (this.#unknownBelow !== other.#unknownBelow || own.length !== theirs.length) return false;
     return own.every(({ from, to, shape }, at) => {
       const their = theirs[at];
@@ -360,24 +359,24 @@ export class EndedScopes {
     });
   }
 
-  /** From the end: that is where they end, as a rule. */
-  #firstBehind(number: number): number {
-    let at = this.#stretches.length;
-    while (at > 0 && (this.#stretches[at - 1]?.from ?? 0) > number) at -= 1;
+  /** Searches from the end, because instances usually end in order. */
+  #firstAfter(number: number): number {
+    let at = this.#ranges.length;
+    while (at > 0 && (this.#ranges[at - 1]?.from ?? 0) > number) at -= 1;
     return at;
   }
 
   #forgetLowest(): void {
     while (this.#size > SIZE_MAX) {
-      const lowest = this.#stretches.shift();
-      invariant(lowest !== undefined, "nothing is remembered, and too much");
+      const lowest = this.#ranges.shift();
+      invariant(lowest !== undefined, "size is over the limit, but no range is stored");
       this.#unknownBelow = lowest.to + 1;
       this.#size -= lowest.size;
     }
   }
 }
 
-/** True when this key, or one that is not remembered, was made in a scope that has ended. `from` is where its path ends. */
+/** True if an ended scope created this key, or its shape is unknown. `from` is where the scope's path ends in the key. */
 function hasMadeIn(ended: EndedShape, key: string, from: number): boolean {
   if (ended === null || ended === "unknown") return ended === "unknown";
   const to = key.indexOf("/", from);
@@ -392,14 +391,14 @@ function wasTimed(ended: EndedShape): boolean {
   return ended === "unknown" || (ended?.isTimed ?? false);
 }
 
-/** Of an instance by its segment. */
+/** Returns the shape of the instance with this segment. */
 function endedShape(ended: ReadonlyMap<string, EndedScopes> | null, segment: string): EndedShape {
   const at = segment.lastIndexOf("#");
   const scopes = ended?.get(segment.slice(0, at));
   return scopes === undefined ? null : scopes.shapeOf(Number(segment.slice(at + 1)));
 }
 
-/** True when a number was given. `numbered` is what is counted together, and the number, as `step:charge#0`. */
+/** True if a number was assigned. `numbered` is a counter name with a number, such as `step:charge#0`. */
 function isCounted(counts: ReadonlyMap<string, number>, numbered: string): boolean {
   const at = numbered.lastIndexOf("#");
   const count = counts.get(numbered.slice(0, at));
@@ -445,13 +444,12 @@ function hasSame<V>(
   return true;
 }
 
-// Dice of a run: the same numbers on every node and in every replay, others in every run.
-//
-// A hash in counter mode over run id and scope: 128 bits of seed, so that UUIDs of many runs do not collide.
-
 const BLOCK_BYTES = 32;
 
-/** Dice of one scope of one run. */
+/**
+ * Random numbers of one scope of a run: the same on every node and in every replay, different in every run. A hash in counter mode over
+ * run id and scope; the seed has 128 bits, so that UUIDs of many runs do not collide.
+ */
 export class RunRandom {
   /** The run id that seeds them. */
   readonly runId: string;
@@ -496,7 +494,7 @@ export class RunRandom {
       this.#used = 0;
     }
     const taken = this.#block.subarray(this.#used, this.#used + count);
-    // A block of 32 bytes holds numbers of 8 and UUIDs of 16; a rest that is too short is left.
+    // A block of 32 bytes holds numbers (8 bytes) and UUIDs (16). A remainder that is too short is skipped.
     this.#used = Math.min(this.#used + count, BLOCK_BYTES);
     return taken;
   }

@@ -1,4 +1,4 @@
-/** Scopes and maps of a run: named parts whose operations are keyed apart and cancelled together. */
+/** `ctx.scope` and `ctx.map`: named parts of a run whose operations have their own keys and are cancelled together. */
 import type { ScopeOptions } from "../../api/context.ts";
 import { describeValue, optionsObject } from "../../api/options.ts";
 import { checkedSignal } from "../../api/start-request.ts";
@@ -10,7 +10,7 @@ import { countedAs, type Scope, scopeSegment } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
 import { booleanOf } from "./scope-calls.ts";
 
-/** How a scope ends earlier than what is in it, and whether that of its surroundings reaches it. */
+/** What cancels a scope, and whether it is shielded from its parent's cancellation. */
 export interface ScopeBounds {
   readonly isShielded: boolean;
   readonly timeoutMs: number | null;
@@ -28,12 +28,12 @@ export interface ScopeCall<T> extends ScopeBounds {
 export interface MapCall<Item, T> {
   readonly name: string;
   readonly items: readonly Item[];
-  /** Items under way at a time. */
+  /** Maximum number of items in progress. */
   readonly concurrency: number;
   readonly run: (scope: Scope, item: Item, index: number) => Promise<T>;
 }
 
-/** The options of `ctx.scope`. @throws {InvalidArgumentError} */
+/** Parses the options of `ctx.scope`. @throws {InvalidArgumentError} */
 export function scopeBounds(options: ScopeOptions | undefined): ScopeBounds {
   const field = "ctx.scope: options";
   const known = ["timeout", "shield", "abortSignal"];
@@ -45,14 +45,14 @@ export function scopeBounds(options: ScopeOptions | undefined): ScopeBounds {
   };
 }
 
-/** The items of `ctx.map`, as they are now. @throws {InvalidArgumentError} */
+/** Copies the items of `ctx.map`. @throws {InvalidArgumentError} */
 export function itemsOf<Item>(items: readonly Item[]): readonly Item[] {
   if (Array.isArray(items)) return [...(items as readonly Item[])];
   const found = describeValue(items);
   throw new InvalidArgumentError({ field: "ctx.map: items", expected: "an array", found });
 }
 
-/** How many items of `ctx.map` may be under way. @throws {InvalidArgumentError} */
+/** Parses the concurrency of `ctx.map`. @throws {InvalidArgumentError} */
 export function concurrencyOf(options: { concurrency?: number | undefined } | undefined): number {
   const field = "ctx.map: options";
   const { concurrency } = optionsObject(field, options, { known: ["concurrency"] });
@@ -83,7 +83,7 @@ async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCal
   const deadline =
     timeoutMs === null ? null : scopeTimer(executor, scope, { parent, name, number, timeoutMs });
   const aborted = (): void => {
-    // Outside of a turn of the run no replay could tell when it was.
+    // An abort outside of the run's turn could not be replayed.
     if (abortSignal === undefined || !executor.isActing()) return;
     executor.operations.cancel(scope, abortedBy(name, abortSignal));
   };
@@ -102,7 +102,7 @@ async function runInside<T>(executor: RunExecutor, parent: Scope, call: ScopeCal
   }
 }
 
-/** What calls of a scope reject with whose signal is aborted. */
+/** Builds the error for the calls of a scope whose signal is aborted. */
 function abortedBy(name: string, { reason }: AbortSignal): CancelledError {
   const given: unknown = reason;
   const isUsual = given instanceof DOMException && given.name === "AbortError";
@@ -115,7 +115,7 @@ function abortedBy(name: string, { reason }: AbortSignal): CancelledError {
 
 interface ScopeTimer {
   readonly operation: Operation;
-  /** What the timer has cancelled the scope with; undefined while it has not. */
+  /** Returns the error with which the timer cancelled the scope; undefined if it has not fired. */
   readonly cancelledBy: () => Error | undefined;
 }
 
@@ -129,7 +129,7 @@ function scopeTimer(
   const fired = (): void => {
     const reason = `it did not end within ${timeoutMs} ms`;
     const error = new CancelledError({ what: `Scope ${JSON.stringify(name)}`, reason });
-    // One that the run's cancellation has reached before has its timer no more.
+    // If the run's cancellation had reached the scope first, the timer would not have fired.
     cancelledBy = error;
     executor.operations.cancel(scope, error);
   };
@@ -145,7 +145,7 @@ function scopeTimer(
   return { operation, cancelledBy: () => cancelledBy };
 }
 
-/** Runs a map: the first error rejects it; items under way go on, no other is begun. */
+/** Runs a map. The first error rejects it; items in progress continue, and no others start. */
 export function runMap<Item, T>(calls: ScopeCalls, call: MapCall<Item, T>): Promise<T[]> {
   const { executor, scope: parent } = calls;
   if (executor.isDropped) return NEVER;
@@ -155,7 +155,7 @@ export function runMap<Item, T>(calls: ScopeCalls, call: MapCall<Item, T>): Prom
   if (items.length === 0) return Promise.resolve([]);
   return new Promise((resolve, reject) => {
     const results: T[] = [];
-    let begun = 0;
+    let started = 0;
     let done = 0;
     let hasFailed = false;
     const runItem = async (index: number, item: Item): Promise<void> => {
@@ -170,14 +170,14 @@ export function runMap<Item, T>(calls: ScopeCalls, call: MapCall<Item, T>): Prom
         executor.scopeEnded(scope);
       }
       if (done === items.length) resolve(results);
-      else begin();
+      else startNext();
     };
-    const begin = (): void => {
-      if (hasFailed || begun === items.length) return;
-      const index = begun;
-      begun += 1;
+    const startNext = (): void => {
+      if (hasFailed || started === items.length) return;
+      const index = started;
+      started += 1;
       void runItem(index, items[index] as Item);
     };
-    for (let slot = Math.min(concurrency, items.length); slot > 0; slot -= 1) begin();
+    for (let slot = Math.min(concurrency, items.length); slot > 0; slot -= 1) startNext();
   });
 }

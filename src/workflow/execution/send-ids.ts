@@ -1,4 +1,4 @@
-/** Ids of what a run sends. They are made of run id and operation key, so every leader makes the same ones. */
+/** Ids for the calls that a run sends. They are derived from run id and operation key, so every leader computes the same ones. */
 import { hash } from "node:crypto";
 import type { StartRequest } from "../../api/service.ts";
 import { type FirstSignal, ID_BYTES } from "../../model/command.ts";
@@ -6,9 +6,9 @@ import { derivedUuid } from "../../util/ids.ts";
 
 /** Ids that belong to one operation of one run. */
 export interface SendIds {
-  /** By which the call is known again. */
+  /** Deduplicates the call. */
   readonly requestId: Uint8Array;
-  /** Of the run that it starts. */
+  /** Id of the run that it starts. */
   readonly runId: Uint8Array;
 }
 
@@ -28,12 +28,12 @@ export function childCancelId(runId: Uint8Array, key: string): Uint8Array {
   return hashOf(runId, `cancel ${key}`).slice(0, ID_BYTES);
 }
 
-/** The request id of a signal that has a name of its sender's: the same name, the same id. */
+/** Derives a signal's request id from the `signalId` that its sender chose. */
 export function signalRequestId(signalId: string): Uint8Array {
   return new Uint8Array(hash("sha256", signalId, "buffer").subarray(0, ID_BYTES));
 }
 
-/** The signal of a start as the command bears it. */
+/** Converts the signal of a start to its form in the command. */
 export function firstSignal({ signal }: Pick<StartRequest, "signal">): FirstSignal | undefined {
   if (signal === undefined) return undefined;
   const { name, payload, signalId } = signal;

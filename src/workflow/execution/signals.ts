@@ -1,9 +1,10 @@
 /**
- * Signals keeps what a run has been sent by name: to the handler that is registered, or to the waits, or buffered for those
- * that come. None is lost, and each is taken once, in log order, by somebody who can be heard of. Updates are sent as signals are, and
- * have names of their own; nothing waits for one but its handler.
+ * Signals routes a run's signals by name: to the registered handler, to a pending wait, or to a buffer. None is lost; each is consumed
+ * once, in log order, and never by a wait that has lost its race. Updates are routed the same way, with their own names, but only to
+ * handlers.
  *
- * Invariant: a name has a handler or pending waits, not both; signals are buffered only while it has neither, or no wait that is heard.
+ * Invariant: a name has a handler or pending waits, not both. Signals are buffered only while it has neither, or no wait that is heard
+ * (see hearing.ts).
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { ownCopy } from "../../util/slab.ts";
@@ -11,7 +12,7 @@ import { isHeard } from "./hearing.ts";
 import type { Operation } from "./operation.ts";
 import { countedAs, type Scope } from "./scope.ts";
 
-/** Where an event stands among those that were sent to the run. */
+/** Position of an event among those that were sent to the run. */
 export interface EventPosition {
   readonly seq: number;
   /** Seq of the one before it; -1 for the first. */
@@ -23,29 +24,29 @@ export interface ReceivedSignal extends EventPosition {
   readonly name: string;
   /** Counts the signals of that name in this run, from 0. */
   readonly number: number;
-  /** Counts all that was sent to this run. */
+  /** Counts all signals and updates of this run. */
   readonly place: number;
   readonly payload: Uint8Array;
-  /** Of an update: by it the answer is known. */
+  /** Identifies the result of an update. */
   readonly requestId?: Uint8Array | undefined;
 }
 
-/** What is sent to a run. */
+/** Kind of a message to a run. */
 export type MessageKind = "signal" | "update";
 
-/** What handles the signals of a name. */
+/** The handler for one signal or update name. */
 export interface SignalHandler {
-  /** The scope it was registered in; its calls are in scopes of their own inside that. */
+  /** The scope that registered it. Each call gets its own scope inside that one. */
   readonly scope: Scope;
-  /** `payload` is encoded. What it throws or rejects with fails the run. */
+  /** `payload` is encoded. If it throws or rejects, the run fails. */
   readonly handle: (scope: Scope, payload: Uint8Array, received: ReceivedSignal) => unknown;
-  /** Of an update: throws when that is to be refused. */
+  /** Updates only: throws to refuse the update. */
   readonly validate?: ((input: unknown) => unknown) | undefined;
 }
 
-/** What is told how handlers end. */
+/** Notified when handlers start and end. */
 export interface SignalsHost {
-  /** By which the history is fed to the function: see replay-rules.ts. @defaultValue 0 */
+  /** Version of the rules by which the history is replayed: see replay-rules.ts. @defaultValue 0 */
   readonly rules?: number | undefined;
   handlerBegan(): void;
   handlerEnded(): void;
@@ -74,17 +75,17 @@ export class Signals {
     this.#host = host;
   }
 
-  /** Handlers that are registered. */
+  /** Number of registered handlers. */
   get handlers(): number {
     return this.#handlers;
   }
 
-  /** Calls of handlers that have not ended. */
+  /** Number of handler calls in progress. */
   get running(): number {
     return this.#running;
   }
 
-  /** Takes the next signal of the history; gives the wait that it settles. */
+  /** Receives the next signal of the history. Returns the wait that it settles, if any. */
   receive(
     signal: Pick<ReceivedSignal, "name" | "payload">,
     place: EventPosition,
@@ -94,21 +95,21 @@ export class Signals {
     const received = { name, payload, ...place, ...this.#count(box) };
     if (this.#giveToHandler(box, received)) return null;
     const wait = nextWait(box);
-    if (wait === undefined) box.buffered.push(kept(received));
+    if (wait === undefined) box.buffered.push(copyForBuffer(received));
     return wait ?? null;
   }
 
-  /** Takes the next update of the history. */
+  /** Receives the next update of the history. */
   receiveUpdate(
     { name, payload, requestId }: Pick<ReceivedSignal, "name" | "payload" | "requestId">,
     place: EventPosition,
   ): void {
     const box = this.#box(name, "update");
     const update = { name, payload, requestId, ...place, ...this.#count(box) };
-    if (!this.#giveToHandler(box, update)) box.buffered.push(kept(update));
+    if (!this.#giveToHandler(box, update)) box.buffered.push(copyForBuffer(update));
   }
 
-  /** What handles a name; null when nothing does. */
+  /** Returns the handler of a name; null if there is none. */
   handlerOf(name: string, kind: MessageKind): SignalHandler | null {
     return this.#boxes.get(keyOf(name, kind))?.handler ?? null;
   }
@@ -130,13 +131,13 @@ export class Signals {
     return false;
   }
 
-  /** What the function waits for. */
+  /** Returns the pending waits for signals. */
   openWaits(): Operation[] {
     const waits = Array.from(this.#boxes.values(), (box) => box.waits).flat();
     return waits.filter((operation) => !operation.isSettled);
   }
 
-  /** The first buffered signal of a name for a wait that was passed over; undefined when there is none. */
+  /** Takes the first buffered signal of a name for a wait that was skipped; undefined if there is none. */
   takeFor(name: string, wait: Operation): ReceivedSignal | undefined {
     const box = this.#boxes.get(name);
     if (box === undefined || wait.isSettled || box.buffered.length === 0) return undefined;
@@ -144,7 +145,7 @@ export class Signals {
     return box.buffered.shift();
   }
 
-  /** The first buffered signal of a name, taken out. */
+  /** Removes and returns the first buffered signal of a name. */
   take(name: string): ReceivedSignal | undefined {
     return this.#boxes.get(name)?.buffered.shift();
   }
@@ -159,14 +160,13 @@ export class Signals {
     });
   }
 
-  /** Adds a pending wait behind those that are there. */
+  /** Appends a pending wait. */
   wait(name: string, operation: Operation): void {
     this.#box(name).waits.push(operation);
   }
 
   /**
-   * Registers a handler, of signals or of updates. It is given what is buffered in a microtask, in order.
-   *
+   * Registers a signal or update handler. It receives buffered messages in a microtask, in order.
    * @throws {InvalidArgumentError} when the name has a handler, or pending waits.
    */
   handle(name: string, handler: SignalHandler, kind: MessageKind = "signal"): void {
@@ -186,7 +186,7 @@ export class Signals {
     if (box.buffered.length > 0) void this.#giveBuffered(box, handler);
   }
 
-  /** The handlers of a scope go with it; signals are buffered again. */
+  /** Removes the handlers of a scope. Their signals are buffered again. */
   scopeEnded(scope: Scope): void {
     if (this.#handlers === 0) return;
     for (const box of this.#boxes.values()) {
@@ -196,7 +196,7 @@ export class Signals {
     }
   }
 
-  /** Signals and updates that nobody has taken. */
+  /** Returns the buffered signals and updates. */
   untaken(): ReceivedSignal[] {
     return Array.from(this.#boxes.values(), ({ buffered }) => buffered).flat();
   }
@@ -226,7 +226,7 @@ export class Signals {
     return counted;
   }
 
-  /** The oldest of what is buffered for handlers, whatever its name. */
+  /** Returns the mailbox with the oldest buffered message that has a handler. */
   #firstBuffered(): Mailbox | undefined {
     let first: Mailbox | undefined;
     for (const box of this.#boxes.values()) {
@@ -237,17 +237,17 @@ export class Signals {
     return first;
   }
 
-  /** False when there is no handler. */
+  /** Returns false if there is no handler. */
   #giveToHandler(box: Mailbox, received: ReceivedSignal): boolean {
     if (box.handler === null) return false;
-    // Behind those that are about to be given to a handler that has just been registered.
-    if (box.buffered.length > 0) box.buffered.push(kept(received));
+    // Keep the order: a newly registered handler is about to receive the buffered messages.
+    if (box.buffered.length > 0) box.buffered.push(copyForBuffer(received));
     else this.#start(box, box.handler, received);
     return true;
   }
 
   async #giveBuffered(box: Mailbox, handler: SignalHandler): Promise<void> {
-    // The function goes on first, to where it awaits something.
+    // Let the function run to its next await first.
     await Promise.resolve();
     if ((this.#host.rules ?? 0) >= 1) {
       for (let next = this.#firstBuffered(); next !== undefined; next = this.#firstBuffered()) {
@@ -270,7 +270,7 @@ export class Signals {
     void this.#run(scope, () => handler.handle(scope, payload, received));
   }
 
-  /** Begins at once; never rejects. */
+  /** Calls the handler synchronously; never rejects. */
   async #run(scope: Scope, call: () => unknown): Promise<void> {
     let failure: { readonly error: unknown } | null = null;
     try {
@@ -286,18 +286,21 @@ export class Signals {
   }
 }
 
-/** No name has a control character. */
+/** Names have no control characters, so the keys cannot collide. */
 function keyOf(name: string, kind: MessageKind): string {
   return kind === "signal" ? name : `\u0000${name}`;
 }
 
-/** It may be days before somebody asks for it. */
-function kept({ payload, requestId, ...received }: ReceivedSignal): ReceivedSignal {
+/** Copies the bytes of a message, because it may stay buffered for days. */
+function copyForBuffer({ payload, requestId, ...received }: ReceivedSignal): ReceivedSignal {
   const id = requestId === undefined ? undefined : ownCopy(requestId);
   return { ...received, payload: ownCopy(payload), requestId: id };
 }
 
-/** The oldest that can be heard. Waits that timed out or were cancelled swallow nothing; those that lost a race keep their place. */
+/**
+ * Removes and returns the oldest wait that is heard. Waits that timed out or were cancelled are dropped; those that lost a race keep their
+ * position.
+ */
 function nextWait(box: Mailbox): Operation | undefined {
   box.waits = box.waits.filter((operation) => !operation.isSettled);
   const at = box.waits.findIndex(({ promise }) => isHeard(promise));

@@ -1,4 +1,4 @@
-/** Options of steps: checked, with the defaults of their definition, as what the leader has to do. */
+/** Validates step options and merges them with the defaults of their definition. Also validates the node labels that `runOn` can name. */
 import type { StepFn, StepOptions } from "../../api/context.ts";
 import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import { checkStepQueues } from "../../api/queue.ts";
@@ -28,11 +28,11 @@ const ONCE: ResolvedRetryPolicy = resolveRetryPolicy({ maximumAttempts: 1 }, "re
 
 type Settings = Omit<StepWork, "type" | "fn">;
 
-/** Makes steps out of calls, with the defaults of one definition. */
+/** Builds the work of steps, with the defaults of one definition. */
 export class StepOptionsReader {
   readonly #defaults: StepOptions | undefined;
-  /** Most steps have no options; theirs are made once. */
-  #usual: Settings | null = null;
+  /** Cached settings for steps without options, which is most of them. */
+  #defaultSettings: Settings | null = null;
 
   constructor(defaults: StepOptions | undefined) {
     this.#defaults = defaults;
@@ -48,8 +48,8 @@ export class StepOptionsReader {
       });
     }
     if (options === undefined) {
-      this.#usual ??= settingsOf(this.#defaults ?? {}, "stepDefaults");
-      return workOf(fn, this.#usual);
+      this.#defaultSettings ??= settingsOf(this.#defaults ?? {}, "stepDefaults");
+      return workOf(fn, this.#defaultSettings);
     }
     const field = `${call}: options`;
     const given = optionsObject(field, options, KEYS);
@@ -70,7 +70,7 @@ export function checkStepOptions(options: StepOptions, field: string): void {
   settingsOf(given, field);
 }
 
-/** Retry options beside `atMostOnce`, or at a step whose definition says that: they could not be honoured. */
+/** Refuses a retry policy for a step that is `atMostOnce`, by its own options or by its definition's. */
 function refuseRetry({ semantics, retry }: StepOptions, field: string): void {
   if (semantics !== "atMostOnce" || retry === undefined) return;
   throw new InvalidArgumentError({
@@ -99,7 +99,7 @@ function settingsOf(options: StepOptions, field: string): Settings {
   };
 }
 
-/** Field by field: a spread costs more than the rest of a step's call. */
+/** Copies field by field, because a spread costs more than the rest of a step's call. */
 function workOf(fn: StepFn<unknown>, settings: Settings): StepWork {
   return {
     type: "step",
@@ -126,23 +126,21 @@ function timeLeftOf(value: Duration | undefined, field: string): number | null {
   return value === undefined ? null : parseTimeLeft(value, field);
 }
 
-/** What a step leaves open its definition says; so it is within `retry`. */
+/** Fills in missing options from the definition's defaults, also within `retry`. */
 function withDefaults(given: StepOptions, defaults: StepOptions | undefined): StepOptions {
   if (defaults === undefined) return given;
-  const whole = { ...defaults, ...stated(given) };
-  // What is no policy is refused by name later on.
-  if (typeof (given.retry ?? {}) !== "object") return whole;
-  return { ...whole, retry: { ...defaults.retry, ...stated(given.retry) } };
+  const merged = { ...defaults, ...withoutUndefined(given) };
+  // A `retry` that is not an object is refused later, with the field's name.
+  if (typeof (given.retry ?? {}) !== "object") return merged;
+  return { ...merged, retry: { ...defaults.retry, ...withoutUndefined(given.retry) } };
 }
 
-function stated<T extends object>(options: T | undefined): Partial<T> {
+function withoutUndefined<T extends object>(options: T | undefined): Partial<T> {
   const entries = Object.entries(options ?? {}).filter(([, value]) => value !== undefined);
   return Object.fromEntries(entries) as Partial<T>;
 }
 
-// Where steps may run: the option of a step, and the labels of a node that it can name.
-
-/** What each node has without being told: its id behind these letters. */
+/** Prefix of the label that every node has implicitly: `node:` and its id. */
 const NODE_LABEL = "node:";
 
 /** Checks the option `runOn` of a step. @throws {InvalidArgumentError} naming what is accepted. */
@@ -161,7 +159,10 @@ export function checkRunOn(value: RunOn | undefined, field: string): RunOn {
   return { label };
 }
 
-/** Checks the labels of a node; each counts once. @throws {InvalidArgumentError} naming the one that is none. */
+/**
+ * Checks the labels of a node and removes duplicates.
+ * @throws {InvalidArgumentError} naming the invalid label.
+ */
 export function checkLabels(labels: readonly string[] | undefined): readonly string[] {
   if (labels === undefined) return [];
   if (!Array.isArray(labels)) {

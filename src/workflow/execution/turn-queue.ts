@@ -1,11 +1,10 @@
 /**
- * TurnQueue gives runs their turns: one head of one run per macrotask, then one more macrotask in which the turn is
- * known to have drained, and a third one in which it is over.
+ * TurnQueue schedules turns. A turn takes three macrotasks: the first delivers one event to one run, the second finds its microtasks
+ * drained, and the third ends it.
  *
- * Node drains microtasks and reports unhandled rejections between two macrotasks, so whatever happens between
- * `turn` and `over` has one run to its name. The three are asked for one behind the other, so nothing else
- * comes between them. A loop iteration gives `turnBudgetMs` to turns; the rest waits for the next one, in
- * order, so that ticks, frames and flushes come in between.
+ * Node drains microtasks and reports unhandled rejections between two macrotasks, so everything between `turn` and `over` belongs to one
+ * run. The three are scheduled back to back, so nothing else runs between them. Each event loop iteration spends up to `turnBudgetMs` on
+ * turns; the rest wait for the next one, in order, so that ticks, frames and flushes can run.
  */
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { GroupTimes } from "./group-times.ts";
@@ -13,7 +12,7 @@ import type { RunGuard, WatchedTurns } from "./run-guard.ts";
 
 /** Something that takes turns: the executor of a run. */
 export interface TurnTaker extends WatchedTurns {
-  /** Delivers one head. */
+  /** Delivers one event. */
   turn(): void;
   /** All microtasks of the turn have run. */
   drained(): void;
@@ -30,16 +29,16 @@ export class TurnQueue {
   #head = 0;
   #current: TurnTaker | null = null;
   #isInTurn = false;
-  /** Turns asked for and not yet begun. */
-  #asked = 0;
-  /** Those that belong to this iteration of the loop: asked for before its first one began. */
+  /** Number of turns scheduled and not yet started. */
+  #scheduled = 0;
+  /** Turns left in this event loop iteration: those scheduled before its first turn started. */
   #windowLeft = 0;
   #windowStart = 0;
-  /** When the turn under way has begun. */
-  #began = 0;
+  /** Start time of the current turn. */
+  #startedAt = 0;
   #stopped = false;
 
-  /** What a turn throws is a broken invariant of ours: `onError` stops the node. */
+  /** An error thrown by a turn is a broken invariant: `onError` stops the node. */
   constructor(options: {
     scheduler: Scheduler;
     guard: RunGuard;
@@ -56,8 +55,8 @@ export class TurnQueue {
   }
 
   /**
-   * The run whose turn it is, or whose turn has just drained: a rejection that is reported now is of its making. Null once
-   * the event loop has gone on to something else.
+   * The run whose turn is in progress or has just drained. A rejection that is reported now belongs to it. Null once the event loop has
+   * moved on.
    */
   get current(): TurnTaker | null {
     return this.#current;
@@ -68,22 +67,22 @@ export class TurnQueue {
     return this.#isInTurn;
   }
 
-  /** Asks for one turn. */
+  /** Schedules one turn. */
   enqueue(taker: TurnTaker): void {
     if (this.#stopped) return;
     this.#waiting.push(taker);
-    this.#askForTurn();
+    this.#scheduleTurn();
   }
 
-  /** No turn begins any more. */
+  /** Stops starting turns. */
   stop(): void {
     this.#stopped = true;
     this.#waiting = [];
     this.#head = 0;
   }
 
-  #askForTurn(): void {
-    this.#asked += 1;
+  #scheduleTurn(): void {
+    this.#scheduled += 1;
     this.#scheduler.setImmediate(this.#turn);
     this.#scheduler.setImmediate(this.#drained);
     this.#scheduler.setImmediate(this.#over);
@@ -91,15 +90,15 @@ export class TurnQueue {
 
   readonly #turn = (): void => {
     if (this.#windowLeft === 0) {
-      this.#windowLeft = this.#asked;
+      this.#windowLeft = this.#scheduled;
       this.#windowStart = this.#scheduler.now();
     }
     this.#windowLeft -= 1;
-    this.#asked -= 1;
+    this.#scheduled -= 1;
     if (this.#stopped) return;
-    this.#began = this.#scheduler.now();
-    if (this.#began - this.#windowStart > this.#turnBudgetMs) {
-      this.#askForTurn();
+    this.#startedAt = this.#scheduler.now();
+    if (this.#startedAt - this.#windowStart > this.#turnBudgetMs) {
+      this.#scheduleTurn();
       return;
     }
     const taker = this.#take();
@@ -124,7 +123,7 @@ export class TurnQueue {
       this.#fail(error);
     }
     this.#guard.turnEnded();
-    this.#times?.turns.add(this.#scheduler.now() - this.#began);
+    this.#times?.turns.add(this.#scheduler.now() - this.#startedAt);
   };
 
   readonly #over = (): void => {

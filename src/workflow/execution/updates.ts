@@ -1,8 +1,8 @@
 /**
- * Updates are messages that are answered. Their handlers are called as those of signals are; what a handler comes to is an operation of the
- * run, so every node computes it, the leader commits it, and it can be asked for later.
+ * Updates are messages with a result. Their handlers are called like signal handlers. The result is an operation of the run: every node
+ * computes it, the leader commits it, and it can be read later.
  *
- * Invariant: a validator is asked on the leader before the update is in the log, and never in a replay.
+ * Invariant: a validator runs on the leader before the update is in the log, and never in a replay.
  */
 import { optionsObject } from "../../api/options.ts";
 import { HandlerNotFoundError, RunEndedError, UpdateRefusedError } from "../../errors/index.ts";
@@ -17,20 +17,20 @@ import type { ScopeCalls } from "./scope-calls.ts";
 import { assertFunction } from "./scope-calls.ts";
 import type { ReceivedSignal } from "./signals.ts";
 
-/** What a function registers for an update. */
+/** The validator and handler of an update. */
 export interface UpdateHandling {
   readonly validate: ((input: unknown) => unknown) | undefined;
-  /** Given the scope of its call. */
+  /** Receives the scope of its call. */
   readonly handle: (scope: Scope, input: unknown) => unknown;
 }
 
-/** What `ctx.onUpdate` is given. */
+/** The argument of `ctx.onUpdate`. */
 export interface UpdateFunctions<Ctx> {
   readonly validate?: ((input: unknown) => unknown) | undefined;
   readonly handle: (ctx: Ctx, input: unknown) => unknown;
 }
 
-/** Checks what `ctx.onUpdate` is given. @throws {InvalidArgumentError} */
+/** Checks the argument of `ctx.onUpdate`. @throws {InvalidArgumentError} */
 export function checkUpdateHandler(handler: object): void {
   const field = "ctx.onUpdate: handler";
   const { validate, handle } = optionsObject<Partial<UpdateFunctions<never>>>(field, handler, {
@@ -53,7 +53,7 @@ export function handleUpdates(
     handle: async (inner: Scope, payload: Uint8Array, received: ReceivedSignal) => {
       const input = await executor.decode(() => decodePayload(payload, inputOf(name)));
       const outcome = await outcomeOf(executor, name, async () => handle(inner, input));
-      // What the handler awaited was none of the context's.
+      // The handler awaited something that is not a context call.
       if (!executor.isActing()) return NEVER;
       return answer(executor, scope, { ...received, outcome });
     },
@@ -61,7 +61,7 @@ export function handleUpdates(
   executor.signals.handle(name, handler, "update");
 }
 
-/** Whatever a handler throws is its caller's, and not the run's. */
+/** Calls a handler. Its error goes to the update's caller and does not fail the run. */
 async function outcomeOf(
   { settings }: RunExecutor,
   name: string,
@@ -77,7 +77,7 @@ async function outcomeOf(
   }
 }
 
-/** Resolves when the answer is committed: the run does not end before. */
+/** Resolves when the result is committed. The run does not end before that. */
 async function answer(
   executor: RunExecutor,
   scope: Scope,
@@ -86,7 +86,7 @@ async function answer(
   const operation = executor.create({
     key: scope.answerKey(countedAs("update", name), number),
     name,
-    // Also the handler of a run that is cancelled has an answer.
+    // The result is committed even if the run is cancelled.
     scope: scope.unbound(),
     work: { type: "assign", outcome, requestId },
     calledAt: executor.now,
@@ -94,26 +94,27 @@ async function answer(
   try {
     await operation.promise;
   } catch {
-    // It is the caller's error.
+    // The error belongs to the update's caller.
   }
 }
 
 /**
- * Asks the validator of an update, if there is one, and gives as a payload whether there is, or ASK_NEXT_RUN. The run must be
- * between two turns.
- *
- * @throws {UpdateRefusedError} when it throws. @throws {HandlerNotFoundError} @throws {RunEndedError}
+ * Runs the validator of an update, if it has one. Returns a payload that says whether it has, or ASK_NEXT_RUN. The run must be between two
+ * turns.
+ * @throws {UpdateRefusedError} when the validator throws.
+ * @throws {HandlerNotFoundError}
+ * @throws {RunEndedError}
  */
 export function validateUpdate(executor: RunExecutor, { name, input }: Question): Uint8Array {
   const { workflowId } = executor.run;
   if (executor.continuation.setsAside) return ASK_NEXT_RUN;
-  // What is left of it looks at what does not count any more.
+  // The function has ended, so its validator would check stale state.
   if (executor.ending !== null) {
     const call = `update ${JSON.stringify(name)}`;
     throw new RunEndedError({ workflowId, call, status: "about to end" });
   }
   const handler = executor.signals.handlerOf(name, "update");
-  // One that has not begun will register its handlers.
+  // A function that has not started yet may still register the handler.
   if (handler === null && executor.call.isCalled) {
     const known = executor.signals.handled("update");
     throw new HandlerNotFoundError({ workflowId, call: `update ${JSON.stringify(name)}`, known });
@@ -121,10 +122,10 @@ export function validateUpdate(executor: RunExecutor, { name, input }: Question)
   const validate = handler?.validate;
   if (validate !== undefined) {
     try {
-      // Else two of them would be given the last seat.
+      // The validator cannot see the effect of a held update, so it could accept two that conflict.
       if (executor.holdsUpdates) throw new Error(HELD);
-      const given = decodePayload(input, inputOf(name));
-      const checked = executor.askedBetweenTurns(() => validate(given));
+      const decodedInput = decodePayload(input, inputOf(name));
+      const checked = executor.askedBetweenTurns(() => validate(decodedInput));
       assertNoPromise(checked, `validator of update ${JSON.stringify(name)}`);
     } catch (cause) {
       throw new UpdateRefusedError({ workflowId, updateName: name, cause });

@@ -1,22 +1,22 @@
 /**
- * Verification: what a node can compute again is compared with what was committed. Compared decoded: two codecs may write one value
- * in two ways.
+ * Compares values that a node recomputed with the committed ones. They are compared decoded, because two codecs may encode one value
+ * differently.
  */
 import type { Outcome } from "../../model/command.ts";
 import { decodePayload } from "../../model/payload-codec.ts";
 import { sameBytes } from "./operation.ts";
 
-/** What a node computed is not what was committed; the committed value is the one that counts. */
+/** A node computed a value that differs from the committed one. The committed value counts. */
 export interface DeterminismMismatch {
   /** Operation key, or `result` for the result of the run. */
   readonly key: string;
   /** Path of the first difference, as `.items[3].price`; "" for the value as a whole. */
   readonly path: string;
-  /** What differs there, in words. Values are not told. */
+  /** Description of the difference. It never includes the values. */
   readonly difference: string;
 }
 
-/** What a comparison came to; `unknown`: the bytes cannot be decoded here. */
+/** Result of a comparison; `unknown`: the bytes cannot be decoded here. */
 export type Comparison =
   | { readonly type: "equal" }
   | { readonly type: "different"; readonly path: string; readonly difference: string }
@@ -41,7 +41,7 @@ export function compareOutcomes(own: Outcome, committed: Outcome): Comparison {
   }
 }
 
-/** Stacks differ from node to node, so that only name and message count. */
+/** Stacks differ between nodes, so only name and message are compared. */
 function compareFailures(own: Outcome, committed: Outcome): Comparison {
   if (own.type !== committed.type) {
     const difference = `a ${own.type} here, a ${committed.type} in the log`;
@@ -62,8 +62,8 @@ export interface Difference {
 }
 
 /**
- * The first difference of two decoded values; null when they are equal. The order of an object's keys means nothing, that of
- * a map or a set does, because a function can see it; NaN equals itself, and 0 is not -0.
+ * Returns the first difference of two decoded values; null if they are equal. The order of object keys is ignored; that of a map or a set
+ * counts, because a function can see it. NaN equals itself, and 0 is not -0.
  */
 export function firstDifference(own: unknown, committed: unknown, path = ""): Difference | null {
   if (Object.is(own, committed)) return null;
@@ -99,20 +99,20 @@ function mapDifference(
 function fieldsDifference(own: object, committed: object, path: string): Difference | null {
   const ownKeys = Object.keys(own);
   for (const key of ownKeys) {
-    const place = Array.isArray(own) ? `${path}[${key}]` : `${path}.${key}`;
-    if (!Object.hasOwn(committed, key)) return { path: place, difference: "only here" };
-    const found = firstDifference(Reflect.get(own, key), Reflect.get(committed, key), place);
+    const keyPath = Array.isArray(own) ? `${path}[${key}]` : `${path}.${key}`;
+    if (!Object.hasOwn(committed, key)) return { path: keyPath, difference: "only here" };
+    const found = firstDifference(Reflect.get(own, key), Reflect.get(committed, key), keyPath);
     if (found !== null) return found;
   }
   for (const key of Object.keys(committed)) {
     if (Object.hasOwn(own, key)) continue;
-    const place = Array.isArray(own) ? `${path}[${key}]` : `${path}.${key}`;
-    return { path: place, difference: "only in the log" };
+    const keyPath = Array.isArray(own) ? `${path}[${key}]` : `${path}.${key}`;
+    return { path: keyPath, difference: "only in the log" };
   }
   return null;
 }
 
-/** What is compared as text; null for what has fields or elements. */
+/** Returns the text by which a value is compared; null if it is compared by fields or elements. */
 function textOf(value: object): string | null {
   if (value instanceof Date) return `${value.getTime()}`;
   if (value instanceof URL || value instanceof RegExp) return value.toString();

@@ -1,4 +1,4 @@
-/** Waits of a run's function: for signals, for conditions over local state, and handlers of signals. */
+/** Waits for signals and for conditions on local state, and registration of signal handlers. */
 
 import { types } from "node:util";
 import { InvalidArgumentError } from "../../errors/index.ts";
@@ -57,7 +57,7 @@ export function waitForSignal<P>(
     const taken = executor.decode<P>(() => decodePayload(buffered.payload, `signal ${name}`));
     return executor.hear(taken);
   }
-  // Those that are pending may be in a race with this one.
+  // Pending operations may be in a race with this wait.
   if (!signals.hasOpenWait) {
     for (const { promise } of executor.pending()) void executor.hear(promise);
   }
@@ -65,7 +65,7 @@ export function waitForSignal<P>(
   if (!operation.isSettled) {
     signals.wait(name, operation);
     executor.continuation.waitBegan();
-    // It takes its place again, and what has come meanwhile.
+    // If the wait is awaited again, it gets a signal that arrived meanwhile.
     whenHeardAgain(operation.promise, () => {
       const missed = executor.isActing() ? signals.takeFor(name, operation) : undefined;
       if (missed !== undefined) settleWait(executor, operation, missed);
@@ -74,7 +74,7 @@ export function waitForSignal<P>(
   return operation.promise as Promise<P | undefined>;
 }
 
-/** Gives a signal or an update to who handles it or waits for it. */
+/** Passes a signal or an update to its handler or to a pending wait. */
 export function giveMessage(
   executor: RunExecutor,
   message: Signal | Update,
@@ -88,7 +88,7 @@ export function giveMessage(
   if (wait !== null) settleWait(executor, wait, message);
 }
 
-/** Gives a wait its signal. */
+/** Settles a wait with its signal. */
 function settleWait(
   executor: RunExecutor,
   wait: Operation,
@@ -99,12 +99,12 @@ function settleWait(
     executor.operations.release(wait);
     wait.resolve(value);
   } catch (error) {
-    // Another version of the code may read it.
+    // Another version of the code may be able to decode it.
     executor.block(error instanceof Error ? error : new Error(String(error)));
   }
 }
 
-/** `ctx.onSignal`. `handle` is given the scope of its call. */
+/** `ctx.onSignal`. `handle` receives the scope of its call. */
 export function handleSignals(
   { executor, scope }: ScopeCalls,
   name: string,
@@ -120,21 +120,21 @@ export function handleSignals(
   });
 }
 
-// Conditions are the predicates over local state that a run's function waits for. They are asked after a turn has drained, in order of
-// creation; the first that holds is settled, that turn drains, and the asking starts over.
+// Conditions are evaluated in order of creation after a turn has drained. The first that holds is settled, that turn drains, and
+// evaluation starts over.
 
 interface Condition {
   readonly operation: Operation;
   readonly predicate: () => boolean;
 }
 
-/** What a predicate answers. What it throws is the same on every node. */
+/** Result of a predicate. A thrown error is the same on every node. */
 export type PredicateAnswer =
   | { readonly type: "holds" }
   | { readonly type: "open" }
   | { readonly type: "threw"; readonly error: Error };
 
-/** A condition that is to be settled: it holds, or asking it threw. */
+/** A condition to settle: its predicate returned true or threw. */
 export interface JudgedCondition {
   readonly operation: Operation;
   readonly answer: Exclude<PredicateAnswer, { readonly type: "open" }>;
@@ -143,13 +143,13 @@ export interface JudgedCondition {
 const HOLDS: PredicateAnswer = Object.freeze({ type: "holds" });
 const OPEN: PredicateAnswer = Object.freeze({ type: "open" });
 
-/** Asks a predicate. One that answers with a promise would always hold, so that is a mistake. */
+/** Evaluates a predicate. Returning a promise is an error, because a promise is always truthy. */
 export function askPredicate(predicate: () => boolean): PredicateAnswer {
   try {
     const answer: unknown = predicate();
     if (types.isPromise(answer)) {
       answer.catch(() => {
-        // Its answer comes too late, whatever it is.
+        // The result comes too late to be used.
       });
       throw new InvalidArgumentError({
         field: "ctx.condition: predicate",
@@ -167,21 +167,21 @@ export function askPredicate(predicate: () => boolean): PredicateAnswer {
 export class Conditions {
   #waiting: Condition[] = [];
 
-  /** Adds one; it is not asked when it is settled otherwise. */
+  /** Adds a condition. It is no longer evaluated once its operation is settled. */
   add(operation: Operation, predicate: () => boolean): void {
     this.#waiting.push({ operation, predicate });
   }
 
-  /** Those that nothing has settled yet. */
+  /** Returns the pending conditions. */
   openWaits(): Operation[] {
     const operations = this.#waiting.map(({ operation }) => operation);
     return operations.filter(({ isSettled }) => !isSettled);
   }
 
-  /** The first that holds, taken out; null when none does. */
+  /** Removes and returns the first condition that holds or throws; null if there is none. */
   judge(): JudgedCondition | null {
     if (this.#waiting.length === 0) return null;
-    // Those that timed out or were cancelled are not asked.
+    // Skip those that timed out or were cancelled.
     this.#waiting = this.#waiting.filter(({ operation }) => !operation.isSettled);
     for (const condition of this.#waiting) {
       const answer = askPredicate(condition.predicate);
@@ -197,7 +197,7 @@ export class Conditions {
   }
 }
 
-/** Gives the one who waits the answer. */
+/** Resolves or rejects the condition's operation. */
 export function settleJudged({ operation, answer }: JudgedCondition): void {
   if (answer.type === "holds") operation.resolve(true);
   else operation.reject(answer.error);
