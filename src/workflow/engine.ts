@@ -1,8 +1,8 @@
 /**
- * WorkflowEngine runs the active runs of one group on this node: it gives applied history to their executors, keeps
- * their timers, hydrates them after a start, and drives what is pending while this node leads.
+ * WorkflowEngine runs the active runs of one group on this node: it feeds applied events to their executors, keeps their timers, hydrates
+ * them after a start, and dispatches pending operations while this node leads.
  *
- * Everything it knows follows from state and effects; whatever is lost with the process is read again.
+ * All its data is derived from the state and from effects, so it can be rebuilt after a restart.
  */
 import { RuntimeClosedError } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
@@ -41,10 +41,10 @@ export type {
 
 /** The runs of one group on this node. */
 export class WorkflowEngine implements ExecutorHost {
-  /** What this node does for leaders elsewhere; null when there are no other nodes. */
+  /** Runs steps for leaders on other nodes; null when there are no other nodes. */
   readonly assigned: AssignedSteps | null;
   readonly settings: EngineSettings;
-  /** How runs stand on this node. */
+  /** Status of runs on this node. */
   readonly runStatus: RunStatusReader;
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
@@ -53,13 +53,13 @@ export class WorkflowEngine implements ExecutorHost {
   readonly #guard: RunGuard;
   readonly #turns: TurnQueue;
   readonly #dispatcher: Dispatcher;
-  readonly #residents: CachedRuns;
+  readonly #cachedRuns: CachedRuns;
   readonly #slots: RunSlots;
   readonly #effects: AppliedEffects;
   readonly #stopWatching: () => void;
-  /** What executors wait for; a node that stops leaves none behind. */
+  /** Timers of executors; cleared when the node stops. */
   readonly #delays = new Set<TimerHandle>();
-  /** Suspect runs of a state that was replaced: the new one may know that they have ended. */
+  /** Suspect runs of a replaced state. The new state may show that they have ended. */
   #formerSuspects: RunName[] = [];
   #stopped = false;
 
@@ -92,15 +92,15 @@ export class WorkflowEngine implements ExecutorHost {
       historyLimits: settings.historyLimits,
       slotOf: ({ run, operation }) => {
         const slot = this.#slots.wake(run);
-        // A retry is due: it needs the function that the run has left memory with.
-        if (slot !== undefined && operation.attempt > 0) this.#residents.hydrate(slot);
+        // A retry is due and needs the run's function, which may have been evicted.
+        if (slot !== undefined && operation.attempt > 0) this.#cachedRuns.hydrate(slot);
         return slot;
       },
       inTurn: (slot, work) => {
         this.#stepTurn(slot, work);
       },
     });
-    this.#residents = new CachedRuns({
+    this.#cachedRuns = new CachedRuns({
       ...options,
       host: this,
       dispatcher: this.#dispatcher,
@@ -112,7 +112,7 @@ export class WorkflowEngine implements ExecutorHost {
     this.runStatus = new RunStatusReader({
       registry: options.registry,
       slots: this.#slots,
-      residents: this.#residents,
+      residents: this.#cachedRuns,
       isStopped: () => this.#stopped,
     });
     this.assigned = steps === null ? null : this.#assignedSteps(options, { self, steps });
@@ -120,21 +120,21 @@ export class WorkflowEngine implements ExecutorHost {
       assigned: this.assigned,
       slots: this.#slots,
       dispatcher: this.#dispatcher,
-      residents: this.#residents,
+      residents: this.#cachedRuns,
       listener: options.listener,
       logger,
     });
     this.#stopWatching = watchRejections((reason) => this.#unhandledRejection(reason));
   }
 
-  // ---- the state's side
+  // ---- called by the state host
 
-  /** Takes the runs that are active in the state, at the start or after it was replaced; before the first effect. */
+  /** Loads the active runs from the state. Called at startup and after the state is replaced, before the first effect. */
   load(): void {
-    // The oldest first. A parked run has nothing to do until its next event.
+    // Oldest first. A suspended run has nothing to do until its next event.
     for (const run of this.#slots.loaded()) {
       if (isParked(run) && this.#guard.suspicionOf(run) === null) continue;
-      this.#residents.hydrate(this.#slots.add(run));
+      this.#cachedRuns.hydrate(this.#slots.add(run));
     }
     for (const run of this.#formerSuspects) {
       if (this.#slots.active(run) === undefined) this.#guard.acquit(run);
@@ -143,42 +143,44 @@ export class WorkflowEngine implements ExecutorHost {
     this.assigned?.loaded();
   }
 
-  /** Forgets all runs, because the state has been replaced, and returns them. */
+  /** Drops all runs and returns them. Called when the state is replaced. */
   clear(): readonly ActiveRun[] {
     const { slots, runs } = this.#slots.clear();
     this.assigned?.clear();
-    this.#residents.clear(slots);
+    this.#cachedRuns.clear(slots);
     for (const slot of slots) slot.tellSettled(() => true);
     this.#formerSuspects.push(...runs.filter((run) => this.#guard.suspicionOf(run) !== null));
     return runs;
   }
 
-  /** Runs whose functions are in memory. */
+  /** Number of cached runs. */
   get residentRuns(): number {
-    return this.#residents.size;
+    return this.#cachedRuns.size;
   }
 
-  /** Whether functions of steps are under way here, or outcomes of theirs on their way to the log. */
+  /** Whether steps are running here, or their results are on their way to the log. */
   get isAtWork(): boolean {
     return this.#dispatcher.isAtWork;
   }
 
-  // ---- those who ask
+  // ---- queries and lookups
 
   /**
-   * Asks the function of an active run, brought back if need be, behind all events that there are now.
-   *
+   * Queries the function of an active run once it has consumed all current events. Hydrates the run if needed.
    * @throws {RuntimeClosedError} when the node stops.
    */
   ask<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<Asked<T>> {
     if (this.#stopped) return Promise.reject(new RuntimeClosedError());
-    return askRun(run, { slots: this.#slots, residents: this.#residents, question });
+    return askRun(run, { slots: this.#slots, residents: this.#cachedRuns, question });
   }
 
-  /** Tries a run again that is blocked on this node. True when steps of it can be tried at once, which the log has to say. */
+  /**
+   * Retries a run that is blocked on this node. Returns true if it has steps that can be retried at once, which takes a command in the
+   * log.
+   */
   retry(run: RunName): boolean {
     const slot = this.#slots.get(run);
-    if (slot !== undefined && !this.#stopped) this.#residents.retry(slot);
+    if (slot !== undefined && !this.#stopped) this.#cachedRuns.retry(slot);
     const active = this.#slots.active(run);
     return active !== undefined && mayTryAgain(active);
   }
@@ -188,38 +190,38 @@ export class WorkflowEngine implements ExecutorHost {
    * no record of a step during its first attempt, and none after its checkpoint.
    */
   awaitsStep(run: ActiveRun, key: string): boolean {
-    // A node that stops has dropped its tasks, and the next leader may still wait for the step.
+    // A stopping node has dropped its tasks, but the next leader may still wait for the step.
     if (this.#stopped) return true;
     const task = this.#slots.get(run)?.tasks.get(key);
     return task === undefined ? run.pending(key) !== undefined : task.hasEnded !== true;
   }
 
-  /** A definition was registered: its runs go on. */
+  /** Resumes the runs of a definition that was just registered. */
   definitionAdded(name: string, version: number): void {
     for (const slot of this.#slots.values()) {
       const { run } = slot;
       if (run.workflowName === name && run.workflowVersion === version)
-        this.#residents.hydrate(slot);
+        this.#cachedRuns.hydrate(slot);
     }
   }
 
-  /** Takes what a batch led to. */
+  /** Handles the effects of an applied batch. */
   applied(effects: readonly Effect[]): void {
     if (this.#stopped) return;
     for (const effect of effects) this.#effects.take(effect);
   }
 
-  /** The node of a replica is gone, or silent for too long. */
+  /** Called when the node of a replica is gone, or has been unresponsive for too long. */
   nodeLost(replicaId: number): void {
     this.#dispatcher.places.lost(replicaId);
   }
 
-  /** Takes what a node says of the steps that it was given. */
+  /** Handles a worker's reports on the steps assigned to it. */
   reported(reports: StepReports): void {
     this.#dispatcher.places.reported(reports);
   }
 
-  /** This node leads in `term`, and all before its first entry is applied. */
+  /** Called when this node leads in `term` and has applied everything before the term's first entry. */
   leads(term: number): void {
     if (this.#stopped) return;
     this.#dispatcher.begin(term);
@@ -236,7 +238,7 @@ export class WorkflowEngine implements ExecutorHost {
     }
   }
 
-  /** This node leads no more. */
+  /** Called when this node stops leading. */
   leadsNoMore(): void {
     this.#dispatcher.end(this.#slots.values());
     for (const { executor } of this.#slots.values()) {
@@ -246,7 +248,7 @@ export class WorkflowEngine implements ExecutorHost {
     }
   }
 
-  /** Starts no step any more and calls back when those in flight have ended and are applied. */
+  /** Stops starting steps, and calls back when those in flight have ended and are applied. */
   drain(onDrained: () => void): void {
     let waits = this.assigned === null ? 1 : 2;
     const drained = (): void => {
@@ -264,7 +266,7 @@ export class WorkflowEngine implements ExecutorHost {
     this.#dispatcher.goOn();
   }
 
-  /** Stops: no turn begins, steps in flight are aborted with `reason`. Idempotent. */
+  /** Stops giving turns and aborts steps in flight with `reason`. Idempotent. */
   async stop(reason: Error): Promise<void> {
     if (!this.#stopped) {
       this.#stopped = true;
@@ -275,10 +277,10 @@ export class WorkflowEngine implements ExecutorHost {
       this.#stopWatching();
       await this.assigned?.stop(reason);
     }
-    await this.#residents.close();
+    await this.#cachedRuns.close();
   }
 
-  // ---- the executors' side
+  // ---- called by executors
 
   ready(executor: RunExecutor): void {
     this.#turns.enqueue(executor);
@@ -287,15 +289,15 @@ export class WorkflowEngine implements ExecutorHost {
   drained(executor: RunExecutor, work: TurnWork): void {
     const slot = this.#slots.get(executor.run);
     if (slot === undefined) return;
-    // The functions of steps may take their time.
+    // Step functions may take long, so the guard does not watch them.
     this.#guard.turnEnded();
-    this.#residents.active(slot);
+    this.#cachedRuns.active(slot);
     this.#dispatcher.calledKeys.length = 0;
     this.#dispatcher.turned(slot, executor, work);
     slot.goOnFromPause();
     this.assigned?.turned(slot, work);
-    this.#residents.maybeReplay(slot, executor);
-    // One that is replayed has settled when its new function has come as far.
+    this.#cachedRuns.maybeReplay(slot, executor);
+    // A run that is being replayed settles only when its new executor has caught up.
     this.#settled(slot);
   }
 
@@ -325,7 +327,7 @@ export class WorkflowEngine implements ExecutorHost {
     const { workflowId, runNumber } = run;
     this.#logger.warn(
       { workflowId, runNumber, ...mismatch },
-      "this node has computed something else than what was committed",
+      "this node computed a value that differs from the committed one",
     );
     this.#listener.determinismMismatch(run, mismatch);
   }
@@ -348,7 +350,7 @@ export class WorkflowEngine implements ExecutorHost {
     this.#delays.add(timer);
   }
 
-  // ---- inside
+  // ---- private
 
   #assignedSteps(
     options: EngineOptions,
@@ -366,9 +368,9 @@ export class WorkflowEngine implements ExecutorHost {
       slotOf: (workflowId) => {
         const run = this.#stopped ? undefined : options.runs.activeRun(workflowId);
         const slot = run === undefined ? undefined : this.#slots.wake(run);
-        if (slot === undefined || this.#residents.definitionOf(slot) === undefined)
+        if (slot === undefined || this.#cachedRuns.definitionOf(slot) === undefined)
           return undefined;
-        this.#residents.hydrate(slot);
+        this.#cachedRuns.hydrate(slot);
         return slot;
       },
       inTurn: (slot, work) => {
@@ -383,7 +385,7 @@ export class WorkflowEngine implements ExecutorHost {
     this.#turns.enqueue(new StepTurn(slot, options));
   }
 
-  /** Tells those who wait for it that the function has come as far, or cannot. */
+  /** Notifies waiters that the function has caught up, or cannot. */
   #settled(slot: RunSlot): void {
     if (slot.onSettled !== null) slot.tellSettled(({ through }) => slot.isSettled(through));
   }
@@ -392,7 +394,7 @@ export class WorkflowEngine implements ExecutorHost {
     const { current } = this.#turns;
     if (!(current instanceof RunExecutor || current instanceof StepTurn)) return false;
     const message = "a rejection was unhandled at the end of a turn";
-    // Behind the turn of a function come those of its steps that are called then.
+    // After the function's turn, the rejection may come from the steps that were just called.
     const keys = this.#turns.isInTurn ? [] : [...this.#dispatcher.calledKeys];
     const warning = { message, error: reason };
     this.warned(current, keys.length === 0 ? warning : { ...warning, keys });

@@ -1,6 +1,6 @@
 /**
- * WorkflowGroup puts together what runs the workflows of one group on one node: state machine, overlay, engine and
- * calls, on the group's log.
+ * WorkflowGroup assembles the parts that run the workflows of one group on one node: state machine, overlay, engine and calls, on top of
+ * the group's log.
  */
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { RunSummary } from "../api/description.ts";
@@ -43,13 +43,13 @@ import { GroupTimes } from "./execution/group-times.ts";
 import type { Registry } from "./execution/registry.ts";
 import { noGuard, type RunGuard } from "./execution/run-guard.ts";
 
-/** What a group tells of. Called after the state is true; must not throw. */
+/** Events of a group. Called after the state has changed; must not throw. */
 export interface GroupListener
-  extends Omit<EngineListener, "eventAppended" | "runEnded" | keyof HeardInside> {
+  extends Omit<EngineListener, "eventAppended" | "runEnded" | keyof InternalListener> {
   runEnded(ended: RunEndedEffect, reader: Pick<RunReader, "waitMsAtEnd">): void;
-  /** A snapshot has taken the place of what was committed after `since`, in ms of machine time. */
+  /** A snapshot has replaced the events committed after `since` (machine time in ms). */
   eventsMissed(since: number): void;
-  /** 0 and null when nobody leads that this node knows of. */
+  /** The ids are 0 and null when this node knows no leader. */
   leaderChanged(change: {
     readonly leaderReplicaId: number;
     readonly leaderNodeId: string | null;
@@ -57,65 +57,64 @@ export interface GroupListener
   }): void;
 }
 
-/** What a group stands on. */
 interface WorkflowGroupOptions {
   readonly log: ReplicatedLog;
-  /** What is registered before `open` is called runs from the first entry on. */
+  /** Workflows registered before `open` is called run from the first entry on. */
   readonly registry: Registry;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly ids: IdSource;
   readonly logger: Logger;
-  /** Takes what workflows and steps write. @defaultValue `logger` */
+  /** Logger for workflows and steps. @defaultValue `logger` */
   readonly userLogger?: Logger | undefined;
   readonly settings: EngineSettings;
-  /** Calls on runs, for steps. @defaultValue there are none */
+  /** Client through which steps call runs. @defaultValue none */
   readonly client?: (() => InnerClient) | undefined;
   readonly retention: Retention;
-  /** For work that nobody waits for: sweeps and scans. @defaultValue `scheduler` */
+  /** Scheduler for background work: sweeps and scans. */
   readonly housekeeping: Scheduler;
-  /** The longest that state waits to be saved, in ms. @defaultValue 100 */
+  /** Longest delay before state is saved, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
-  /** The node of a replica of this group; null for 0, and when it is not known. */
+  /** Returns the node id of a replica of this group; null for 0 and for an unknown replica. */
   readonly nodeIdOf: (replicaId: number) => string | null;
-  /** Of this node. */
+  /** Id of this node. */
   readonly nodeId: string;
-  /** For the size of it. @defaultValue there is none */
+  /** Used only to report its size. @defaultValue none */
   readonly dataDir?: string | undefined;
-  /** The last log entry that is known here to be committed. @defaultValue what is applied */
+  /** Returns the highest log index known here to be committed. @defaultValue the applied index */
   readonly commitIndex?: (() => Promise<number>) | undefined;
-  /** For steps that run on other nodes. @defaultValue null: there are no others */
+  /** Link for steps that run on other nodes. @defaultValue null: there are no other nodes */
   readonly stepLink?: StepLink | null | undefined;
-  /** To leaders on other nodes. @defaultValue null: there are no others */
+  /** Link to leaders on other nodes. @defaultValue null: there are no other nodes */
   readonly link?: LeaderLink | null | undefined;
   readonly listener: GroupListener;
   /** @defaultValue none */
   readonly guard?: RunGuard | undefined;
   /** @defaultValue those of this version */
   readonly commandLevels?: CommandLevels | undefined;
-  /** For messages. */
+  /** Used in error messages. */
   readonly inFlightBytesMax: number;
-  /** A broken invariant, or state that cannot be read: the node has to stop. */
+  /** Called for a broken invariant or unreadable state: the node has to stop. */
   readonly onFatal: (error: unknown) => void;
 }
 
 /** An active run, and what it waits for. */
 export interface WaitingRun extends Pick<RunSummary, "workflowId" | "waitingFor"> {
-  /** Why it cannot go on; null when it can. */
+  /** Why it is blocked; null if it is not. */
   readonly standstill: Error | null;
-  /** Keys of its operations, if it is in memory. */
+  /** Keys of its pending operations, if it is cached. */
   readonly keys: readonly string[];
 }
 
 /** The workflows of one group on one node. */
 export class WorkflowGroup {
-  /** Start calls and waits. */
+  /** Calls on runs: starts, signals, waits and reads. */
   readonly calls: GroupCalls;
-  /** Who is told of everything that happens to runs. */
+  /** Listeners for all events of runs. */
   readonly watchers: RunWatchers;
-  /** What can be told of runs. */
+  /** Reads runs from the state. */
   readonly reader: RunReader;
-  /** How long things take. */
+  /** Timing metrics. */
   readonly times: GroupTimes;
   readonly #engine: WorkflowEngine;
   readonly #host: StateHost;
@@ -165,8 +164,13 @@ export class WorkflowGroup {
     const proposals = makeProposals(options, { machine, times });
     const watchers = new RunWatchers();
     const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, reader);
-    const heard = { ...listener, runEnded, ...heardInside(() => ({ backgroundJobs, calls })) };
-    const told: EngineListener & Pick<GroupListener, "eventsMissed"> = watchers.before(heard);
+    const combined = {
+      ...listener,
+      runEnded,
+      ...internalListener(() => ({ backgroundJobs, calls })),
+    };
+    const engineListener: EngineListener & Pick<GroupListener, "eventsMissed"> =
+      watchers.before(combined);
     const engine: WorkflowEngine = new WorkflowEngine({
       ...options,
       guard: options.guard ?? noGuard,
@@ -177,7 +181,7 @@ export class WorkflowGroup {
       client: options.client ?? noClient,
       streams: () => calls.streams,
       knowsWorkflow: (...wanted) => isRegistered(options, host.machine, wanted),
-      listener: told,
+      listener: engineListener,
       steps: stepDependencies(options, { host: () => host, door: () => group.steps }),
     });
     const host: StateHost = new StateHost({
@@ -198,7 +202,7 @@ export class WorkflowGroup {
       runStatus: engine.runStatus,
       leaderNodeId: () => nodeIdOf(host.leaderReplicaId),
     });
-    const missed: MissedEnds = new MissedEnds({ host, reader, listener: told });
+    const missed: MissedEnds = new MissedEnds({ host, reader, listener: engineListener });
     const calls: GroupCalls = new GroupCalls({
       ...options,
       guard: options.guard ?? noGuard,
@@ -227,34 +231,34 @@ export class WorkflowGroup {
     return group;
   }
 
-  /** Resolves when all that an earlier life had applied is applied, and runs go on; or when the group is stopped. */
+  /** Resolves when everything applied before the restart is applied again and runs have resumed, or when the group is stopped. */
   get opened(): Promise<void> {
     return this.#opened;
   }
 
-  /** Takes what other nodes say of steps. */
+  /** Handles messages from other nodes about steps. */
   readonly steps: StepDoor = {
     assigned: async (payload) => {
       await Promise.resolve();
       const { assigned } = this.#engine;
-      invariant(assigned !== null, "a node that is alone is given no steps");
+      invariant(assigned !== null, "steps were assigned to a node without peers");
       return assigned.assigned(payload);
     },
     reported: (payload) => {
       this.#engine.reported(decodeStepReports(payload));
-      return Promise.resolve(NOTHING_TO_SAY);
+      return Promise.resolve(EMPTY_RESPONSE);
     },
     nodeLost: (replicaId) => {
       this.#engine.nodeLost(replicaId);
     },
   };
 
-  /** Runs that have not ended. */
+  /** Number of runs that have not ended. */
   get activeRuns(): number {
     return this.#host.machine.activeRunCount;
   }
 
-  /** Attempts of steps that this node carries out for other leaders, with those that are over and still remembered. */
+  /** Number of step attempts that this node runs for other leaders, including finished ones that it still remembers. */
   get assignedAttempts(): number {
     return this.#engine.assigned?.remembered ?? 0;
   }
@@ -264,17 +268,17 @@ export class WorkflowGroup {
     return this.#log.inFlightBytes;
   }
 
-  /** Runs whose functions are in memory. */
+  /** Number of cached runs. */
   get residentRuns(): number {
     return this.#engine.residentRuns;
   }
 
-  /** Whether functions of steps are under way here, or outcomes of theirs on their way to the log. */
+  /** Whether steps are running here, or their results are on their way to the log. */
   get isAtWork(): boolean {
     return this.#engine.isAtWork;
   }
 
-  /** What the active runs wait for, as far as they are in memory: at most `max` of them. */
+  /** Returns up to `max` active runs and what they wait for. Keys are known only for cached runs. */
   waitingRuns(max: number): WaitingRun[] {
     const runs = [...this.#host.machine.activeRuns()].slice(0, max);
     const { runStatus } = this.#engine;
@@ -306,7 +310,7 @@ export class WorkflowGroup {
     return this.#host.machine.members();
   }
 
-  /** What a member has published that it can run; undefined when it has not. */
+  /** Returns the workflows that a member has published; undefined if it has published nothing. */
   published(nodeId: string): Published | undefined {
     return this.#host.machine.published(nodeId);
   }
@@ -321,13 +325,13 @@ export class WorkflowGroup {
     return this.#log.machineTimeNow();
   }
 
-  /** All members know commands up to this level: no other ones are proposed. */
+  /** Sets the command level that all members support. No command above it is proposed. */
   knownToAll(commandLevel: number): void {
     this.#proposals.knownToAll(commandLevel);
     this.#backgroundJobs.schedules.check();
   }
 
-  /** Proposes a change of the members; null when this node does not lead, or not for long enough. */
+  /** Proposes a membership change. Resolves with null if this node does not lead, or stops leading first. */
   proposeMember(command: MemberChange): Promise<MemberResult | null> {
     const { dispatchTerm: term } = this.#host;
     if (term === null) return Promise.resolve(null);
@@ -343,23 +347,29 @@ export class WorkflowGroup {
     });
   }
 
-  /** Takes a call that another node has carried here, and says what became of it. @throws {MalformedBytesError} when it is none. */
+  /**
+   * Handles a call forwarded by another node and returns its result.
+   * @throws {MalformedBytesError} when the bytes are not a call.
+   */
   accept(command: Uint8Array): Promise<Forwarded> {
     return this.calls.accept(command);
   }
 
-  /** Answers a question of another node. @throws {MalformedBytesError} when it is none. */
+  /**
+   * Answers a query from another node.
+   * @throws {MalformedBytesError} when the bytes are not a query.
+   */
   answer(question: Uint8Array): Promise<Uint8Array> {
     return this.calls.asks.answer(question);
   }
 
-  /** A definition was added to the registry: its runs go on. */
+  /** Resumes the runs of a definition that was just registered. */
   definitionAdded({ name, version }: Pick<AnyWorkflow, "name" | "version">): void {
     this.#engine.definitionAdded(name, version);
     this.#backgroundJobs.starts.definitionAdded();
   }
 
-  /** Starts no step any more; resolves when those in flight are done and applied, at the latest after `drainMs`. */
+  /** Stops starting steps. Resolves when those in flight have ended and are applied, or after `drainMs`. */
   drain(drainMs: number): Promise<void> {
     return new Promise((resolve) => {
       const done = (): void => {
@@ -385,9 +395,9 @@ export class WorkflowGroup {
   }
 }
 
-const NOTHING_TO_SAY = new Uint8Array(0);
+const EMPTY_RESPONSE = new Uint8Array(0);
 
-/** Takes what follows from the state; `others` are those who care when a snapshot has replaced it. */
+/** Passes state changes to the engine and to `others`, which are created later. */
 function stateListener(
   engine: WorkflowEngine,
   others: () => {
@@ -426,8 +436,6 @@ function stateListener(
   };
 }
 
-// Parts of a group that are made of its options.
-
 /** Whether this node or another member has this version of a workflow. */
 function isRegistered(
   { registry }: WorkflowGroupOptions,
@@ -440,7 +448,7 @@ function isRegistered(
   });
 }
 
-/** The active runs of the state as it is now, whatever machine has it. */
+/** Reads active runs from the current machine, which a snapshot may replace. */
 function activeRunsOf(host: () => StateHost): ActiveRunSource {
   return {
     activeRun: (workflowId) => host().machine.activeRun(workflowId),
@@ -448,7 +456,7 @@ function activeRunsOf(host: () => StateHost): ActiveRunSource {
   };
 }
 
-/** What steps on other nodes need; undefined when there are none. */
+/** Dependencies of steps on other nodes; undefined when there are no other nodes. */
 function stepDependencies(
   { stepLink, ids }: WorkflowGroupOptions,
   { host, door }: { readonly host: () => StateHost; readonly door: () => StepDoor },
@@ -466,7 +474,7 @@ function stepDependencies(
   };
 }
 
-/** The proposals of a group, at the level that its members have. */
+/** Creates the proposals of a group, at the command level of its members. */
 function makeProposals(
   options: WorkflowGroupOptions,
   { machine, times }: { readonly machine: Machine; readonly times: GroupTimes },
@@ -474,26 +482,26 @@ function makeProposals(
   const { log, scheduler, commandLevels: levels, link = null } = options;
   const proposals = new Proposals({ log, scheduler, levels, times });
   const { members } = machine.members();
-  // Until somebody says more. A node that is alone has nobody to ask.
+  // Holds until `knownToAll` is called again. A single node has no other members to consider.
   if (link !== null && members.length > 0) proposals.knownToAll(levelOfAll(members));
   return proposals;
 }
 
-/** Of a group that nobody has given a client for its steps. */
+/** Stands in for the client when the group was given none. */
 function noClient(): never {
   throw new RuntimeClosedError();
 }
 
-/** What nobody outside of the group cares for. */
-type HeardInside = Pick<EngineListener, "outboxGrew" | "queueChanged" | "streamsGrew">;
+/** Events that are handled inside the group only. */
+type InternalListener = Pick<EngineListener, "outboxGrew" | "queueChanged" | "streamsGrew">;
 
-/** Tells the parts of a group that do. */
-function heardInside(
+/** Routes those events to the parts that handle them. */
+function internalListener(
   parts: () => {
     readonly backgroundJobs: BackgroundJobs;
     readonly calls: Pick<GroupCalls, "streams">;
   },
-): HeardInside {
+): InternalListener {
   return {
     outboxGrew: () => {
       parts().backgroundJobs.checkOutbox();

@@ -1,6 +1,6 @@
 /**
- * AppliedEffects is what applied batches do to the runs on this node: events go to functions, timers and attempts to the driver, ends to
- * all of them, and the listener is told.
+ * AppliedEffects routes the effects of applied batches on this node: events to executors, timers and attempts to the dispatcher, run ends
+ * to all of them. It also notifies the listener.
  */
 import type { ActiveRun, Effect, RunEndedEffect } from "../../machine/effects.ts";
 import type { Command, ForkOrigin } from "../../model/command.ts";
@@ -14,7 +14,6 @@ import type { CachedRuns, RunSlots } from "./cached-runs.ts";
 import type { EngineListener, StepFailed } from "./engine-options.ts";
 import { isParked } from "./eviction.ts";
 
-/** Whom effects reach. */
 export interface AppliedEffectsOptions {
   /** Null when there are no other nodes. */
   readonly assigned: AssignedSteps | null;
@@ -25,12 +24,12 @@ export interface AppliedEffectsOptions {
   readonly logger: Logger;
 }
 
-/** Takes the effects of one group. */
+/** Handles the effects of one group. */
 export class AppliedEffects {
   readonly #assigned: AssignedSteps | null;
   readonly #slots: RunSlots;
   readonly #dispatcher: Dispatcher;
-  readonly #residents: CachedRuns;
+  readonly #cachedRuns: CachedRuns;
   readonly #listener: EngineListener;
   readonly #logger: Logger;
 
@@ -38,14 +37,14 @@ export class AppliedEffects {
     this.#assigned = options.assigned;
     this.#slots = options.slots;
     this.#dispatcher = options.dispatcher;
-    this.#residents = options.residents;
+    this.#cachedRuns = options.residents;
     this.#listener = options.listener;
     this.#logger = options.logger;
   }
 
-  /** Takes one effect; in the order in which things happened. */
+  /** Handles one effect. Effects must come in log order. */
   take(effect: Effect): void {
-    // Runs that are retired have ended: nothing of them is here.
+    // Retired runs have ended, so nothing of them is in memory.
     if (effect.type === "retired") return;
     if (effect.type === "membersChanged") {
       this.#dispatcher.places.membersChanged();
@@ -82,7 +81,7 @@ export class AppliedEffects {
         return;
       case "attemptStarted":
         this.#assigned?.attemptStarted(run, effect.key, effect.attempt);
-        this.#announced(run);
+        this.#attemptStarted(run);
         return;
       case "streamsGrew":
         this.#listener.streamsGrew(run, effect.names);
@@ -97,7 +96,7 @@ export class AppliedEffects {
 
   #started(run: ActiveRun, event: RunEvent): void {
     if (isParked(run)) {
-      // It waits for its place in a queue: nothing of it has to be in memory.
+      // It waits in a queue and need not be in memory.
       this.#listener.runStarted(run);
       return;
     }
@@ -105,12 +104,12 @@ export class AppliedEffects {
     const { command } = event;
     const forkedFrom = command.type === "RunStart" ? command.forkedFrom : undefined;
     if (forkedFrom !== undefined) slot.freshFrom = firstOwn(forkedFrom);
-    // A forked run has a history already: it comes into memory as a run does that was there before.
-    const executor = forkedFrom === undefined ? this.#residents.begin(slot) : null;
+    // A fork already has a history, so it is hydrated like an existing run.
+    const executor = forkedFrom === undefined ? this.#cachedRuns.begin(slot) : null;
     if (executor !== null) {
       this.#dispatcher.started(slot, executor);
       executor.append(event);
-    } else if (this.#residents.definitionOf(slot) === undefined) {
+    } else if (this.#cachedRuns.definitionOf(slot) === undefined) {
       const { workflowId, workflowName, workflowVersion } = run;
       this.#logger.warn(
         { workflowId, workflowName, workflowVersion },
@@ -118,7 +117,7 @@ export class AppliedEffects {
       );
     }
     this.#listener.runStarted(run);
-    if (executor === null) this.#residents.append(slot, event);
+    if (executor === null) this.#cachedRuns.append(slot, event);
   }
 
   #appended(run: ActiveRun, event: RunEvent): void {
@@ -127,11 +126,11 @@ export class AppliedEffects {
     if (command.type === "StepAttemptFailed") {
       this.#assigned?.attemptOver(run, command.key, command.attempt);
     }
-    // A parked run that a later command of the same batch has ended need not be brought back for this, nor one that is paused.
+    // Do not hydrate a suspended run that is paused, or that a later command of the same batch has ended.
     const slot = isParked(run) ? this.#slots.get(run) : this.#slots.wake(run);
     if (slot !== undefined) {
       if (isOutcome(command)) this.#dispatcher.settled(slot, command.key);
-      this.#residents.append(slot, event);
+      this.#cachedRuns.append(slot, event);
     }
     if (command.type === "Checkpoint") this.#listener.checkpointSet(run, command.key);
     const failed = failedStep(command);
@@ -141,10 +140,10 @@ export class AppliedEffects {
     this.#listener.eventAppended(run, event);
   }
 
-  /** No event tells of it, so a run that was parked may be out of memory; whoever leads next has to find it there. */
-  #announced(run: ActiveRun): void {
+  /** Hydrates the run. The start of an attempt is not a history event, so the run may be suspended, but the next leader needs it in memory. */
+  #attemptStarted(run: ActiveRun): void {
     const slot = this.#slots.wake(run);
-    if (slot !== undefined) this.#residents.hydrate(slot);
+    if (slot !== undefined) this.#cachedRuns.hydrate(slot);
   }
 
   #ended(effect: RunEndedEffect): void {
@@ -154,7 +153,7 @@ export class AppliedEffects {
     this.#assigned?.runEnded(run, status);
     if (slot !== undefined) {
       this.#slots.remove(slot);
-      this.#residents.ended(slot);
+      this.#cachedRuns.ended(slot);
       slot.executor?.close(status, effect.event);
       slot.tellSettled(() => true);
     }
@@ -162,12 +161,12 @@ export class AppliedEffects {
   }
 }
 
-/** Seq from which on events of a forked run are no copies. */
+/** Returns the seq of a fork's first event that is not a copy. */
 function firstOwn({ copiedThrough }: ForkOrigin): number {
   return copiedThrough === 0 ? 0 : copiedThrough + 1;
 }
 
-/** True for what settles the operation whose key it bears. */
+/** True for commands that settle the operation with their key. */
 function isOutcome(command: Command): command is Extract<Command, { readonly type: OutcomeType }> {
   return OUTCOMES.has(command.type);
 }
@@ -189,7 +188,7 @@ const OUTCOMES: ReadonlySet<string> = new Set<OutcomeType>([
   "Sent",
 ]);
 
-/** Null for all but the end of an attempt that failed. */
+/** Returns null unless the command records a failed attempt of a step. */
 function failedStep(command: Command): StepFailed | null {
   if (command.type === "StepAttemptFailed") {
     const { key, failure, retryDelayMs } = command;

@@ -1,9 +1,8 @@
 /**
- * CachedRuns brings runs into memory and out of it.
+ * CachedRuns hydrates runs into memory and evicts them. Its helpers are here too: Hydration, RunSlots and CrashLoopRecovery.
  *
- * Hydration notes the newest seq s, reads the events 0 to s, and keeps what comes meanwhile behind them: the function
- * gets every event once, in order. Invariant: a run has one executor at most; whatever an earlier one still does has no
- * effect.
+ * Hydration notes the newest seq s, reads events 0 to s, and buffers the events that arrive meanwhile, so the function gets every event
+ * once, in order. Invariant: a run has at most one executor; an earlier one has no effect.
  */
 import { WorkflowStuckError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -26,13 +25,12 @@ import type { RegisteredWorkflow } from "../execution/registry.ts";
 import type { EngineOptions } from "./engine-options.ts";
 import { Eviction, isAnchored, isParked } from "./eviction.ts";
 
-/** What it stands on beside the options of its engine. */
 interface CachedRunsOptions extends EngineOptions {
   readonly host: ExecutorHost;
   readonly dispatcher: Dispatcher;
   /** False once the run has ended. */
   readonly isActive: (slot: RunSlot) => boolean;
-  /** A run has left memory. */
+  /** Called after a run is evicted. */
   readonly evicted: (slot: RunSlot) => void;
 }
 
@@ -43,8 +41,8 @@ export class CachedRuns {
   readonly #options: CachedRunsOptions;
   readonly #hydration: Hydration;
   readonly #eviction: Eviction;
-  /** Null when runs may come back many at a time. */
-  #careful: CrashLoopRecovery | null = null;
+  /** Null when runs may be hydrated concurrently. */
+  #recovery: CrashLoopRecovery | null = null;
   #stopped = false;
 
   constructor(options: CachedRunsOptions) {
@@ -67,10 +65,10 @@ export class CachedRuns {
       atOnceMax: hydrationsMax,
       onError: onFatal,
     });
-    if (options.guard.isRecovering) this.#careful = this.#crashLoopRecovery();
+    if (options.guard.isRecovering) this.#recovery = this.#crashLoopRecovery();
   }
 
-  /** Runs in memory. */
+  /** Number of cached runs. */
   get size(): number {
     return this.#eviction.size;
   }
@@ -81,27 +79,27 @@ export class CachedRuns {
   }
 
   /**
-   * Begins a run that has just been started; null when its definition is not registered, or when it has to come into memory as a
-   * run does that was there before: this start may be news to the state only, and the run what ended an earlier life in its first turn.
+   * Creates the executor of a run that was just started. Returns null if its definition is not registered, or if it must be hydrated like
+   * an existing run: the start may be new only to the state, and the run's first turn may have crashed the node before.
    */
   begin(slot: RunSlot): RunExecutor | null {
     const registered = this.definitionOf(slot);
     const { guard } = this.#options;
     if (registered === undefined || guard.suspicionOf(slot.run) !== null) return null;
     if (!guard.isRecovering) return this.#executor(slot, registered);
-    this.#careful ??= this.#crashLoopRecovery();
+    this.#recovery ??= this.#crashLoopRecovery();
     return null;
   }
 
-  /** Brings a run into memory, unless it is there, on its way, or without a definition. */
+  /** Hydrates a run, unless it is cached, is being hydrated, or has no definition. */
   hydrate(slot: RunSlot): void {
     if (slot.executor !== null || slot.later !== null || this.#stopped) return;
     if (this.definitionOf(slot) === undefined) return;
-    if (this.#careful === null) this.#hydrate(slot);
-    else this.#careful.add(slot);
+    if (this.#recovery === null) this.#hydrate(slot);
+    else this.#recovery.add(slot);
   }
 
-  /** A run that is blocked on this node is tried again, from the beginning of its history. */
+  /** Retries a run that is blocked on this node, from the beginning of its history. */
   retry(slot: RunSlot): void {
     this.#options.guard.acquit(slot.run);
     if (slot.executor?.state !== "blocked") return;
@@ -123,7 +121,7 @@ export class CachedRuns {
         this.#hydrate(slot);
       },
       done: () => {
-        this.#careful = null;
+        this.#recovery = null;
       },
     });
   }
@@ -140,14 +138,14 @@ export class CachedRuns {
     }
     slot.later = [];
     const through = run.lastSeq;
-    // Whoever drove it before may have been given all that is there.
+    // An earlier executor may already have been given all existing events.
     const freshFrom = slot.freshFrom ?? through + 1;
     slot.freshFrom = null;
     slot.replayedThrough = through;
     slot.hydratedIn = this.#options.dispatcher.term;
     const isWanted = (): boolean => !this.#stopped && this.#options.isActive(slot);
     const onRead = (events: readonly RunEvent[]): void => {
-      // The effects of a batch come after the whole of it is state, so that some of these may have been read.
+      // Effects follow once the whole batch is in the state, so some of these events may have been read already.
       const later = (slot.later ?? []).filter(({ seq }) => seq > through);
       slot.later = null;
       if (!isWanted()) return;
@@ -161,13 +159,13 @@ export class CachedRuns {
     this.#hydration.read({ run, through, isWanted, onRead });
   }
 
-  /** Hands an event to the run's function, wherever that is. */
+  /** Passes an event to the run's executor, hydrating the run if needed. */
   append(slot: RunSlot, event: RunEvent): void {
     const { executor } = slot;
     if (slot.later !== null) slot.later.push(event);
     else if (executor !== null) {
-      // Steps of an earlier executor may have ended meanwhile: what their checkpoints settle must not be driven again, so
-      // a run that was brought back in this term goes live only when it has consumed everything.
+      // Steps of an earlier executor may have ended meanwhile and must not be dispatched again. So a run that was hydrated in this term
+      // goes live only when it has consumed everything.
       const { lead } = executor;
       if (!lead.isLive && lead.dispatchFrom !== null) {
         if (slot.hydratedIn === this.#options.dispatcher.term) lead.dispatchFrom = event.seq;
@@ -176,19 +174,19 @@ export class CachedRuns {
       }
       executor.append(event);
     } else {
-      // The history that is read has this event too, and what came while the run was paused.
+      // Hydration reads this event too, and those that arrived while the run was paused.
       const { parkedThrough } = slot.run;
       slot.freshFrom ??= Math.min(event.seq, (parkedThrough ?? event.seq) + 1);
       this.hydrate(slot);
     }
   }
 
-  /** A turn of the run has drained. */
+  /** Records activity: a turn of the run has drained. */
   active(slot: RunSlot): void {
     this.#eviction.active(slot);
   }
 
-  /** With `replay: "always"`: the function is thrown away and fed its whole history again. */
+  /** With `replay: "always"`, discards the executor and replays the whole history. */
   maybeReplay(slot: RunSlot, executor: RunExecutor): void {
     if (this.#options.settings.replay !== "always" || executor.ending !== null) return;
     if (executor.state !== "idle" || executor.consumedThrough <= slot.replayedThrough) return;
@@ -204,7 +202,7 @@ export class CachedRuns {
     this.#eviction.left(slot);
   }
 
-  /** The state has been replaced: functions leave the memory whatever they are doing, and no history is read any more. */
+  /** Called when the state is replaced: drops all executors, whatever they are doing, and all queued history reads. */
   clear(slots: readonly RunSlot[]): void {
     const { dispatcher } = this.#options;
     invariant(dispatcher.term === null, "the state was replaced under a leader");
@@ -216,7 +214,7 @@ export class CachedRuns {
     }
   }
 
-  /** Nothing comes or goes any more; waits for what is being read. Idempotent. */
+  /** Stops hydration and eviction, and waits for the reads in flight. Idempotent. */
   async close(): Promise<void> {
     this.#stopped = true;
     this.#eviction.stop();
@@ -231,7 +229,7 @@ export class CachedRuns {
     return executor;
   }
 
-  /** The run leaves memory; whatever is pending is known to the state. */
+  /** Evicts a run. The state knows all its pending operations. */
   #evict(slot: RunSlot): void {
     const { run, executor } = slot;
     if (executor === null) return;
@@ -250,26 +248,26 @@ export class CachedRuns {
   }
 }
 
-// Hydration reads the history of runs, a few at a time, so that their functions can be fed it again.
+// Hydration reads the histories of runs for replay, a few at a time.
 //
-// Invariant: what is handed on is the whole history from seq 0 through the seq that was asked for, contiguous.
+// Invariant: it delivers the whole history, contiguous from seq 0 through the requested seq.
 
-/** One history. */
+/** A request to read one history. */
 interface HydrationRequest {
   readonly run: ActiveRun;
   readonly through: number;
-  /** False once the run has ended: its history may be forgotten then. */
+  /** False once the run has ended, after which its history may be deleted. */
   readonly isWanted: () => boolean;
   readonly onRead: (events: readonly RunEvent[]) => void;
 }
 
-/** Reads histories in the order they were asked for. */
+/** Reads histories in the order of their requests. */
 export class Hydration {
   readonly #state: StateReader;
   readonly #group: number;
   readonly #atOnceMax: number;
   readonly #tasks: TaskGroup;
-  /** A node that has just started may have a hundred thousand. */
+  /** May hold a hundred thousand requests after a start. */
   #waiting = new Fifo<HydrationRequest>();
   #reading = 0;
 
@@ -285,18 +283,18 @@ export class Hydration {
     this.#tasks = new TaskGroup(options.onError);
   }
 
-  /** Reads the events 0 to `through` of a run, unless nobody wants them any more. */
+  /** Reads events 0 to `through` of a run, unless they are no longer needed. */
   read(request: HydrationRequest): void {
     this.#waiting.add(request);
     this.#next();
   }
 
-  /** Drops what waits: the state it would be read from has been replaced. */
+  /** Drops the queued requests, because the state has been replaced. */
   clear(): void {
     this.#waiting = new Fifo();
   }
 
-  /** Drops what waits and waits for what is being read. */
+  /** Drops the queued requests and waits for the reads in flight. */
   async close(): Promise<void> {
     this.clear();
     await this.#tasks.close();
@@ -321,7 +319,7 @@ export class Hydration {
   async #read({ run, through, isWanted, onRead }: HydrationRequest): Promise<void> {
     if (!isWanted()) return;
     let events = await this.#eventsIn(historyOf(run, { through }));
-    // The run has ended, and all of it stands where its last event does.
+    // The run has ended, and its whole history is stored in the row of its last event.
     if (events.length === 0) events = (await this.#eventsIn(historyOf(run))).slice(0, through + 1);
     if (!isWanted()) return;
     invariant(
@@ -346,29 +344,26 @@ export class Hydration {
   }
 }
 
-// RunSlots are the slots of a group's active runs. Invariant: an active run without one is parked, and nothing on this node waits
-// for it.
-
-/** The slots of one group. */
+/** The slots of a group's active runs. Invariant: an active run without a slot is suspended, and nothing on this node waits for it. */
 export class RunSlots {
   readonly #runs: ActiveRunSource;
   readonly #byWorkflowId = new ChurnMap<string, RunSlot>();
-  /** Those of runs that have been blocked; some may have gone on since. */
+  /** Slots of runs that were blocked; some may have resumed since. */
   readonly #blocked = new ChurnSet<RunSlot>();
-  /** The state has been replaced, and what is active in it is not known yet. */
+  /** True from the replacement of the state until its active runs are loaded. */
   #isCleared = false;
 
   constructor(runs: ActiveRunSource) {
     this.#runs = runs;
   }
 
-  /** An active run, parked or not, if this is still the run. */
+  /** Returns the active run with this id and number, suspended or not. */
   active({ workflowId, runNumber }: RunName): ActiveRun | undefined {
     const run = this.#isCleared ? undefined : this.#runs.activeRun(workflowId);
     return run?.runNumber === runNumber ? run : undefined;
   }
 
-  /** All active runs of the state as it is now, the oldest first. */
+  /** Called when the state is loaded. Returns its active runs, oldest first. */
   loaded(): Iterable<ActiveRun> {
     this.#isCleared = false;
     return this.#runs.activeRuns();
@@ -379,23 +374,23 @@ export class RunSlots {
     return this.#byWorkflowId.values();
   }
 
-  /** The slot of a run that is not parked, if this is still the run. */
+  /** Returns the slot of the run with this id and number, if it has one. */
   get(name: RunName): RunSlot | undefined {
     const slot = this.#byWorkflowId.get(name.workflowId);
     return slot?.run.runNumber === name.runNumber ? slot : undefined;
   }
 
-  /** The same, with a new one for a parked run that something is to happen to. */
+  /** Like `get`, but creates a slot for a suspended run. */
   wake(name: RunName): RunSlot | undefined {
     const known = this.get(name);
     if (known !== undefined) return known;
     const run = this.active(name);
     if (run === undefined) return undefined;
-    // What was pending when the run was parked is in the state.
+    // Operations that were pending when the run was suspended are in the state.
     return this.add(run, run.parkedThrough ?? Infinity);
   }
 
-  /** Makes the slot of an active run; see {@link RunSlot.oldThrough}. */
+  /** Creates the slot of an active run; see {@link RunSlot.oldThrough}. */
   add(run: ActiveRun, oldThrough: number = Infinity): RunSlot {
     const slot = new RunSlot(run);
     slot.oldThrough = oldThrough;
@@ -403,7 +398,7 @@ export class RunSlots {
     return slot;
   }
 
-  /** The run of a slot is blocked on this node. */
+  /** Records that a slot's run is blocked on this node. */
   nowBlocked(slot: RunSlot): void {
     this.#blocked.add(slot);
   }
@@ -416,17 +411,17 @@ export class RunSlots {
     }
   }
 
-  /** Forgets the slot of a run that has ended. */
+  /** Removes the slot of a run that has ended. */
   remove(slot: RunSlot): void {
     this.#byWorkflowId.delete(slot.run.workflowId);
   }
 
-  /** Forgets the slot of a run that is parked, and that nothing here is waiting for. */
+  /** Removes the slot if its run is suspended and nothing on this node waits for it. */
   maybeSleep(slot: RunSlot | undefined): void {
     if (slot?.isEmpty === true && isParked(slot.run)) this.remove(slot);
   }
 
-  /** Forgets all, because the state has been replaced, and gives what was active and had a slot. */
+  /** Removes all slots, because the state has been replaced. Returns them, and the runs that were active. */
   clear(): { readonly slots: readonly RunSlot[]; readonly runs: readonly ActiveRun[] } {
     const slots = [...this.#byWorkflowId.values()];
     const runs = this.#isCleared ? [] : [...this.#runs.activeRuns()];
@@ -437,54 +432,53 @@ export class RunSlots {
   }
 }
 
-// CrashLoopRecovery brings runs back into memory one at a time, after a node has ended uncleanly more than once: each is named
-// durably before its function is called, so that the one that ends the process again is known at the next start.
+// CrashLoopRecovery hydrates runs one at a time after repeated unclean exits of the node. Each run is recorded durably before its function
+// is called, so that the next start knows which one crashed the process.
 //
-// Invariant: while a run is named, no other run comes into memory.
+// Invariant: while a run is recorded, no other run is hydrated.
 
-/** What it stands on. */
 interface CrashLoopRecoveryOptions {
   readonly scheduler: Scheduler;
-  /** True for a run that comes back behind all others. */
+  /** True for a run that is hydrated after all others. */
   readonly isAccused: (run: RunName) => boolean;
-  /** Names the run that comes back now; null when all have. */
+  /** Records the run that is hydrated next; null when all are. */
   readonly hydrating: (run: RunName | null) => void;
-  /** Brings a run back; its slot tells when it has settled. */
+  /** Hydrates a run. Its slot reports when it has settled. */
   readonly hydrate: (slot: RunSlot) => void;
   /** False once the run has ended. */
   readonly isActive: (slot: RunSlot) => boolean;
-  /** All that waited have come back. */
+  /** Called when all queued runs are hydrated. */
   readonly done: () => void;
 }
 
-/** Runs that wait for their turn to come back. */
+/** The queue of runs to hydrate one at a time. */
 export class CrashLoopRecovery {
   readonly #options: CrashLoopRecoveryOptions;
   readonly #waiting = new Set<RunSlot>();
   readonly #last = new Set<RunSlot>();
-  #isUnderWay = false;
-  /** The run that is named. */
+  #isRunning = false;
+  /** The run that is recorded. */
   #current: RunSlot | null = null;
 
   constructor(options: CrashLoopRecoveryOptions) {
     this.#options = options;
   }
 
-  /** Adds a run, unless it waits already. */
+  /** Adds a run, unless it is already queued. */
   add(slot: RunSlot): void {
-    // It is replayed before it has settled: behind itself in the line it would wait for ever.
+    // It is replayed before it has settled. In the queue it would wait for itself forever.
     if (slot === this.#current) {
       this.#options.hydrate(slot);
       return;
     }
     (this.#options.isAccused(slot.run) ? this.#last : this.#waiting).add(slot);
     slot.isReturning = true;
-    if (this.#isUnderWay) return;
-    this.#isUnderWay = true;
-    this.#later();
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.#scheduleNext();
   }
 
-  #later(): void {
+  #scheduleNext(): void {
     this.#options.scheduler.setImmediate(() => {
       this.#next();
     });
@@ -504,14 +498,14 @@ export class CrashLoopRecovery {
         through: slot.run.lastSeq,
         tell: () => {
           this.#current = null;
-          this.#later();
+          this.#scheduleNext();
         },
       });
       hydrate(slot);
       return;
     }
     if (this.#last.size > 0) {
-      this.#later();
+      this.#scheduleNext();
       return;
     }
     hydrating(null);

@@ -1,4 +1,4 @@
-/** What an engine is made of, and what it tells of. */
+/** Options, settings and listener of an engine. */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Failure } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -19,65 +19,64 @@ import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { DeterminismMismatch } from "../execution/verification.ts";
 
-/** A failed attempt of a step, as the log has it. */
+/** A failed attempt of a step, as recorded in the log. */
 export interface StepFailed {
   readonly key: string;
   readonly failure: Failure;
   readonly retryDelayMs: number | null;
 }
 
-/** What an engine tells of. Called after the state is true; must not throw. */
+/** Events of an engine. Called after the state has changed; must not throw. */
 export interface EngineListener {
   runStarted(run: ActiveRun): void;
   checkpointSet(run: ActiveRun, key: string): void;
   /** An attempt of a step failed. Another one follows after `retryDelayMs`; null when none does. */
   stepFailed(run: ActiveRun, failed: StepFailed): void;
-  /** Something was appended to the history of a run that goes on. */
+  /** An event was appended to the history of a run that continues. */
   eventAppended(run: ActiveRun, event: RunEvent): void;
   runEnded(ended: RunEndedEffect): void;
   runBlocked(run: ActiveRun, error: Error): void;
-  /** Runs that have ended have left something behind that is to be done to others. */
+  /** Ended runs have left work in the outbox that affects other runs. */
   outboxGrew(): void;
-  /** Somebody has paused a queue, had it go on, or changed its limits. */
+  /** A queue was paused or resumed, or its limits changed. */
   queueChanged(name: string): void;
-  /** Streams of a run have become longer. */
+  /** Streams of a run have grown. */
   streamsGrew(run: ActiveRun, names: readonly string[]): void;
   /** `reason` is "" when none was given. */
   runPaused(run: ActiveRun, reason: string): void;
   runResumed(run: ActiveRun): void;
   /** Nodes joined, left or moved. */
   membersChanged(members: Members): void;
-  /** This node has computed something else than what was committed. */
+  /** This node computed a value that differs from the committed one. */
   determinismMismatch(run: ActiveRun, mismatch: DeterminismMismatch): void;
 }
 
-/** Bounds of an engine. */
+/** Limits and settings of an engine. */
 export interface EngineSettings extends ExecutorSettings {
   /** Time that turns get in one iteration of the event loop, in ms. */
   readonly turnBudgetMs: number;
-  /** Histories that are read at the same time. */
+  /** Maximum number of histories that are read at the same time. */
   readonly hydrationsMax: number;
-  /** `always`: a run's function is thrown away and replayed after every event that it has consumed. */
+  /** `always`: a run's function is discarded and replayed after every event that it consumes. */
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
   readonly maxResidentRuns: number;
-  /** Of the histories of runs in memory. @defaultValue no bound */
+  /** Limit on the history bytes of cached runs. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;
-  /** Steps that this node carries out at a time. @defaultValue no bound */
+  /** Maximum number of steps that this node runs at a time. @defaultValue no limit */
   readonly stepConcurrency?: number | undefined;
-  /** What steps can ask for. @defaultValue nothing */
+  /** Labels that steps can require with `runOn`. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
-  /** Where steps run that may run anywhere. @defaultValue "any" */
+  /** Placement of steps that may run anywhere. @defaultValue "any" */
   readonly placeSteps?: "any" | "others" | undefined;
-  /** A run whose own operations would pass them fails. */
+  /** A run fails if its own operations would exceed them. */
   readonly historyLimits: HistoryLimits;
 }
 
-/** What an engine is made of. */
 export interface EngineOptions extends StepCalls {
-  /** Of this node. */
+  /** Id of this node. */
   readonly nodeId: string;
-  /** Nodes that steps can run on. @defaultValue there are no others */
+  /** For running steps on other nodes. @defaultValue there are no other nodes */
   readonly steps?: StepDependencies | undefined;
   readonly log: ReplicatedLog;
   /** The applied state. */
@@ -88,17 +87,17 @@ export interface EngineOptions extends StepCalls {
   readonly knowsWorkflow: (name: string, version: number) => boolean;
   readonly registry: Registry;
   readonly scheduler: Scheduler;
-  /** For work that nobody waits for. */
+  /** Scheduler for background work. */
   readonly housekeeping: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
-  /** Takes what workflows and steps write. @defaultValue `logger` */
+  /** Logger for workflows and steps. @defaultValue `logger` */
   readonly userLogger?: Logger | undefined;
   readonly settings: EngineSettings;
   /** @defaultValue nothing is counted */
   readonly times?: GroupTimes | undefined;
   readonly listener: EngineListener;
   readonly guard: RunGuard;
-  /** A broken invariant, or a state that cannot be read: the node has to stop. */
+  /** Called for a broken invariant or unreadable state: the node has to stop. */
   readonly onFatal: (error: unknown) => void;
 }

@@ -1,12 +1,12 @@
 /**
- * Residency decides which runs leave memory: those that have been idle for `idleEviction`, and the longest idle ones
- * above `maxResidentRuns` and `maxResidentBytes`.
+ * Eviction decides which runs leave the cache: those that have been idle for `idleEviction`, and the longest idle ones above
+ * `maxResidentRuns` or `maxResidentBytes`.
  *
- * What a function holds cannot be measured. Nearly all of it has come from the run's history, so that this is what is counted: of one that
- * keeps little of what it was given it is too much, and replaying that takes as long as the history is.
+ * A function's memory cannot be measured. Nearly all of it comes from the run's history, so history bytes are counted. That overestimates
+ * a function that keeps little of its data, but its replay time still grows with the history.
  *
- * Invariant: only an anchored run leaves: one whose pending operations are all known to the state machine, with nothing
- * to consume and nothing in flight. So the next event brings it back to where it was.
+ * Invariant: only an anchored run is evicted: the state machine knows all its pending operations, and it has nothing to consume and
+ * nothing in flight. So the next event restores it to where it was.
  */
 import { hasUnadopted } from "../../machine/adoption.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -18,31 +18,33 @@ import type { ActiveRunSource } from "../dispatch/dispatcher.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
 import { timedOperation } from "../dispatch/timers.ts";
 
-/** What a residency stands on. */
 export interface EvictionOptions {
   readonly scheduler: Scheduler;
   /** In ms. */
   readonly idleEvictionMs: number;
   readonly maxResidentRuns: number;
-  /** Of the histories of the runs in memory. */
+  /** Limit on the history bytes of cached runs. */
   readonly maxResidentBytes: number;
   readonly isAnchored: (slot: RunSlot) => boolean;
   readonly evict: (slot: RunSlot) => void;
 }
 
-/** Sweeps in `idleEvictionMs`: an idle run leaves at the latest a quarter of it later. */
+/** Sweeps per `idleEvictionMs`, so an idle run is evicted at most a quarter of that late. */
 const SWEEPS = 4;
 const SWEEP_MIN_MS = 10;
-/** Above a bound, memory is looked for at most this often, and less often where many runs are busy: that each is looked at must not take the processor. */
+/**
+ * Minimum interval between trims while a limit is exceeded. It grows when many runs are busy, so that checking them all does not saturate
+ * the processor.
+ */
 const TRIM_AFTER_MS = 20;
 const TRIM_AFTER_MS_PER_RUN = 0.02;
-/** Part of each bound that is left then, so that the next run does not start it again. */
+/** A trim stops at this fraction of each limit, so that the next run does not trigger another. */
 const TRIM_TO = 0.95;
 
-/** The runs whose functions are in memory. */
+/** Tracks cached runs and evicts them. */
 export class Eviction {
   readonly #options: EvictionOptions;
-  readonly #resident = new ChurnSet<RunSlot>();
+  readonly #cached = new ChurnSet<RunSlot>();
   readonly #sweepMs: number;
   #bytes = 0;
   #sweeps = 0;
@@ -56,22 +58,22 @@ export class Eviction {
     this.#sweepMs = Math.max(SWEEP_MIN_MS, Math.ceil(options.idleEvictionMs / SWEEPS));
   }
 
-  /** Runs in memory. */
+  /** Number of cached runs. */
   get size(): number {
-    return this.#resident.size;
+    return this.#cached.size;
   }
 
-  /** A run has come into memory. */
+  /** Records that a run has entered the cache. */
   entered(slot: RunSlot): void {
     if (this.#stopped) return;
-    this.#resident.add(slot);
+    this.#cached.add(slot);
     slot.residentBytes ??= 0;
     this.active(slot);
     this.#armSweep();
     this.#armTrim();
   }
 
-  /** A run does something. */
+  /** Records activity of a run, and its history size. */
   active(slot: RunSlot): void {
     slot.activeAt = this.#sweeps;
     const { residentBytes, run } = slot;
@@ -81,14 +83,14 @@ export class Eviction {
     if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
   }
 
-  /** A run is not in memory any more. */
+  /** Records that a run has left the cache. */
   left(slot: RunSlot): void {
-    this.#resident.delete(slot);
+    this.#cached.delete(slot);
     this.#bytes -= slot.residentBytes ?? 0;
     slot.residentBytes = null;
   }
 
-  /** No run is evicted any more. Idempotent. */
+  /** Stops evicting. Idempotent. */
   stop(): void {
     this.#stopped = true;
     const { scheduler } = this.#options;
@@ -98,7 +100,7 @@ export class Eviction {
   }
 
   #armSweep(): void {
-    if (this.#sweepTimer !== null || this.#resident.size === 0) return;
+    if (this.#sweepTimer !== null || this.#cached.size === 0) return;
     this.#sweepTimer = this.#options.scheduler.setTimeout(() => {
       this.#sweepTimer = null;
       this.#sweeps += 1;
@@ -113,27 +115,27 @@ export class Eviction {
       this.#trimTimer = null;
       const isEnough = (): boolean => this.#isWithin(TRIM_TO);
       for (const sweeps of [1, 0]) {
-        // Where bytes are to go, large runs do: so fewer have to come back.
-        const mean = this.#areFew(TRIM_TO) ? this.#bytes / this.#resident.size : 0;
+        // If only the byte limit is exceeded, evict large runs first, so that fewer need hydrating later.
+        const mean = this.#isWithinRunLimit(TRIM_TO) ? this.#bytes / this.#cached.size : 0;
         if (mean > 0) this.#evictIdle({ sweeps, isEnough, bytesMin: mean });
         this.#evictIdle({ sweeps, isEnough });
       }
-      const busyMs = isEnough() ? 0 : Math.ceil(this.#resident.size * TRIM_AFTER_MS_PER_RUN);
+      const busyMs = isEnough() ? 0 : Math.ceil(this.#cached.size * TRIM_AFTER_MS_PER_RUN);
       this.#trimAfterMs = Math.max(TRIM_AFTER_MS, busyMs);
       this.#armTrim();
     }, this.#trimAfterMs);
   }
 
-  #areFew(part: number): boolean {
-    return this.#resident.size <= Math.floor(this.#options.maxResidentRuns * part);
+  #isWithinRunLimit(part: number): boolean {
+    return this.#cached.size <= Math.floor(this.#options.maxResidentRuns * part);
   }
 
-  /** True when no more than this part of each bound is in memory. */
+  /** True if the cache is within this fraction of each limit. */
   #isWithin(part: number): boolean {
-    return this.#areFew(part) && this.#bytes <= this.#options.maxResidentBytes * part;
+    return this.#isWithinRunLimit(part) && this.#bytes <= this.#options.maxResidentBytes * part;
   }
 
-  /** Evicts runs of at least `bytesMin` that have done nothing for so many sweeps, until it is enough. */
+  /** Evicts runs of at least `bytesMin` that have been idle for `sweeps` sweeps, until `isEnough` returns true. */
   #evictIdle({
     sweeps,
     isEnough,
@@ -144,7 +146,7 @@ export class Eviction {
     readonly bytesMin?: number;
   }): void {
     const { isAnchored, evict } = this.#options;
-    for (const slot of this.#resident) {
+    for (const slot of this.#cached) {
       if (isEnough()) return;
       if (this.#sweeps - slot.activeAt < sweeps || (slot.residentBytes ?? 0) < bytesMin) continue;
       if (!isAnchored(slot)) continue;
@@ -155,22 +157,22 @@ export class Eviction {
 }
 
 /**
- * True when a run has nothing to do until an event that is past what it had consumed when it left memory, or, while it is paused or a
- * fork in a queue, until it resumes.
+ * True if a run is suspended: it has nothing to do until an event after those it had consumed when it was evicted, or, if it is paused or
+ * a queued fork, until it resumes.
  */
 export function isParked(run: ActiveRun): boolean {
   const { parkedThrough } = run;
   return parkedThrough !== null && parkedThrough >= (heldAt(run) ?? run.lastSeq);
 }
 
-/** True when the state alone can bring a run back to where it is. `now` is machine time in ms. */
+/** True if the state alone can restore a run to where it is. `now` is machine time in ms. */
 export function isAnchored(
   slot: RunSlot,
   { now, runs }: { readonly now: number; readonly runs: ActiveRunSource },
 ): boolean {
   const { executor, run } = slot;
   if (executor === null || slot.closures > 0 || !executor.isAtRest) return false;
-  // What comes meanwhile waits in the history, and all the rest begins when the run goes on.
+  // New events wait in the history, and everything else starts when the run resumes.
   if (executor.isHeld) return [...slot.tasks.values()].every((task) => task.isAtRest);
   // No event follows an adoption.
   if (hasUnadopted(run)) return false;
@@ -178,7 +180,7 @@ export function isAnchored(
     if (work.type === "wait" || work.type === "child") continue;
     const timer = timedOperation(run, key);
     if (timer === undefined || work.type === "assign") return false;
-    // A step is anchored between two attempts only: by the delay that the state has.
+    // A step is anchored only between two attempts, by the retry timer in the state.
     if (work.type === "step" && (timer.attempt === 0 || timer.deadline <= now)) return false;
   }
   return areChildrenAsked(slot, executor, runs);

@@ -1,4 +1,7 @@
-/** RunStatusReader tells how active runs stand on this node: what their functions wait for, and why one cannot go on. */
+/**
+ * RunStatusReader reports the status of active runs on this node: what they wait for, and why they are blocked. `askRun` queries the
+ * function of one.
+ */
 import type { RunSummary } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -9,34 +12,33 @@ import type { RunExecutor } from "../execution/executor.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { CachedRuns, RunSlots } from "./cached-runs.ts";
 
-/** What the functions on this node know of a run. */
+/** A run's status on this node. */
 export interface RunInspection {
   readonly waitingFor: RunSummary["waitingFor"];
-  /** Why it cannot go on here; null when it can. */
+  /** Why it is blocked here; null if it is not. */
   readonly standstill: Error | null;
   /** Keys of the operations that it waits for, in order of creation. */
   readonly keys: readonly string[];
 }
 
-/** What an insight needs. */
 interface RunStatusReaderOptions {
   readonly slots: RunSlots;
   readonly residents: CachedRuns;
   readonly registry: Pick<Registry, "get">;
-  /** True when no run is brought back any more. */
+  /** True once the engine has stopped hydrating runs. */
   readonly isStopped: () => boolean;
 }
 
-/** Shows the runs of one group from the inside. */
+/** Reads the status of one group's active runs. */
 export class RunStatusReader {
   readonly #slots: RunSlots;
-  readonly #residents: CachedRuns;
+  readonly #cachedRuns: CachedRuns;
   readonly #registry: RunStatusReaderOptions["registry"];
   readonly #isStopped: () => boolean;
 
   constructor(options: RunStatusReaderOptions) {
     this.#slots = options.slots;
-    this.#residents = options.residents;
+    this.#cachedRuns = options.residents;
     this.#registry = options.registry;
     this.#isStopped = options.isStopped;
   }
@@ -46,22 +48,22 @@ export class RunStatusReader {
     return this.#registry.get(name, version) !== undefined;
   }
 
-  /** How an active run stands on this node now; null when it is not active. */
+  /** Returns what an active run waits for on this node; null if it is not active. */
   waitingFor(name: RunName): RunSummary["waitingFor"] {
     const run = this.#slots.active(name);
     if (run === undefined) return null;
-    if (this.#residents.definitionOf({ run }) === undefined) return "definition";
+    if (this.#cachedRuns.definitionOf({ run }) === undefined) return "definition";
     if (this.#slots.get(run)?.executor?.state === "blocked") return "blocked";
     if (run.pauseSeq !== null) return "paused";
     return waitingPlace(run) === undefined ? "operation" : "queue";
   }
 
-  /** Why it cannot go on here, whoever waits for it: it is blocked, or its definition is not registered. Null when it can. */
+  /** Returns why a run cannot continue here: it is blocked, or its definition is not registered. Null if it can. */
   standstill(name: RunName): Error | null {
     const run = this.#slots.active(name);
     if (run === undefined) return null;
     const { workflowName, workflowVersion: version } = run;
-    if (this.#residents.definitionOf({ run }) === undefined) {
+    if (this.#cachedRuns.definitionOf({ run }) === undefined) {
       return new WorkflowNotRegisteredError({ name: workflowName, version });
     }
     return this.#slots.get(run)?.executor?.blockedBy ?? null;
@@ -72,14 +74,14 @@ export class RunStatusReader {
     return this.#slots.blocked();
   }
 
-  /** How a run stands and what it waits for; brings it back into memory when it is not there. */
+  /** Returns a run's status and pending operations. Hydrates the run if needed. */
   async inspect(run: RunName): Promise<RunInspection> {
     const waitingFor = this.waitingFor(run);
-    // Of one that waits for its place there is nothing to see.
+    // A run that waits in a queue has nothing to inspect.
     const isHere = !this.#isStopped() && waitingFor !== "definition" && waitingFor !== "queue";
     const slot = isHere ? this.#slots.wake(run) : undefined;
     if (slot !== undefined) {
-      this.#residents.hydrate(slot);
+      this.#cachedRuns.hydrate(slot);
       if (!slot.isSettled()) {
         await new Promise<void>((resolve) => {
           slot.whenSettled(resolve);
@@ -90,23 +92,20 @@ export class RunStatusReader {
     return { waitingFor: this.waitingFor(run), standstill, keys: this.pendingKeys(run) };
   }
 
-  /** Keys of what a run waits for, if it is in memory. */
+  /** Returns the keys of a run's pending operations, if it is cached. */
   pendingKeys(run: RunName): readonly string[] {
     return Array.from(this.#slots.get(run)?.executor?.pending() ?? [], ({ key }) => key);
   }
 }
 
-// Asks the function of an active run a question, once it has consumed what is there.
-
-/** What came of a question. */
+/** Result of a query. */
 export type Asked<T> =
   | { readonly type: "answered"; readonly answer: T }
-  /** The run has ended meanwhile, or the state was replaced: look again. */
+  /** The run has ended meanwhile, or the state was replaced: look it up again. */
   | { readonly type: "moved" }
-  /** This node cannot run it: for want of its definition (null), or because it is blocked. */
+  /** This node cannot run it: its definition is missing (null), or it is blocked. */
   | { readonly type: "unable"; readonly blockedBy: Error | null };
 
-/** Where runs are, and what they are asked. */
 interface AskOptions<T> {
   readonly slots: RunSlots;
   readonly residents: CachedRuns;
@@ -114,7 +113,7 @@ interface AskOptions<T> {
   readonly question: (executor: RunExecutor) => T;
 }
 
-/** Asks one run. Rejects with what the question throws. */
+/** Queries the function of an active run, once it has consumed all current events. Rejects if the query throws. */
 export async function askRun<T>(run: RunName, options: AskOptions<T>): Promise<Asked<T>> {
   const { slots, residents, question } = options;
   const active = slots.active(run);
@@ -150,7 +149,7 @@ export async function askRun<T>(run: RunName, options: AskOptions<T>): Promise<A
   });
 }
 
-/** It waits for an await that is not the context's: there are events that it has not consumed. A paused one answers from where it stands. */
+/** True if the function has unconsumed events, because it is in a non-durable await. A paused run answers from its current position. */
 function isBehind({ executor }: RunSlot, through: number): boolean {
   if (executor?.isHeld === true) return false;
   return (executor?.consumedThrough ?? -1) < through;

@@ -1,15 +1,15 @@
 /**
- * StateHost is one group's state machine on this node: it applies committed batches, shows the applied state, gives what
- * follows to the engine, and hands the changes to the log to be saved.
+ * StateHost hosts one group's state machine on this node: it loads the state, applies committed batches, passes their effects to the
+ * engine, and hands the changes to the log to be saved.
  *
- * State is given to be saved when there is enough of it, after a while, or when the log asks for it: until then a row that changes again,
- * or comes and goes, costs nothing but memory. While one save is under way the next one grows.
+ * Changes are saved when there are enough of them, after a delay, or when the log asks. Until then a row that changes again, or is created
+ * and deleted, costs only memory. While one save is in flight the next one grows.
  *
- * Invariants: batches are applied in order, each once, and answered once per delivered burst; what is given is all that was not given
- * before; nothing is driven before the first entry of this node's term is applied. An error of `apply` changes nothing and stops the
- * node. What an earlier life had applied and told, and is not in the state on disk, is applied before anything follows from the
- * state. When a snapshot has replaced the state, nothing that was made of the former one is saved, and the events behind it wait until
- * a new machine has loaded it.
+ * Invariants: batches are applied in order, each once, and acknowledged once per delivered burst. Each save has all changes since the
+ * previous one. Nothing is dispatched before the first entry of this node's term is applied. An error in `apply` changes nothing and stops
+ * the node. Batches that were applied and reported before a restart, but not saved, are applied again before any effect is passed on.
+ * After a snapshot has replaced the state, no change to the former state is saved, and later events wait until a new machine has loaded
+ * it.
  */
 
 import {
@@ -54,35 +54,34 @@ import { TaskGroup } from "../../util/task-group.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { Proposals } from "../dispatch/proposals.ts";
 
-/** Takes what follows from applied batches. */
+/** Receives the effects of applied batches, and changes of leadership and state. */
 export interface StateListener {
   applied(effects: readonly Effect[]): void;
   /** This node leads in `term` and has applied everything before its first entry. */
   leads(term: number): void;
   leadsNoMore(): void;
-  /** A snapshot has replaced the state: nothing in memory follows from it any more. This node does not lead. */
+  /** A snapshot has replaced the state, so everything derived from it in memory is stale. This node does not lead. */
   stateReplaced(): void;
-  /** Its active runs are loaded; before the first effect that follows. */
+  /** The active runs of the new state are loaded. Called before the next effect. */
   stateLoaded(): void;
-  /** The same for the first time: nothing has happened in this life. */
+  /** Like `stateLoaded`, for the first load after startup. */
   opened(): void;
 }
 
-/** What a state host is made of. */
 interface StateHostOptions {
   readonly log: ReplicatedLog;
-  /** Holds what is on disk already: restored before the stream opens. */
+  /** Already restored from disk, before the stream opens. */
   readonly machine: Machine;
   readonly overlay: Overlay;
   readonly proposals: Proposals;
   readonly listener: StateListener;
-  /** For the time that state may wait. */
+  /** Times the delay before a save. */
   readonly scheduler: Scheduler;
-  /** That time in ms. @defaultValue see save-pace.ts */
+  /** Longest delay before a save, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
-  /** This node leads in `term`, or leads no more. Called after `term` says so. */
+  /** Called when the log reports the leader of a term, after `leaderReplicaId` is updated. */
   readonly leaderKnown: (leader: { term: number; leaderReplicaId: number }) => void;
-  /** An installed state cannot be read, or does not fit: the node has to stop. */
+  /** Called when an installed state is unreadable or inconsistent: the node has to stop. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -111,15 +110,15 @@ export class StateHost implements LogSink {
   #appliedIndex: number;
   /** Events that wait until an installed state is loaded; null when none is being loaded. */
   #waiting: LogEvent[] | null = null;
-  /** Batches through this index belong to an earlier life. */
+  /** Batches through this index were applied and reported before the restart. */
   readonly #openThrough: number;
-  /** Called when they are applied; null once that was. */
+  /** Called when those batches are applied again; null afterwards. */
   #onOpened: (() => void) | null = () => {};
   /** Term this node leads in, whether or not its first entry is applied. */
   #term: number | null = null;
   /** First entry of that term while it is not applied. */
   #firstIndex: number | null = null;
-  /** Batches through this index were answered. */
+  /** Batches through this index were acknowledged to the log. */
   #answeredIndex: number;
   readonly #pace: SavePace;
   #appliedWaiters: AppliedWaiter[] = [];
@@ -158,17 +157,17 @@ export class StateHost implements LogSink {
     return opened;
   }
 
-  /** Stops waiting for what is being loaded, and waits for the end of that. Idempotent. */
+  /** Abandons a state that is being loaded, and waits for the load to end. Idempotent. */
   async close(): Promise<void> {
     this.#waiting = null;
     this.#onOpened?.();
     this.#pace.end();
-    // A failure may end it while a batch is being applied, of which the log has not been told: that one is applied anew at the next start.
+    // A failure may close it during a batch that was not acknowledged to the log. That batch is applied again at the next start.
     if (this.#appliedIndex === this.#answeredIndex) this.#maybeSave();
     await this.#tasks.close();
   }
 
-  /** The state machine. Another one after a snapshot was installed. */
+  /** The state machine. It is replaced when a snapshot is installed. */
   get machine(): Machine {
     return this.#machine;
   }
@@ -193,7 +192,7 @@ export class StateHost implements LogSink {
     return this.#leaderReplicaId;
   }
 
-  /** Calls back when there is a leader, this node or another one; returns the removal. */
+  /** Calls back when a leader becomes known, this node or another. Returns a function that unsubscribes. */
   onLeader(callback: () => void): () => void {
     this.#leaderWaiters.add(callback);
     return () => {
@@ -201,12 +200,12 @@ export class StateHost implements LogSink {
     };
   }
 
-  /** Resolves when machine and rows are of one state: at once, but while an installed state is loaded. */
+  /** Resolves when the machine and the rows belong to the same state: at once, unless an installed state is being loaded. */
   loaded(): Promise<void> {
     return this.appliedThrough(0);
   }
 
-  /** Resolves when everything through `index` is applied here, and can be read; never when this node stops before. */
+  /** Resolves when everything through `index` is applied here and readable. Never settles if the node stops first. */
   async appliedThrough(index: number): Promise<void> {
     if (index <= this.#appliedIndex && this.#waiting === null) return;
     await new Promise<void>((resolve) => {
@@ -233,7 +232,7 @@ export class StateHost implements LogSink {
   #replaced(event: SnapshotInstalled): void {
     this.#generation = event.generation;
     this.overlay.reset(event.index);
-    // Nothing of the former state is answered or saved any more.
+    // Nothing of the former state is acknowledged or saved from here on.
     this.#answeredIndex = this.#appliedIndex;
     this.#pace.restart(event.index);
     // Batches that waited for an earlier snapshot are part of this one.
@@ -244,7 +243,7 @@ export class StateHost implements LogSink {
       const machine = new Machine({ group: this.#log.group, state: this.overlay });
       const isCurrent = (): boolean => this.#waiting === waiting;
       await loadState(machine, this.#log.diskState).catch((error: unknown) => {
-        // The next snapshot came while it was read, or the node stops.
+        // Ignore the error if another snapshot arrived during the load, or the node is stopping.
         if (isCurrent()) throw error;
       });
       if (!isCurrent()) return;
@@ -293,7 +292,7 @@ export class StateHost implements LogSink {
         return;
       }
       case "snapshotInstalled":
-        throw new InvariantError("a snapshot goes before all other events");
+        throw new InvariantError("a snapshot must be handled before all other events");
       default:
         unreachable(event);
     }
@@ -305,7 +304,7 @@ export class StateHost implements LogSink {
       index === this.#appliedIndex + 1,
       () => `committed index ${index}, expected ${this.#appliedIndex + 1}`,
     );
-    // The log's own entries are empty; the applied index moves on all the same.
+    // The log's own entries are empty, but still advance the applied index.
     const applied = bytes.length === 0 ? NOTHING : this.#machine.apply({ index, bytes });
     const { changes, results, effects } = applied;
     this.overlay.apply(changes, index);
@@ -354,7 +353,7 @@ export class StateHost implements LogSink {
   }
 
   #wakeReaders(): void {
-    // The rows are those of an installed state, which the machine does not know yet.
+    // The rows belong to an installed state that the machine has not loaded yet.
     if (this.#waiting !== null) return;
     const waiters = this.#appliedWaiters;
     this.#appliedWaiters = waiters.filter(({ index }) => index > this.#appliedIndex);
@@ -362,30 +361,29 @@ export class StateHost implements LogSink {
   }
 }
 
-// SavePace says when a group's state is given to be saved.
+// SavePace decides when a group's state is saved.
 //
-// The longer it waits, the less there is to write: a run that begins and ends in the meantime leaves its result and one row of history. What
-// waits is memory, and time at the next start, when it is applied again.
+// The longer it waits, the less there is to write: a run that starts and ends in the meantime leaves only its result and one history row.
+// Unsaved changes cost memory, and time at the next start, when they are applied again.
 
-/** So many changed rows are enough… */
+/** A save is due at this many changed rows. */
 const ROWS_MAX = 4096;
-/** …or so many bytes of commands that they came from… */
+/** A save is due at this many bytes of applied commands. */
 const BYTES_MAX = 2 * 1024 * 1024;
-/** …or this time, in ms, when nobody says otherwise. */
+/** Default for the longest delay before a save, in ms. */
 const WAIT_MS = 100;
-/** So many times as much is enough while a save is under way. */
+/** Factor on the row and byte limits while a save is in flight. */
 const BACKLOG = 4;
 
-/** What it stands on. */
 interface SavePaceOptions {
   /** State through this index is on disk. */
   readonly appliedIndex: number;
   readonly scheduler: Scheduler;
-  /** The longest that state waits, in ms. @defaultValue 100 */
+  /** Longest delay before a save, in ms. @defaultValue 100 */
   readonly waitMs?: number | undefined;
-  /** Changed rows that wait. */
+  /** Returns the number of changed rows that wait to be saved. */
   readonly untaken: () => number;
-  /** Time has made a save due. */
+  /** Called when the delay has passed. */
   readonly onDue: () => void;
 }
 
@@ -393,7 +391,7 @@ interface SavePaceOptions {
 export class SavePace {
   readonly #options: SavePaceOptions;
   #appliedIndex: number;
-  #givenIndex: number;
+  #submittedIndex: number;
   #savedIndex: number;
   #bytes = 0;
   #isWanted = false;
@@ -404,21 +402,21 @@ export class SavePace {
   constructor(options: SavePaceOptions) {
     this.#options = options;
     this.#appliedIndex = options.appliedIndex;
-    this.#givenIndex = options.appliedIndex;
+    this.#submittedIndex = options.appliedIndex;
     this.#savedIndex = options.appliedIndex;
   }
 
-  /** Whether state is to be given now. */
+  /** Whether a save is due. */
   get isDue(): boolean {
-    if (this.#givenIndex === this.#appliedIndex) return false;
+    if (this.#submittedIndex === this.#appliedIndex) return false;
     if (this.#isWanted || this.#isEnding) return true;
-    const isUnderWay = this.#savedIndex < this.#givenIndex;
+    const isUnderWay = this.#savedIndex < this.#submittedIndex;
     if (this.#isOverdue && !isUnderWay) return true;
     const times = isUnderWay ? BACKLOG : 1;
     return this.#bytes >= times * BYTES_MAX || this.#options.untaken() >= times * ROWS_MAX;
   }
 
-  /** A batch was applied that has so many bytes. */
+  /** Records an applied batch and its size. */
   applied(index: number, bytes: number): void {
     this.#appliedIndex = index;
     this.#bytes += bytes;
@@ -430,33 +428,33 @@ export class SavePace {
     }, this.#options.waitMs ?? WAIT_MS);
   }
 
-  /** Somebody waits for what is applied. */
+  /** Makes a save due at once, because the log is waiting for it. */
   hurry(): void {
     this.#isWanted = true;
   }
 
-  /** All of it was given. */
+  /** Records that all changes were handed to the log. */
   given(): void {
-    this.#givenIndex = this.#appliedIndex;
+    this.#submittedIndex = this.#appliedIndex;
     this.#bytes = 0;
     this.#isWanted = false;
     this.#isOverdue = false;
     this.#disarm();
   }
 
-  /** What was given through an index is on disk. */
+  /** Records that the state through `index` is on disk. */
   saved(index: number): void {
     this.#savedIndex = Math.max(this.#savedIndex, index);
   }
 
-  /** Another state is on disk, as of an index. */
+  /** Resets to a state that a snapshot has installed at `index`. */
   restart(index: number): void {
     this.#appliedIndex = index;
     this.#savedIndex = index;
     this.given();
   }
 
-  /** From now on nothing waits. */
+  /** Makes every change due at once, for shutdown. */
   end(): void {
     this.#isEnding = true;
     this.#disarm();
@@ -468,16 +466,13 @@ export class SavePace {
   }
 }
 
-// Loading: what of a group's state is kept in memory, read from the disk before the stream opens. Only active runs;
-// ended ones stay where they are.
+// Loading reads the in-memory part of a group's state from disk, before the stream opens. Only active runs are loaded.
 //
-// There may be a million runs asleep, so nothing is scanned for a run of its own: a scan waits for a thread, and costs
-// more than twenty reads by key.
+// There may be a million suspended runs, so no run gets its own scan: a scan waits for a thread, and costs more than twenty reads by key.
 
 /**
- * Restores clock and active runs of a machine, the oldest run first. What is read later, in timers where an error would be nobody's, is
- * read here once, so that a node whose state says nothing sensible does not start.
- *
+ * Restores a machine's clock and active runs, oldest first. Rows that timers read later, where no caller would get the error, are read
+ * once here, so that a node with corrupt state does not start.
  * @throws {StorageCorruptedError} naming the row when one cannot be read.
  */
 export async function loadState(machine: Machine, disk: StateReader): Promise<void> {
@@ -488,7 +483,7 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   for await (const page of disk.scan(runsWithStatus("running"))) {
     for (const row of page) {
       const { workflowId, runNumber } = readRow(disk, row, ({ key }) => parseStatusKey(key));
-      // A copy: a part of a text keeps the whole of it in memory.
+      // Copy it, because a substring keeps the whole string in memory.
       const name = { workflowId: Buffer.from(workflowId).toString(), runNumber };
       restoreRun(machine, name, disk);
     }
@@ -498,7 +493,7 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   machine.restoreFailed(await countFailed(disk));
 }
 
-/** What is set of queues, and when their runs have begun. */
+/** Restores the settings of queues, and the start times of their runs. */
 async function restoreQueues({ queues }: Machine, disk: StateReader): Promise<void> {
   for await (const page of disk.scan(allQueues())) {
     for (const row of page) readRow(disk, row, (given) => restoreQueue(queues, given));
@@ -508,7 +503,7 @@ async function restoreQueues({ queues }: Machine, disk: StateReader): Promise<vo
   }
 }
 
-/** Runs that have failed, and that nobody has started again. */
+/** Counts the failed runs that have not been started again. */
 async function countFailed(disk: StateReader): Promise<number> {
   let count = 0;
   for await (const page of disk.scan(runsWithStatus("failed"))) {
@@ -521,7 +516,7 @@ async function countFailed(disk: StateReader): Promise<number> {
   return count;
 }
 
-/** In order of creation as far as keys tell it: timers that are due together fire in this order. */
+/** Restores operations in order of creation, as far as their keys show it. Timers that are due together fire in this order. */
 async function restoreOperations(machine: Machine, disk: StateReader): Promise<void> {
   let ofRun: LoadedOperation[] = [];
   const restore = (): void => {
@@ -545,7 +540,7 @@ function isSameRun(one: RunName, other: RunName): boolean {
   return one.workflowId === other.workflowId && one.runNumber === other.runNumber;
 }
 
-/** The last workflow id of which there is anything. */
+/** Returns the highest workflow id that has a head or a request row. */
 async function lastId(disk: StateReader): Promise<string> {
   let last = "";
   for (const range of [allHeads(), allRequests()]) {
@@ -568,7 +563,7 @@ function restoreRun(machine: Machine, name: RunName, disk: StateReader): void {
   const { workflowId, runNumber } = name;
   const record = readValue(disk, runKey(name), decodeRunRecord);
   invariant(record !== undefined, () => `run ${runNumber} of ${workflowId} has no record`);
-  // A run that sleeps has had no event since.
+  // A suspended run has had no event after `parkedThrough`.
   const key = historyKey(name, lastSeq(name, { from: record.parkedThrough ?? 0, disk }));
   const value = disk.get(key);
   invariant(value !== undefined, () => `run ${runNumber} of ${workflowId} has no history`);
@@ -576,7 +571,7 @@ function restoreRun(machine: Machine, name: RunName, disk: StateReader): void {
   machine.restoreRun(loaded);
 }
 
-/** The newest seq of a history, of which seq `from` is there: by steps that double, then by halves. */
+/** Finds the newest seq of a history by exponential, then binary search. Seq `from` must exist. */
 function lastSeq(run: RunName, { from, disk }: { from: number; disk: StateReader }): number {
   const has = (seq: number): boolean => disk.get(historyKey(run, seq)) !== undefined;
   let present = from;

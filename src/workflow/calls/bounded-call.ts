@@ -1,35 +1,34 @@
 /**
- * A call with bounds: it ends with an answer, at its timeout, when its caller aborts it, or when the runtime closes;
- * whichever comes first, once, and leaves neither timer nor listener behind.
+ * A bounded call ends once, at the first of these: an answer, its timeout, an abort by its caller, or the closing of the runtime. It
+ * leaves no timer or listener behind.
  */
 import type { WaitBounds } from "../../api/service.ts";
 import type { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 
-/** The side of whoever answers. */
+/** Settles a call. */
 export interface BoundedCall<T> {
   readonly isOver: boolean;
   resolve(answer: T): void;
   reject(error: unknown): void;
 }
 
-/** What the one who answers is told. */
+/** Callbacks to the code that serves a call. */
 export interface CallHandler {
-  /** The error to reject with when the time is over. */
+  /** Returns the error to reject with at the timeout. */
   timedOut(): Error;
-  /** The call is over, whatever its end. */
+  /** Called when the call ends, for any reason. */
   over(): void;
 }
 
-/** Surroundings of a call. */
 export interface CallDependencies<T> {
   readonly scheduler: Scheduler;
-  /** The calls that are under way. */
+  /** Calls in flight. */
   readonly calls: ChurnSet<BoundedCall<never>>;
   readonly begin: (call: BoundedCall<T>) => CallHandler;
 }
 
-/** Makes a call. */
+/** Starts a bounded call. */
 export function callWithin<T>(bounds: WaitBounds, frame: CallDependencies<T>): Promise<T> {
   const { abortSignal } = bounds;
   if (abortSignal?.aborted === true) return Promise.reject(reasonOf(abortSignal));
@@ -43,7 +42,7 @@ class Call<T> implements BoundedCall<T> {
   readonly #resolve: (answer: T) => void;
   readonly #reject: (error: unknown) => void;
   readonly #bounds: WaitBounds;
-  readonly #frame: CallDependencies<T>;
+  readonly #dependencies: CallDependencies<T>;
   #handler: CallHandler | null = null;
   #timer: TimerHandle | null = null;
   #isOver = false;
@@ -57,7 +56,7 @@ class Call<T> implements BoundedCall<T> {
     this.#resolve = options.resolve;
     this.#reject = options.reject;
     this.#bounds = options.bounds;
-    this.#frame = options.frame;
+    this.#dependencies = options.frame;
   }
 
   get isOver(): boolean {
@@ -65,7 +64,7 @@ class Call<T> implements BoundedCall<T> {
   }
 
   begin(): void {
-    const { scheduler, calls, begin } = this.#frame;
+    const { scheduler, calls, begin } = this.#dependencies;
     const { timeoutMs, abortSignal } = this.#bounds;
     calls.add(this);
     let handler: CallHandler;
@@ -75,7 +74,7 @@ class Call<T> implements BoundedCall<T> {
       this.reject(error);
       return;
     }
-    // It may have been answered on the way.
+    // It may have been answered synchronously.
     if (this.#isOver) {
       handler.over();
       return;
@@ -108,14 +107,14 @@ class Call<T> implements BoundedCall<T> {
 
   #end(): void {
     this.#isOver = true;
-    this.#frame.calls.delete(this);
-    if (this.#timer !== null) this.#frame.scheduler.clearTimeout(this.#timer);
+    this.#dependencies.calls.delete(this);
+    if (this.#timer !== null) this.#dependencies.scheduler.clearTimeout(this.#timer);
     this.#bounds.abortSignal?.removeEventListener("abort", this.#onAbort);
     this.#handler?.over();
   }
 }
 
-/** Why a call was given up by its caller, as an error whatever the reason is. */
+/** Returns the signal's abort reason as an Error. */
 export function reasonOf(signal: AbortSignal): Error {
   const reason: unknown = signal.reason;
   return reason instanceof Error ? reason : new Error("aborted", { cause: reason });

@@ -1,4 +1,4 @@
-/** What the state machine's results mean to those who called. */
+/** Translates the state machine's results into answers and errors for callers. */
 import type { RunTarget, StartAnswer, StartRequest } from "../../api/service.ts";
 import {
   HistoryLimitError,
@@ -20,9 +20,11 @@ import type { RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 
 /**
- * The answer to a start.
- *
- * @throws {WorkflowAlreadyStartedError} @throws {WorkflowIdConflictError} @throws {HistoryLimitError} @throws {RunEndedError}
+ * Returns the answer to a start.
+ * @throws {WorkflowAlreadyStartedError}
+ * @throws {WorkflowIdConflictError}
+ * @throws {HistoryLimitError}
+ * @throws {RunEndedError}
  */
 export function startAnswer(
   request: StartRequest,
@@ -60,9 +62,9 @@ export function startAnswer(
 }
 
 /**
- * The run that a call is for.
- *
- * @throws {WorkflowNotFoundError} @throws {WorkflowIdConflictError} when it is of another workflow than was meant.
+ * Returns the run that a call targets.
+ * @throws {WorkflowNotFoundError}
+ * @throws {WorkflowIdConflictError} when it belongs to another workflow than the caller named.
  */
 export function foundRun(machine: Machine, target: RunTarget): RunView {
   const run = machine.meantRun(target);
@@ -71,7 +73,7 @@ export function foundRun(machine: Machine, target: RunTarget): RunView {
   throw notMeant(target, run);
 }
 
-/** Whether a run that was found is of the workflow that its caller has in mind. */
+/** Whether a run belongs to the workflow that the caller named, if it named one. */
 export function isMeant(run: { workflowName: string }, { workflowName }: RunTarget): boolean {
   return workflowName === undefined || run.workflowName === workflowName;
 }
@@ -88,38 +90,42 @@ export function notMeant(
   });
 }
 
-/** The error for a wait that was over before its run; it says why that cannot go on here, if it cannot. */
+/** Builds the error for a wait that timed out. If the run is blocked on this node, the error says why. */
 export function waitTimedOut(
   target: RunTarget,
   timeoutMs: number,
-  { host, engine }: { readonly host: StateHost; readonly engine: StandingRuns },
+  { host, engine }: { readonly host: StateHost; readonly engine: RunStatusSource },
 ): WaitTimeoutError {
   const run = host.machine.meantRun(target);
   const standstill = run === undefined ? null : engine.runStatus.standstill(run);
   return new WaitTimeoutError({ workflowId: target.workflowId, timeoutMs, standstill });
 }
 
-/** Knows how runs stand. */
-interface StandingRuns {
+/** Reports why a run is blocked. */
+interface RunStatusSource {
   readonly runStatus: Pick<RunStatusReader, "standstill">;
 }
 
-/** What a call was for. */
+/** Describes a call on a run. */
 export interface CallOfRun {
-  /** For messages. */
+  /** Used in error messages. */
   readonly name: string;
   readonly target: RunTarget;
-  /** A signal to a run that has ended is an error; to cancel or terminate it is not. */
+  /** Whether the call fails if the run has ended. A signal does; a cancel or terminate does not. */
   readonly needsRunning: boolean;
   readonly limits: HistoryLimits;
-  /** Key of the promise that is settled. @defaultValue it is another call */
+  /** Key of the promise that the call settles. @defaultValue it settles none */
   readonly promiseKey?: string | undefined;
 }
 
 /**
- * Checks the answer to any call but a start.
- *
- * @throws {WorkflowNotFoundError} @throws {PromiseSettledError} @throws {PromiseNotFoundError} @throws {RunEndedError} @throws {HistoryLimitError} @throws {WorkflowIdConflictError}
+ * Checks the result of any call but a start.
+ * @throws {WorkflowNotFoundError}
+ * @throws {PromiseSettledError}
+ * @throws {PromiseNotFoundError}
+ * @throws {RunEndedError}
+ * @throws {HistoryLimitError}
+ * @throws {WorkflowIdConflictError}
  */
 export function checkCallResult(call: CallOfRun, result: CommandResult, machine: Machine): void {
   const { target, name, limits, promiseKey } = call;
@@ -162,7 +168,7 @@ function fullHistory(run: RunName, limits: HistoryLimits, machine: Machine): His
   return new HistoryLimitError({ workflowId, ...limits, historyLength, historyBytes });
 }
 
-/** A workflow with its version, for messages. */
+/** Formats a workflow's name and version for error messages. */
 export function named(workflow: { workflowName: string; workflowVersion: number }): string {
   return `${JSON.stringify(workflow.workflowName)} version ${workflow.workflowVersion}`;
 }

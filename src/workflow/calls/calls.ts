@@ -1,6 +1,6 @@
 /**
- * GroupCalls serves the calls on the runs of one group on this node: what is proposed (starts, signals, cancels,
- * terminates), what waits (run-waits.ts), and what is read.
+ * GroupCalls serves the calls on one group's runs on this node: proposals (starts, signals, cancels, terminates, promise settlements,
+ * queue changes), waits (run-waits.ts) and reads.
  */
 import type { LookCounts } from "../../api/description.ts";
 import type {
@@ -78,7 +78,6 @@ import { type FollowingDependencies, RunWaits, readEvents } from "./run-waits.ts
 import { StreamCalls } from "./stream-calls.ts";
 import { UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
 
-/** What the calls stand on. */
 interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
   readonly ids: IdSource;
   readonly historyLimits: HistoryLimits;
@@ -91,18 +90,18 @@ interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
 
 /** The calls of one group on this node. */
 export class GroupCalls implements WorkflowService {
-  /** Who waits for runs; to be told what happens to them. */
+  /** Callers that wait for a run's end or next event. */
   readonly waits: RunWaits;
-  /** Questions to functions of runs. */
+  /** Queries to the functions of runs. */
   readonly asks: QueryCalls;
-  /** Who waits for answers to updates. */
+  /** Callers that wait for the results of updates. */
   readonly updates: UpdateCalls;
-  /** What steps write while they work. */
+  /** Writes and reads of the streams of steps. */
   readonly streams: StreamCalls;
   readonly #gate: UpdateGate;
   readonly #options: GroupCallsOptions;
   readonly #calls = new ChurnSet<BoundedCall<never>>();
-  /** Why nothing is served any more; null as long as it is. */
+  /** Error for all calls after `close`; null until then. */
   #closed: Error | null = null;
 
   constructor(options: GroupCallsOptions) {
@@ -111,19 +110,19 @@ export class GroupCalls implements WorkflowService {
     this.asks = new QueryCalls(options);
     this.updates = new UpdateCalls(options);
     this.streams = new StreamCalls({
-      ...this.#frame,
-      propose: (...given) => this.#propose(...given),
+      ...this.#readDependencies,
+      propose: (...args) => this.#propose(...args),
     });
-    const ask: UpdateGateOptions["ask"] = (...given) => this.asks.ask(...given);
+    const ask: UpdateGateOptions["ask"] = (...args) => this.asks.ask(...args);
     this.#gate = new UpdateGate({ ...options, ask });
   }
 
   start(request: StartRequest, bounds: CallBounds): Promise<StartAnswer> {
-    return startRun(request, bounds, this.#within(bounds));
+    return startRun(request, bounds, this.#callOptions(bounds));
   }
 
   fork(target: RunTarget, request: ForkRequest, bounds: CallBounds): Promise<RunName> {
-    return forkRun({ ...request, target }, bounds, this.#within(bounds));
+    return forkRun({ ...request, target }, bounds, this.#callOptions(bounds));
   }
 
   signal(target: RunTarget, request: SignalRequest, bounds: CallBounds): Promise<void> {
@@ -139,26 +138,32 @@ export class GroupCalls implements WorkflowService {
   }
 
   cancel(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
-    return this.#ask({ type: "Cancel", ...target, requestId: this.#newId(), reason }, bounds);
+    return this.#control({ type: "Cancel", ...target, requestId: this.#newId(), reason }, bounds);
   }
 
   terminate(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
-    return this.#ask({ type: "Terminate", ...target, requestId: this.#newId(), reason }, bounds);
+    return this.#control(
+      { type: "Terminate", ...target, requestId: this.#newId(), reason },
+      bounds,
+    );
   }
 
   pause(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
-    return this.#ask({ type: "Pause", ...target, requestId: this.#newId(), reason }, bounds);
+    return this.#control({ type: "Pause", ...target, requestId: this.#newId(), reason }, bounds);
   }
 
   resume(target: RunTarget, bounds: CallBounds): Promise<void> {
-    return this.#ask({ type: "Resume", ...target, requestId: this.#newId(), reason: "" }, bounds);
+    return this.#control(
+      { type: "Resume", ...target, requestId: this.#newId(), reason: "" },
+      bounds,
+    );
   }
 
   async ending(target: RunTarget, bounds: WaitBounds): Promise<RunEnding> {
     return this.#call<RunEnding>(bounds, (call) => {
       let wait = target.runNumber === null ? null : this.waits.awaitEnd(target, call);
       if (wait === null) {
-        // The newest run of an id, or one that is not known here yet: only a majority can tell.
+        // For the newest run of an id, or one not known here yet, this node must catch up with the majority first.
         this.#whenCaughtUp(call, () => {
           wait = this.waits.awaitEnd(target, call);
           if (wait === null) call.reject(new WorkflowNotFoundError(target));
@@ -200,7 +205,7 @@ export class GroupCalls implements WorkflowService {
     const awaited = { ...update, workflowId, requestId: updateRequestId(update) };
     return this.#call<Outcome>(bounds, (call) => {
       if (!this.updates.await(awaited, call)) {
-        // Only a majority can tell that there is none.
+        // Catch up with the majority before reporting that the update does not exist.
         this.#whenCaughtUp(call, () => {
           if (!this.updates.await(awaited, call)) call.reject(new UpdateNotFoundError(awaited));
         });
@@ -215,7 +220,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   settlePromise(promiseId: string, outcome: Outcome, bounds: CallBounds): Promise<void> {
-    return settlePromise({ promiseId, outcome }, bounds, this.#within(bounds));
+    return settlePromise({ promiseId, outcome }, bounds, this.#callOptions(bounds));
   }
 
   setQueue(change: QueueChange, bounds: CallBounds): Promise<void> {
@@ -238,11 +243,18 @@ export class GroupCalls implements WorkflowService {
     await this.#caughtUp(bounds);
     if (!this.#options.engine.retry(this.#find(target))) return;
     const requestId = this.#newId();
-    await this.#ask({ type: "Resume", ...target, requestId, reason: "", onlySteps: true }, bounds);
+    await this.#control(
+      { type: "Resume", ...target, requestId, reason: "", onlySteps: true },
+      bounds,
+    );
   }
 
   events(target: RunTarget, request: EventsRequest, bounds: CallBounds): Promise<EventsAnswer> {
-    return readEvents(target, { ...request, bounds }, { ...this.#frame, waits: this.waits });
+    return readEvents(
+      target,
+      { ...request, bounds },
+      { ...this.#readDependencies, waits: this.waits },
+    );
   }
 
   stream(target: RunTarget, request: StreamRequest, bounds: CallBounds): Promise<StreamAnswer> {
@@ -271,21 +283,20 @@ export class GroupCalls implements WorkflowService {
   }
 
   /**
-   * Takes a call that another node carried here, and tells what became of it.
-   *
-   * @throws {MalformedBytesError} when it is none.
+   * Handles a call forwarded by another node and returns its result.
+   * @throws {MalformedBytesError} when the bytes are not a call.
    */
   accept(command: Uint8Array): Promise<Forwarded> {
     return acceptCall(command, this.#options, this.#gate);
   }
 
-  /** An event was appended to the history of a run that goes on. */
+  /** Called when an event is appended to the history of a run that continues. */
   eventAppended(run: RunName, event: RunEvent): void {
     this.updates.eventAppended(event);
     this.waits.eventAppended(run);
   }
 
-  /** A run has ended and the state says so. */
+  /** Called once a run's end is in the state. */
   runEnded(ended: RunEndedEffect): void {
     this.waits.runEnded(ended);
     this.streams.runEnded(ended.run);
@@ -299,17 +310,17 @@ export class GroupCalls implements WorkflowService {
     this.updates.stateLoaded();
   }
 
-  /** Rejects whatever is under way, and whatever comes. */
+  /** Rejects all calls in flight, and all later ones. */
   close(reason: Error): void {
     this.#closed ??= reason;
     for (const call of this.#calls) call.reject(reason);
     this.asks.close();
   }
 
-  // ---- inside
+  // ---- private
 
-  /** What calls with files of their own stand on. */
-  #within(bounds: CallBounds): StartCallOptions & ForkCallOptions & PromiseCallOptions {
+  /** Dependencies of starts, forks and promise settlements. */
+  #callOptions(bounds: CallBounds): StartCallOptions & ForkCallOptions & PromiseCallOptions {
     return {
       ...this.#options,
       propose: (left, options) => this.#propose(left, options),
@@ -319,12 +330,12 @@ export class GroupCalls implements WorkflowService {
     };
   }
 
-  /** What reads that wait stand on. */
-  get #frame(): FollowingDependencies & GroupCallsOptions {
+  /** Dependencies of reads that wait for more data. */
+  get #readDependencies(): FollowingDependencies & GroupCallsOptions {
     return {
       ...this.#options,
-      call: (...given) => this.#call(...given),
-      bounded: (...given) => this.#bounded(...given),
+      call: (...args) => this.#call(...args),
+      bounded: (...args) => this.#bounded(...args),
     };
   }
 
@@ -332,8 +343,8 @@ export class GroupCalls implements WorkflowService {
     return this.#options.ids.id16();
   }
 
-  /** A call that has no effect on a run that has ended. */
-  #ask(command: CallCommand, bounds: CallBounds): Promise<void> {
+  /** Makes a call that succeeds without effect if the run has ended. */
+  #control(command: CallCommand, bounds: CallBounds): Promise<void> {
     const called = { name: command.type.toLowerCase(), target: command, needsRunning: false };
     return this.#callRun(command, called, bounds);
   }
@@ -372,7 +383,7 @@ export class GroupCalls implements WorkflowService {
     return callWithin<T>(bounds, { scheduler, calls: this.#calls, begin });
   }
 
-  /** Work within a call's bounds. */
+  /** Runs `work` within a call's bounds. */
   #bounded<T>(bounds: CallBounds, work: () => Promise<T>): Promise<T> {
     const { group } = this.#options.log;
     return this.#call<T>(bounds, (call) => {
@@ -384,7 +395,7 @@ export class GroupCalls implements WorkflowService {
           call.reject(error);
         },
       );
-      // It may also have been answered by a majority, and this node be behind with what it has to read or to apply.
+      // A majority may have answered while this node was still reading or applying.
       const found = "did not answer on this node within callTimeout";
       return { timedOut: () => new NoQuorumError({ group, found }), over: () => {} };
     });
@@ -394,7 +405,7 @@ export class GroupCalls implements WorkflowService {
     return readCaughtUp(this.#options, read, (work) => this.#bounded(bounds, work));
   }
 
-  /** Everything acknowledged before the call is applied here. @throws {NoQuorumError} */
+  /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
   #caughtUp(bounds: CallBounds): Promise<void> {
     return this.#bounded(bounds, () => this.#options.host.caughtUp());
   }
@@ -404,7 +415,7 @@ export class GroupCalls implements WorkflowService {
     const done = host.caughtUp().then(() => {
       if (!call.isOver) then();
     });
-    // A row that cannot be read is told to whoever asked for it.
+    // Errors, such as an unreadable row, go to the caller.
     done.catch((error: unknown) => {
       call.reject(error);
     });
@@ -415,9 +426,8 @@ export class GroupCalls implements WorkflowService {
   }
 }
 
-// Starts of runs, as calls: proposed once, or again when the run that was there is about to end and cannot take their signal.
+// ---- starts
 
-/** What a start needs of the calls of its group. */
 interface StartCallOptions {
   readonly ids: IdSource;
   readonly host: StateHost;
@@ -431,7 +441,7 @@ interface StartCallOptions {
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
 }
 
-/** Starts a run, or finds one. */
+/** Starts a run, or finds the existing one. */
 async function startRun(
   request: StartRequest,
   bounds: CallBounds,
@@ -440,8 +450,8 @@ async function startRun(
   const { ids, host, historyLimits: limits, scheduler, propose, ended } = options;
   const { workflowId } = request;
   const requestId = ids.id16();
-  const given = { ...request, ...limits, runId: ids.id16(), requestId };
-  const command = { type: "RunStart", ...given, signal: firstSignal(request) } as const;
+  const args = { ...request, ...limits, runId: ids.id16(), requestId };
+  const command = { type: "RunStart", ...args, signal: firstSignal(request) } as const;
   const start = (left: CallBounds): Promise<CommandResult> =>
     propose(left, {
       encode: (knownLevel) => encodeStart(command, knownLevel),
@@ -456,21 +466,20 @@ async function startRun(
   return startAnswer(request, result, { machine: host.machine, limits });
 }
 
-// Signalled starts bring a run its first signal. A run that is found may be about to end and take none any more: then the same start is made
-// again when it has ended, and begins the next one.
-
-/** What a start is made with. */
 interface SignalledStartOptions {
   readonly workflowId: string;
   readonly bounds: CallBounds;
   readonly scheduler: Scheduler;
-  /** Makes the start, each time with the same request id. */
+  /** Proposes the start, each time with the same request id. */
   readonly start: (bounds: CallBounds) => Promise<CommandResult>;
   /** Resolves when a run has ended. */
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
 }
 
-/** What became of the start: `closing` only when the run has not ended in time. */
+/**
+ * Starts a run with a first signal. An existing run that is about to end accepts no signal: the start is then repeated after its end, and
+ * creates the next run. The outcome is `closing` only if that run did not end in time.
+ */
 async function startAndSignal(options: SignalledStartOptions): Promise<CommandResult> {
   const { workflowId, bounds, scheduler, start, ended } = options;
   const until = scheduler.now() + bounds.timeoutMs;
@@ -490,9 +499,8 @@ async function startAndSignal(options: SignalledStartOptions): Promise<CommandRe
   }
 }
 
-// Settlements of promises, as calls from outside.
+// ---- promise settlements
 
-/** What a settlement needs of the calls of its group. */
 interface PromiseCallOptions {
   readonly scheduler: Scheduler;
   readonly host: StateHost;
@@ -508,8 +516,10 @@ interface PromiseCallOptions {
 
 /**
  * Settles a promise.
- *
- * @throws {InvalidArgumentError} @throws {PromiseNotFoundError} @throws {PromiseSettledError} @throws {RunEndedError}
+ * @throws {InvalidArgumentError}
+ * @throws {PromiseNotFoundError}
+ * @throws {PromiseSettledError}
+ * @throws {RunEndedError}
  */
 async function settlePromise(
   { promiseId, outcome }: { readonly promiseId: string; readonly outcome: Outcome },
@@ -519,8 +529,8 @@ async function settlePromise(
   const promise = parsePromiseId(promiseId, "the id of the promise");
   const from = scheduler.now();
   // This node may not know the run yet.
-  if (!isPromiseKept(promise, host.machine)) await caughtUp();
-  if (!isPromiseKept(promise, host.machine)) throw new PromiseNotFoundError();
+  if (!isPromiseRetained(promise, host.machine)) await caughtUp();
+  if (!isPromiseRetained(promise, host.machine)) throw new PromiseNotFoundError();
   const { key, workflowId, runNumber } = promise;
   const target = { workflowId, runNumber };
   await callRun(
@@ -530,9 +540,9 @@ async function settlePromise(
   );
 }
 
-// Calls about queues: what is set of one, and how it stands.
+// ---- queues
 
-/** Keys that a description has at most. */
+/** Maximum number of keys in a queue's description. */
 const KEYS_MAX = 100;
 
 /** Changes a queue. */
@@ -546,7 +556,7 @@ async function setQueue(
   const requestId = ids.id16();
   const command = { type: "QueueSet", requestId, ...change } as const;
   await propose({
-    // There is nothing in it that a call could do without.
+    // No field can be left out for older members.
     encode: () => encodeCommand(command),
     request: { type: "QueueSet", workflowId: queueRequests(change.name), requestId },
     name: `change of queue ${JSON.stringify(change.name)}`,
@@ -554,7 +564,7 @@ async function setQueue(
   });
 }
 
-/** How a queue stands in the state. */
+/** Describes a queue from the state. */
 function describedQueue(
   name: string,
   { host, registry }: { readonly host: StateHost; readonly registry: Registry },
@@ -575,12 +585,12 @@ function describedQueue(
   };
 }
 
-// Reads that show everything that was acknowledged before they were called.
+// ---- linearizable reads
 
-/** Reads something of the runs. `isOver` says that nobody waits for it any more. */
+/** A read of runs. `isOver` returns true once the caller has stopped waiting. */
 type ReadRuns<T> = (reader: RunReader, isOver: () => boolean) => T | Promise<T>;
 
-/** Reads once this node has applied what was acknowledged. `within` bounds the work. */
+/** Reads once this node has applied everything acknowledged before the call. `within` bounds the work. */
 async function readCaughtUp<T>(
   { host, reader }: { readonly host: StateHost; readonly reader: RunReader },
   read: ReadRuns<T>,
@@ -597,28 +607,28 @@ async function readCaughtUp<T>(
   }
 }
 
-// Ids by which updates are known again, and promises are found.
+// ---- ids of updates and promises
 
-/** The request id of an update. Names have no control characters, so it is no signal's. */
+/** Derives the request id of an update. Names have no control characters, so it cannot collide with a signal's. */
 function updateRequestId({ name, updateId }: StartedUpdate): Uint8Array {
   return signalRequestId(`\u0000${name}\u0000${updateId}`);
 }
 
-/** True when the run that has made a promise is kept, whether or not it has ended. */
-function isPromiseKept(promise: NamedPromise, machine: Machine): boolean {
+/** True if the run that made a promise is still retained, whether or not it has ended. */
+function isPromiseRetained(promise: NamedPromise, machine: Machine): boolean {
   const run = machine.findRun(promise.workflowId, promise.runNumber);
   return run !== undefined && isMadeBy(promise, run.runId);
 }
 
-// Encodes calls for members that know commands up to a level: what they do not know is left out where the call can do without.
+// Calls are encoded for the command level that all members support. Newer fields are left out where the call works without them.
 
-/** The bytes of a start. */
+/** Encodes a start. */
 function encodeStart(start: Omit<RunStart, "rules">, knownLevel: number): Uint8Array {
   if (knownLevel >= REPLAY_RULES_LEVEL) return encodeCommand({ ...start, rules: REPLAY_RULES });
   return encodeCommand({ ...start, searchable: undefined });
 }
 
-/** The bytes of any other call. Members of version 0.1 know the id of a signal for the dedupe window. */
+/** Encodes any other call. Members of version 0.1 remember a signal's id only for the dedupe window. */
 function encodeCall(command: CallCommand, knownLevel: number): Uint8Array {
   if (knownLevel >= 2) return encodeCommand(command);
   return encodeCommand(inLevel1(command));

@@ -1,4 +1,4 @@
-/** Forks, as calls: the history of the run is read here, and what is to be copied is said in one command. */
+/** The fork call: reads the run's history on this node, finds the fork position, and proposes one command that names the events to copy. */
 import type { CallBounds, ForkRequest, RunTarget } from "../../api/service.ts";
 import {
   ForkRefusedError,
@@ -37,7 +37,6 @@ import { foundRun } from "./call-answers.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 import type { RunReader } from "./run-reader.ts";
 
-/** What a fork needs of the calls of its group. */
 export interface ForkCallOptions {
   readonly ids: IdSource;
   readonly host: StateHost;
@@ -86,7 +85,7 @@ export async function forkRun(
   };
   const formerPlace = start.place ?? start.formerPlace;
   const queueEntry = request.queued ? queueEntryOf(start, request, options) : undefined;
-  const kept = keptBehind(place, events, run, request.keepSignals);
+  const kept = keptAfter(place, events, run, request.keepSignals);
   const fork = { type: "RunFork", workflowId, requestId, ...kept } as const;
   const command: RunFork =
     place === 1
@@ -114,7 +113,7 @@ export async function forkRun(
 /** Encodes a fork. What needs level 3, and only improves it, is left out while a member is older. */
 function encodeFork(
   command: RunFork,
-  events: readonly NotedEvent[],
+  events: readonly EventSummary[],
   knownLevel: number,
 ): Uint8Array {
   const { start, kept, openChildren = [] } = command;
@@ -148,24 +147,24 @@ function queueEntryOf(
   return queue === undefined ? former : { key: "", priority: 0, ...former, queue };
 }
 
-/** All events as far as a fork has to know them. */
+/** Reads the run's start and a summary of each event. */
 async function historyOf(
   run: RunView,
   reader: RunReader,
-): Promise<{ readonly start: RunStart; readonly events: readonly NotedEvent[] }> {
+): Promise<{ readonly start: RunStart; readonly events: readonly EventSummary[] }> {
   const { workflowId, runNumber, historyLength } = run;
-  const events: NotedEvent[] = [];
+  const events: EventSummary[] = [];
   let start: RunStart | null = null;
   while (events.length < historyLength) {
     const page = await reader.events(run, events.length);
     const [first] = page.events;
-    // It has been forgotten meanwhile, or is being so.
+    // The run has been deleted meanwhile, or is being deleted.
     if (first?.seq !== events.length) throw new WorkflowNotFoundError({ workflowId, runNumber });
     for (const event of page.events) {
       const { command } = event;
-      // Each start that has found it waiting to begin has given it its input.
+      // Each start that arrived before the function was called replaced the input.
       if (command.type === "RunStart") start = { ...(start ?? command), input: command.input };
-      events.push(noted(event));
+      events.push(summarize(event));
     }
   }
   invariant(start !== null, () => `${workflowId} begins with no start`);
@@ -178,9 +177,9 @@ async function historyOf(
  *
  * @throws {ForkRefusedError} when the run still waits for such a child itself, or when there are too many events.
  */
-function keptBehind(
+function keptAfter(
   place: number,
-  events: readonly NotedEvent[],
+  events: readonly EventSummary[],
   { workflowId, status }: RunView,
   keepSignals: boolean,
 ): Pick<RunFork, "kept" | "openChildren"> {
@@ -216,7 +215,7 @@ function keptBehind(
   });
 }
 
-/** The start of the run, with what the caller has changed. Its first signal is an event of its own. */
+/** Returns the run's start with the caller's changes. Its first signal is left out, because that is a separate event. */
 function startAgain(
   start: RunStart,
   request: ForkRequest,
@@ -242,21 +241,24 @@ function startAgain(
   return { ...start, ...absent, ...policies, input, workflowVersion };
 }
 
-/** A run that begins again is one of today; copied events came to be by the rules and limits of theirs. */
+/** A fork from the beginning uses the current rules and limits. Copied events need those under which they were made. */
 function newRules({ historyLimits }: ForkCallOptions): HistoryLimits & { rules: number } {
   return { ...historyLimits, rules: REPLAY_RULES };
 }
 
-/** The function is called where it was called before: by the end of its delay, or by its place in a queue, if that is copied. */
-function delayIn(copied: readonly NotedEvent[], start: RunStart): number | undefined {
+/**
+ * Returns the start delay that makes the fork call its function at the same event as the original run: the end of its delay or its
+ * admission from a queue, if that event is copied.
+ */
+function delayIn(copied: readonly EventSummary[], start: RunStart): number | undefined {
   // An Admit may also be that of a queued fork, whose function had been called before.
   if (beginsAtOnce(start)) return undefined;
   const isLater = copied.some(({ type, key }) => key === START_KEY || type === "Admit");
-  // For how long does not matter any more.
+  // The length of the delay no longer matters.
   return isLater ? (start.startDelayMs ?? 1) : undefined;
 }
 
-/** Whose dice the function had when the events through `copiedThrough` were made. */
+/** Returns the runs that seeded the function's random numbers for the events through `copiedThrough`. */
 function randomBefore(copiedThrough: number, { runId, forkedFrom }: RunStart): EarlierDice[] {
   if (copiedThrough === 0) return [];
   const earlier = (forkedFrom?.dice ?? []).filter(({ before }) => before < copiedThrough);
@@ -281,38 +283,38 @@ function newRunNumber(result: CommandResult, { start }: RunFork, { machine }: St
   });
 }
 
-// ForkPlace finds where a fork begins: the seq of the first event that is not copied. Nothing here reads or writes.
+// The fork position is the seq of the first event that is not copied. The functions below do no I/O.
 //
-// A run that has failed is forked at the event whose outcome its function did not survive, so that all that had succeeded until then is
-// copied. That event is not named anywhere: it is the last one with the error that has ended the run.
+// A failed run is forked at the event that made its function fail, so that everything that succeeded before is copied. The history does
+// not name that event: it is the last one with the error that ended the run.
 
-/** What a fork has to know of an event. */
-interface NotedEvent {
+/** The parts of an event that a fork needs. */
+interface EventSummary {
   readonly seq: number;
   readonly type: Command["type"];
-  /** Of its operation; null when it has none. */
+  /** Operation key; null if it has none. */
   readonly key: string | null;
   /** Machine time in ms. */
   readonly time: number;
-  /** When the attempt began that it is the end of; the same as `time` when that is not known. */
+  /** Start time of the attempt that this event ends; equal to `time` if unknown. */
   readonly beganAt: number;
-  /** The error that it brought, or with which the run ended. */
+  /** The error of the operation, or the one that ended the run. */
   readonly failure: Failure | null;
-  /** How a child has ended, or a call to another run has come out; null for all others. */
+  /** Status of an ended child, or outcome of a call to another run; null for other events. */
   readonly outcome: string | null;
 }
 
-/** The run whose events these are. */
+/** The run that is forked. */
 interface ForkedSource {
   readonly workflowId: string;
   readonly status: RunStatusWord;
 }
 
-/** Keys that an error names. */
-const NAMED_MAX = 10;
+/** Maximum number of keys that an error lists. */
+const LISTED_KEYS_MAX = 10;
 
-/** Notes an event. */
-function noted({ seq, machineTime: time, command }: RunEvent): NotedEvent {
+/** Summarizes an event. */
+function summarize({ seq, machineTime: time, command }: RunEvent): EventSummary {
   const tookMs = "tookMs" in command ? (command.tookMs ?? 0) : 0;
   const isLink = command.type === "ChildEnded" || command.type === "Sent";
   return {
@@ -340,28 +342,27 @@ function failureIn(command: Command): Failure | null {
 }
 
 /**
- * Seq of the first event that is not copied, from 1 on.
- *
- * @throws {InvalidArgumentError} when the run has no such place.
+ * Returns the seq of the first event that is not copied; at least 1.
+ * @throws {InvalidArgumentError} when the run has no such position.
  */
 function forkPosition(
-  events: readonly NotedEvent[],
+  events: readonly EventSummary[],
   from: string | number | null,
   source: ForkedSource,
 ): number {
   if (typeof from === "number") return indexPosition(events, from, source);
   const failed = failurePosition(events, source.status);
-  if (from === null) return failed ?? standingPlace(events, source);
+  if (from === null) return failed ?? defaultPosition(events, source);
   const first =
     events.find(({ key }) => key === from) ?? events.find(({ key }) => key === `${from}#0`);
   if (first === undefined) throw unknownKey(events, from, source);
-  // Whatever has succeeded beside its attempts need not be done again.
+  // Fork at the failure, so that what succeeded during its attempts is not repeated.
   return failed !== null && events[failed]?.key === first.key ? failed : first.seq;
 }
 
-/** The last event of a run that has ended is its end, which no fork begins behind. */
+/** Checks a position given as an index. The last event of an ended run is its end, which is never copied. */
 function indexPosition(
-  events: readonly NotedEvent[],
+  events: readonly EventSummary[],
   from: number,
   { workflowId, status }: ForkedSource,
 ): number {
@@ -371,9 +372,9 @@ function indexPosition(
   throw new InvalidArgumentError({ field: "fork.from", expected, found: `${from}` });
 }
 
-/** Where a run goes on that no step has failed. */
-function standingPlace(
-  events: readonly NotedEvent[],
+/** Returns the default position for a run that no operation made fail. */
+function defaultPosition(
+  events: readonly EventSummary[],
   { status, workflowId }: ForkedSource,
 ): number {
   const end = events.length - 1;
@@ -395,32 +396,32 @@ function standingPlace(
   }
 }
 
-/** Seq of the event whose error has ended a run; null when its function itself threw, or did not fail. */
-function failurePosition(events: readonly NotedEvent[], status: RunStatusWord): number | null {
+/** Returns the seq of the event whose error ended the run; null if the function itself threw, or did not fail. */
+function failurePosition(events: readonly EventSummary[], status: RunStatusWord): number | null {
   const end = events.at(-1);
   if (status !== "failed" || end === undefined || end.failure === null) return null;
   const causes = chainOf(end.failure);
-  const isCause = ({ type, failure }: NotedEvent): boolean =>
+  const isCause = ({ type, failure }: EventSummary): boolean =>
     type === "TimerFired"
       ? causes.some(({ code }) => code === "ERR_SCOPE_TIMEOUT")
       : failure !== null && causes.some((cause) => isSame(cause, failure));
   const before = events.slice(0, -1);
   let place = before.findLast(isCause);
   if (place === undefined) return null;
-  // Several may have failed with one error, and the function have ended with the first of them.
+  // Several operations may have failed with the same error, and the first may have ended the function.
   for (const earlier of before.slice(0, place.seq).filter(isCause).toReversed()) {
     const between = before.slice(earlier.seq + 1, place.seq);
     if (!between.every((event) => isCause(event) || event.beganAt < earlier.time)) break;
     place = earlier;
   }
-  // A child begins again: its end is behind its start.
+  // A failed child runs again, so fork at its start, not at its end.
   const { key } = place;
   return place.type === "ChildEnded"
     ? (events.find((event) => event.key === key)?.seq ?? place.seq)
     : place.seq;
 }
 
-/** An error and whatever led to it. */
+/** Returns an error and all its causes. */
 function chainOf(failure: Failure): Failure[] {
   const inner = [failure.cause, ...(failure.errors ?? [])];
   return [failure, ...inner.flatMap((one) => (one === null ? [] : chainOf(one)))];
@@ -431,12 +432,12 @@ function isSame(one: Failure, other: Failure): boolean {
 }
 
 function unknownKey(
-  events: readonly NotedEvent[],
+  events: readonly EventSummary[],
   from: string,
   { workflowId }: ForkedSource,
 ): InvalidArgumentError {
   const keys = [...new Set(events.flatMap(({ key }) => key ?? []))];
-  const named = keys.slice(-NAMED_MAX).join(", ");
+  const named = keys.slice(-LISTED_KEYS_MAX).join(", ");
   const known = keys.length === 0 ? "it has none" : `the last ones are ${named}`;
   return new InvalidArgumentError({
     field: "fork.from",

@@ -1,47 +1,49 @@
 /**
- * MissedEnds tells what a snapshot shows that no event has told: which of the runs that were active here have ended, which
- * are new, and who the members are. Of runs that began and ended in between nothing is told.
+ * MissedEnds reports the changes that a snapshot brought without events: which active runs have ended, which are new, and the current
+ * members. Runs that both started and ended in between are not reported.
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { EngineListener } from "../cache/engine-options.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import type { RunReader } from "./run-reader.ts";
 
-/** Where the new state is seen, and who is told. */
 export interface MissedEndsOptions {
   readonly host: StateHost;
   readonly reader: RunReader;
   readonly listener: Pick<EngineListener, "runStarted" | "runEnded" | "membersChanged"> & {
-    /** Goes before what is known of them. */
+    /** Called before the changes are reported. */
     eventsMissed(since: number): void;
   };
 }
 
-/** Compares the active runs before and after. */
+/** Compares the active runs before and after a snapshot. */
 export class MissedEnds {
   readonly #options: MissedEndsOptions;
-  /** By name. Of all states since the last one that was loaded. */
+  /** Active runs of all states replaced since the last load, by `nameOf`. */
   #former = new Map<string, ActiveRun>();
-  /** Machine time of the last state that was told of; null when nothing is missing. */
+  /** Machine time of the last reported state; null if nothing was missed. */
   #since: number | null = null;
 
   constructor(options: MissedEndsOptions) {
     this.#options = options;
   }
 
-  /** These runs were active; what they are now is not known yet. */
+  /** Records the runs that were active in the replaced state. */
   replaced(former: readonly ActiveRun[]): void {
     this.#since ??= this.#options.host.machine.machineTime;
     for (const run of former) this.#former.set(nameOf(run), run);
   }
 
-  /** These are. Of those that are `forgotten` nothing is known any more: another run may have their number. */
+  /**
+   * Reports the differences once the new state is loaded. `forgotten` gets the runs that it no longer has; another run may have their
+   * number.
+   */
   loaded(forgotten: (run: ActiveRun) => void): void {
     const former = this.#former;
     this.#former = new Map();
     const { listener, host } = this.#options;
-    const begun: ActiveRun[] = [];
-    for (const run of host.machine.activeRuns()) if (!former.delete(nameOf(run))) begun.push(run);
+    const started: ActiveRun[] = [];
+    for (const run of host.machine.activeRuns()) if (!former.delete(nameOf(run))) started.push(run);
     const ended: RunEndedEffect[] = [];
     for (const run of former.values()) {
       const end = this.#endOf(run);
@@ -51,11 +53,11 @@ export class MissedEnds {
     if (this.#since !== null) listener.eventsMissed(this.#since);
     this.#since = null;
     listener.membersChanged(host.machine.members());
-    for (const run of begun) listener.runStarted(run);
+    for (const run of started) listener.runStarted(run);
     for (const end of ended) listener.runEnded(end);
   }
 
-  /** Null when the run has been forgotten since. */
+  /** Returns null if the run has been deleted since. */
   #endOf(run: ActiveRun): RunEndedEffect | null {
     const { host, reader } = this.#options;
     const found = host.machine.findRun(run.workflowId, run.runNumber);
@@ -66,7 +68,7 @@ export class MissedEnds {
   }
 }
 
-/** With the run id: numbers begin anew when all runs of a workflow id are forgotten. */
+/** Includes the run id, because run numbers restart when all runs of a workflow id are deleted. */
 function nameOf({
   workflowId,
   runNumber,

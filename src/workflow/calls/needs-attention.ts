@@ -1,8 +1,8 @@
 /**
- * NeedsAttention tells which runs somebody should look at, and why: it puts together what the state knows (failed runs, steps that fail again and
- * again) and what this node does (runs that are blocked, definitions that nobody has). One is made for each answer.
+ * NeedsAttention finds the runs that need an operator's attention, and why. It combines the state (failed runs, steps that keep failing)
+ * with this node's view (blocked runs, definitions that no node has). Each request creates its own instance.
  *
- * Caveat: a run that is blocked on another node only is not known here.
+ * Caveat: a run that is blocked only on another node is not detected.
  */
 import type { LookCounts, LookReason } from "../../api/description.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -16,20 +16,19 @@ import type { StateRow } from "../../model/state-reader.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 
-/** What a look needs. */
 export interface NeedsAttentionOptions {
   readonly machine: Machine;
   readonly runStatus: RunStatusReader;
-  /** The last event's command of a run that has ended. */
+  /** Returns the command of an ended run's last event. */
   readonly lastCommand: (run: RunView) => Command;
 }
 
 const NO_VALUE = new Uint8Array(0);
 
-/** One look at the runs of a group. */
+/** One check of a group's runs. */
 export class NeedsAttention {
   readonly #options: NeedsAttentionOptions;
-  /** Definitions in use that no node has registered, as `definitionOf` writes them. */
+  /** Definitions in use that no node has registered, in the format of `definitionOf`. */
   readonly #missing: ReadonlySet<string>;
   /** Runs that block a schedule, with its id. */
   readonly #blocking = new Map<ActiveRun, string>();
@@ -44,7 +43,7 @@ export class NeedsAttention {
     }
   }
 
-  /** Why somebody should look at a run; null when nothing is wrong. */
+  /** Returns why a run needs attention; null if it does not. */
   reasonOf(run: RunView): LookReason | null {
     const { machine } = this.#options;
     if (run.status === "failed") return machine.isNewest(run) ? "failed" : null;
@@ -66,7 +65,7 @@ export class NeedsAttention {
     return [...this.#blocking.keys()].filter((run) => this.#reasonOfActive(run) === "schedule");
   }
 
-  /** The error behind the reason, in words. */
+  /** Describes the error that causes the reason. */
   rootCauseOf(run: RunView, reason: LookReason | null): string | null {
     if (reason === null) return null;
     if (reason === "definition" || reason === "blocked") {
@@ -83,7 +82,7 @@ export class NeedsAttention {
     return last.type === "RunFail" ? textOf(last.failure) : null;
   }
 
-  /** How many runs there are for each reason. */
+  /** Counts the runs for each reason. */
   counts(): LookCounts {
     const { machine, runStatus } = this.#options;
     const { failed, exhausted, retrying } = machine.troubled;
@@ -111,25 +110,25 @@ export class NeedsAttention {
   }
 
   /**
-   * The rows that a scan of running runs would find of those that need a look. Null when the scan has to be made: there is no list of the
-   * runs that nobody has a definition for.
+   * Returns the rows that a scan of running runs would find for those that need attention. Returns null if the scan is needed: there is no
+   * list of the runs whose definition is missing.
    */
   rowsOf({ status, range, limit }: ListingScan): readonly StateRow[] | null {
     if (status !== "running" || this.#missing.size > 0) return null;
-    // As many as are asked for, last key first.
+    // Up to `limit` keys, in descending order.
     const keys: string[] = [];
     for (const run of this.#active()) {
       const key = statusKey(run, { status, startedAt: run.startedAt });
       if (compareUtf8(key, range.gte) < 0 || compareUtf8(key, range.lt) >= 0) continue;
       const last = keys.at(-1);
       if (keys.length === limit && last !== undefined && compareUtf8(key, last) < 0) continue;
-      keys.splice(placeIn(keys, key), 0, key);
+      keys.splice(insertionIndex(keys, key), 0, key);
       if (keys.length > limit) keys.pop();
     }
     return keys.map((key) => ({ key, value: NO_VALUE }));
   }
 
-  /** Active runs that need a look, each once. */
+  /** Yields each active run that needs attention once. */
   *#active(): Iterable<ActiveRun> {
     const { machine, runStatus } = this.#options;
     const { exhausted, retrying } = machine.troubled;
@@ -141,7 +140,7 @@ export class NeedsAttention {
     }
   }
 
-  /** Of the operation that has failed most often. */
+  /** Returns the last failure of the operation with the most attempts. */
   #newestFailure(run: RunView): Failure | null {
     const { machine } = this.#options;
     let worst: { readonly key: string; readonly attempt: number } | null = null;
@@ -153,14 +152,16 @@ export class NeedsAttention {
 }
 
 function missingDefinitions({ machine, runStatus }: NeedsAttentionOptions): ReadonlySet<string> {
-  const lacking = [...machine.workflowsInUse()].filter((used) => !runStatus.isRegistered(used));
-  // Most nodes have all that is in use, and need not ask what the others have.
-  if (lacking.length === 0) return new Set();
+  const unregistered = [...machine.workflowsInUse()].filter(
+    (used) => !runStatus.isRegistered(used),
+  );
+  // Usually this node has every definition in use, and need not check the other members.
+  if (unregistered.length === 0) return new Set();
   const { members } = machine.members();
   const published = members.map(({ nodeId }) => machine.published(nodeId)?.workflows ?? []);
   return new Set(
-    lacking
-      .filter((wanted) => !published.some((workflows) => isPublished(workflows, wanted)))
+    unregistered
+      .filter((workflow) => !published.some((workflows) => isPublished(workflows, workflow)))
       .map(({ name, version }) => `${version} ${name}`),
   );
 }
@@ -169,8 +170,8 @@ function definitionOf({ workflowName, workflowVersion }: ActiveRun): string {
   return `${workflowVersion} ${workflowName}`;
 }
 
-/** Where a key belongs among others, of which the last comes first. */
-function placeIn(keys: readonly string[], key: string): number {
+/** Returns the insertion index of a key in a descending list. */
+function insertionIndex(keys: readonly string[], key: string): number {
   let from = 0;
   let to = keys.length;
   while (from < to) {
@@ -181,7 +182,7 @@ function placeIn(keys: readonly string[], key: string): number {
   return from;
 }
 
-/** What was thrown first: the others only say where it came through. */
+/** Formats the root cause. The outer errors only wrap it. */
 function textOf(failure: Failure | null): string | null {
   if (failure === null) return null;
   let root = failure;

@@ -1,6 +1,6 @@
 /**
- * NodeStats is how a node stands, as only the node itself can tell. Others ask for it on the way of questions to runs;
- * a node of a version that does not know the question refuses it.
+ * Statistics that only a node itself knows. Other nodes request them with the same RPC as queries to runs; an older version that does not
+ * know the request refuses it.
  */
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
@@ -9,15 +9,15 @@ import { decodePayload, encodePayload } from "../../model/payload-codec.ts";
 import { decodeWith, flag } from "../../model/wire.ts";
 import { ownVersion } from "../../util/own-version.ts";
 
-/** How a node stands. */
+/** Statistics of one node. */
 export interface NodeStats {
   /** Version of the package. */
   readonly version: string;
-  /** The last log entry that it has applied. */
+  /** Index of the last log entry that it has applied. */
   readonly appliedIndex: number;
-  /** The last log entry that it knows to be committed; null of a version that does not say it. */
+  /** Highest index that it knows to be committed; null if its version does not report it. */
   readonly commitIndex: number | null;
-  /** Memory of its process, in bytes; null of a version that does not say it. */
+  /** Memory of its process, in bytes; null if it is not reported. */
   readonly memoryBytes: number | null;
   /** Bytes of its data directory; null when it has none, or cannot read it. */
   readonly diskBytes: number | null;
@@ -25,7 +25,7 @@ export interface NodeStats {
   readonly openedAt: number;
 }
 
-/** What the stats are made of. */
+/** Inputs of the stats. */
 export interface NodeStatsSource {
   readonly appliedIndex: number;
   readonly commitIndex: number;
@@ -33,18 +33,21 @@ export interface NodeStatsSource {
   readonly dataDir: string | undefined;
 }
 
-/** The question for them. */
+/** Encodes a request for a node's stats. */
 export function encodeStatsQuestion(): Uint8Array {
   return raftwork.AskRequest.encode({ stats: true }).finish();
 }
 
-/** Whether a question is that for a node's stats. @throws {MalformedBytesError} when it is none at all. */
+/**
+ * Whether a request asks for a node's stats.
+ * @throws {MalformedBytesError} when it cannot be decoded.
+ */
 export function isStatsQuestion(encoded: Uint8Array): boolean {
   const wire = decodeWith("AskRequest", () => raftwork.AskRequest.decode(encoded));
   return flag(wire.stats, "AskRequest.stats");
 }
 
-/** The stats of this node. */
+/** Collects the stats of this node. */
 export async function ownStats(source: NodeStatsSource): Promise<NodeStats> {
   const { dataDir, ...known } = source;
   const sizes = dataDir === undefined ? [null] : Object.values(await diskSizes(dataDir));
@@ -55,21 +58,24 @@ export async function ownStats(source: NodeStatsSource): Promise<NodeStats> {
   return { version: ownVersion(), ...known, memoryBytes, diskBytes };
 }
 
-/** Their bytes. */
+/** Encodes stats. */
 export function encodeStats(stats: NodeStats): Uint8Array {
   return encodePayload(stats, { field: "stats", limitBytes: 4096 });
 }
 
-/** Reads them; null when something of them is missing. @throws {MalformedBytesError} */
+/**
+ * Decodes stats. Returns null if a required field is missing.
+ * @throws {MalformedBytesError}
+ */
 export function decodeStats(encoded: Uint8Array): NodeStats | null {
-  const told = (decodePayload(encoded, "stats") ?? {}) as Partial<NodeStats>;
-  const { version, appliedIndex, openedAt } = told;
+  const reported = (decodePayload(encoded, "stats") ?? {}) as Partial<NodeStats>;
+  const { version, appliedIndex, openedAt } = reported;
   if (typeof version !== "string" || typeof appliedIndex !== "number") return null;
   if (typeof openedAt !== "number") return null;
   const [commitIndex, memoryBytes, diskBytes] = [
-    told.commitIndex,
-    told.memoryBytes,
-    told.diskBytes,
+    reported.commitIndex,
+    reported.memoryBytes,
+    reported.diskBytes,
   ].map((figure) => (typeof figure === "number" ? figure : null));
   return {
     version,
@@ -97,7 +103,7 @@ export async function diskSizes(
 async function bytesIn(folder: string): Promise<number | null> {
   const names = await readdir(folder).catch(() => null);
   if (names === null) return null;
-  // Files come and go while they are counted.
+  // Files may be deleted while they are counted.
   const found = await Promise.all(names.map((name) => stat(join(folder, name)).catch(() => null)));
   return found.reduce((sum, file) => sum + (file?.isFile() === true ? file.size : 0), 0);
 }

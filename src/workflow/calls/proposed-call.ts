@@ -1,10 +1,10 @@
 /**
- * ProposedCall carries one call from outside to its outcome: it proposes it when this node leads, has it carried to the leader
- * when another one does, and tries again when a term has ended under it. The request id makes that safe: the state answers a
- * repetition with the first outcome.
+ * ProposedCall carries one call to its result: it proposes it on the leader, forwards it from other nodes, and retries it when the term
+ * ends first. That is safe because the state answers a repeated request id with the first result. `acceptCall` is the leader's side of
+ * forwarding.
  *
- * Invariant: it is told to be refused (overloaded, too new, too large, no quorum) only when none of its attempts can have happened. Otherwise it
- * goes on until its deadline, and nobody can say what became of it.
+ * Invariant: a call fails as refused (overloaded, too new, too large, no quorum) only if no attempt can have been applied. Otherwise it is
+ * retried until its deadline, and then its outcome is unknown.
  */
 import {
   CancelledError,
@@ -33,52 +33,50 @@ import type { BoundedCall, CallHandler } from "./bounded-call.ts";
 import type { Forwarded, LeaderLink } from "./leader-link.ts";
 import type { UpdateGate } from "./update-calls.ts";
 
-/** What calls are proposed by. */
 export interface CallDependencies {
   readonly log: ReplicatedLog;
   readonly host: StateHost;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
-  /** For messages. */
+  /** Used in error messages. */
   readonly inFlightBytesMax: number;
-  /** Most bytes of the payloads of a call that another node has carried here. */
+  /** Maximum payload bytes of a call that another node forwards here. */
   readonly payloadBytesMax: number;
-  /** To leaders on other nodes; null when there are none. */
+  /** Link to leaders on other nodes; null when there are no other nodes. */
   readonly link: LeaderLink | null;
 }
 
-/** One call. */
 export interface ProposedCallOptions<T> {
   readonly call: BoundedCall<T>;
   readonly frame: CallDependencies;
-  /** Encodes it for members that know commands up to a level: what they do not know is left out where the call can do without. */
+  /** Encodes the call for the command level that all members support. Newer fields are left out where the call works without them. */
   readonly encode: (knownLevel: number) => Uint8Array;
-  /** For messages, as `start of "order-1"`. */
+  /** Used in error messages, such as `start of "order-1"`. */
   readonly name: string;
-  /** By which its outcome is found in the state; null when `answer` finds it there by itself. */
+  /** Identifies the call's result in the state; null if `answer` looks it up itself. */
   readonly request: RequestName | null;
-  /** What the result means; what it throws is the call's error. */
+  /** Maps the result to the answer, or throws the call's error. */
   readonly answer: (result: CommandResult) => T;
-  /** What this node does with it as the leader. @defaultValue it proposes it */
+  /** Handles the call when this node leads. @defaultValue it is proposed */
   readonly accept?: ((command: Uint8Array) => Promise<Forwarded>) | undefined;
 }
 
-/** While leadership is being handed over the same leader may go on; it is asked again after this long. */
-const AGAIN_AFTER_MS = 10;
-/** Who leads no more says at once what became of what it was given, and who stands still says nothing: it is not waited for longer. */
+/** Delay before a retry, in ms. After a failed leadership transfer the same leader continues, so no new leader is announced. */
+const RETRY_DELAY_MS = 10;
+/** How long to wait for a former leader, in ms. A live one reports the result at once; a frozen one never does. */
 const FORMER_LEADER_MS = 100;
 
 /** A call on its way through the log. */
 export class ProposedCall<T> implements ProposalOwner, CallHandler {
   readonly #options: ProposedCallOptions<T>;
   #command: Uint8Array;
-  /** The level that it is encoded for. */
+  /** Command level that `#command` is encoded for. */
   #encodedFor: number;
-  /** The state says that all members know its level. */
+  /** True once the state has confirmed that all members support the command's level. */
   #isLevelChecked = false;
-  /** An attempt is under way: at the log here, or at the leader. */
-  #isUnderWay = false;
-  /** An attempt was lost from sight: it may have happened, or may yet. */
+  /** An attempt is in flight, in the local log or at the leader. */
+  #isInFlight = false;
+  /** The outcome of an attempt is unknown: it may have been applied, or may yet be. */
   #isLost = false;
   #stopWaiting: (() => void) | null = null;
   #timer: TimerHandle | null = null;
@@ -90,7 +88,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#command = options.encode(this.#encodedFor);
   }
 
-  /** Proposes it here or at the leader, as soon as there is one. */
+  /** Proposes or forwards the call, as soon as there is a leader. */
   begin(): void {
     const { call, frame, accept } = this.#options;
     const command = this.#command;
@@ -99,7 +97,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     if (term !== null && accept !== undefined) {
       this.#forward({ forward: (_to, given) => accept(given) }, leaderReplicaId);
     } else if (term !== null) {
-      this.#isUnderWay = true;
+      this.#isInFlight = true;
       frame.proposals.propose({ command, term, source: "outside", owner: this });
     } else if (leaderReplicaId !== 0 && frame.link !== null) {
       if (this.#mayBeTooNew()) this.#checkLevel();
@@ -110,7 +108,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   proposalSettled(outcome: ProposalOutcome): void {
-    this.#isUnderWay = false;
+    this.#isInFlight = false;
     if (this.#options.call.isOver) return;
     switch (outcome.type) {
       case "committed":
@@ -134,7 +132,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   timedOut(): Error {
     const { frame, name, request } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
-    return this.#isLost || this.#isUnderWay
+    return this.#isLost || this.#isInFlight
       ? new OutcomeUnknownError({ call: name, requestId })
       : new NoQuorumError({ group: frame.log.group });
   }
@@ -181,19 +179,19 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       this.#stopWaiting = null;
     };
     this.#stopWaiting = stopWaiting;
-    if (!this.#isLost) this.#askForQuorum(stopWaiting);
+    if (!this.#isLost) this.#checkQuorum(stopWaiting);
   }
 
-  /** The log says when there is none, as it does to those who read. When it answers there was a leader, who may be gone again. */
-  #askForQuorum(waiting: () => void): void {
+  /** A read index fails when there is no quorum. If it succeeds there was a leader, which may be gone again, so keep checking. */
+  #checkQuorum(waiting: () => void): void {
     const { call, frame } = this.#options;
     const isWaiting = (): boolean => this.#stopWaiting === waiting;
     frame.log.readIndex().then(
       () => {
         if (!isWaiting()) return;
         this.#timer = frame.scheduler.setTimeout(() => {
-          this.#askForQuorum(waiting);
-        }, AGAIN_AFTER_MS);
+          this.#checkQuorum(waiting);
+        }, RETRY_DELAY_MS);
       },
       (error: unknown) => {
         if (isWaiting() && error instanceof NoQuorumError) call.reject(error);
@@ -206,9 +204,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const command = this.#command;
     const forwarding = new AbortController();
     this.#forwarding = forwarding;
-    this.#isUnderWay = true;
+    this.#isInFlight = true;
     void link.forward(leaderReplicaId, command, forwarding.signal).then((outcome) => {
-      // It was given up when another one had come to lead.
+      // This attempt was abandoned because the leader changed.
       if (this.#forwarding !== forwarding) return;
       this.#forwardingEnded();
       if (!call.isOver) this.#forwarded(outcome);
@@ -216,7 +214,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#awaitOtherLeader(leaderReplicaId);
   }
 
-  /** A connection to a leader that stands still does not break by itself; the call goes on at the next one. */
+  /** Retries at the next leader. A connection to a frozen leader does not break by itself. */
   #awaitOtherLeader(askedReplicaId: number): void {
     const { host, scheduler } = this.#options.frame;
     const isOther = (): boolean =>
@@ -242,26 +240,26 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #forwardingEnded(): void {
     this.#stopWaiting?.();
     this.#forwarding = null;
-    this.#isUnderWay = false;
+    this.#isInFlight = false;
   }
 
   #forwarded(outcome: Forwarded): void {
     const { call, frame } = this.#options;
     switch (outcome.type) {
       case "applied":
-        // It has happened: what became of it is out of sight until this node has come as far.
+        // The call is applied, but its result is unknown until this node has applied it too.
         this.#isLost = true;
-        // What happened there is told from the state here: who called sees it at once.
+        // Read the result from the local state, so that the caller can read its own write at once.
         void frame.host.appliedThrough(outcome.index).then(() => {
           if (!call.isOver) this.#applied();
         });
         return;
       case "unknown":
         this.#isLost = true;
-        this.#again();
+        this.#retry();
         return;
       case "refused":
-        this.#again();
+        this.#retry();
         return;
       case "overloaded":
         this.#refused(new OverloadedError(outcome));
@@ -273,7 +271,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         this.#tooLarge(outcome.limitBytes);
         return;
       case "failed":
-        // That leader has seen whatever became of earlier attempts.
+        // That leader has seen the outcome of all earlier attempts.
         call.reject(errorOf(outcome.failure));
         return;
       default:
@@ -285,15 +283,15 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     const { call, frame, request } = this.#options;
     const result = request === null ? APPLIED : frame.host.machine.requestResult(request);
     if (result !== undefined) this.#committed(result);
-    // A clock that jumped had it forgotten before this node came as far; to propose it once more could have it happen twice.
+    // A clock jump expired the result before this node caught up. Proposing again could apply the call twice.
     else call.reject(this.timedOut());
   }
 
-  #again(): void {
+  #retry(): void {
     this.#timer = this.#options.frame.scheduler.setTimeout(() => {
       this.#timer = null;
       this.begin();
-    }, AGAIN_AFTER_MS);
+    }, RETRY_DELAY_MS);
   }
 
   #clearTimer(): void {
@@ -313,7 +311,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #tooNew({ knownLevel }: TooNew): void {
     const { name, frame, encode } = this.#options;
     if (knownLevel < this.#encodedFor) {
-      // This node is behind with what the members know.
+      // This node assumed a higher level than the members support.
       this.#encodedFor = knownLevel;
       this.#command = encode(knownLevel);
       if (frame.proposals.levelOf(this.#command) <= knownLevel) {
@@ -331,9 +329,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
     this.#refused(new PayloadTooLargeError({ field, limitBytes, actualBytes }));
   }
 
-  /** Nothing of this attempt happened. Of an earlier one that is out of sight nobody knows. */
+  /** This attempt was not applied. If an earlier one may have been, retries instead of failing. */
   #refused(error: Error): void {
-    if (this.#isLost) this.#again();
+    if (this.#isLost) this.#retry();
     else this.#options.call.reject(error);
   }
 
@@ -343,37 +341,36 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
       const { inFlightBytes } = frame.log;
       this.#refused(new OverloadedError({ limitBytes: frame.inFlightBytesMax, inFlightBytes }));
     } else if (reason !== "closed") {
-      // After "closed" the node closes, and all its calls with it: that says why.
-      this.#again();
+      // After "closed" the node rejects all its calls with the actual reason.
+      this.#retry();
     }
   }
 }
 
-// Calls that another node has carried here because this one leads.
+// Dependencies for accepting calls that other nodes forward to this leader.
 
-interface AcceptingFrame extends CallDependencies {
+interface AcceptDependencies extends CallDependencies {
   readonly engine: { awaitsStep(run: ActiveRun, key: string): boolean };
 }
 
 /**
- * Proposes a call here, and tells what became of it. An update goes through `gate` first.
- *
- * @throws {MalformedBytesError} when it is none.
+ * Proposes a forwarded call and returns its result. An update goes through `gate` first.
+ * @throws {MalformedBytesError} when the bytes are not a call.
  */
 export async function acceptCall(
   encoded: Uint8Array,
-  frame: AcceptingFrame,
+  frame: AcceptDependencies,
   gate: UpdateGate,
 ): Promise<Forwarded> {
   const { log, host, payloadBytesMax } = frame;
-  // Whoever was called has looked at limits of its own. What stands in this log must fit what is around it, at every node.
+  // The forwarding node checked only its own limits. Entries of this log must fit the leader's, on every node.
   if (encoded.length > payloadBytesMax + COMMAND_EXTRA_BYTES) {
     return { type: "tooLarge", limitBytes: payloadBytesMax };
   }
   const command = commandOf(encoded, log.group);
-  // Of a newer version: this node does not know it, whatever the others do.
+  // The command is from a newer version than this node, whatever the other members support.
   if (command === null) return { type: "tooNew", knownLevel: COMMAND_LEVEL };
-  // Everything else is the leader's own to propose.
+  // All other commands are proposed only by the leader itself.
   if (!("requestId" in command || command.type === "StreamWrite")) {
     const expected = "a call from outside, or what a step has written";
     throw new MalformedBytesError({ field: "the call", expected, found: command.type });
@@ -384,7 +381,7 @@ export async function acceptCall(
     const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
     return { type: "failed", failure: failureOf(error) };
   }
-  // Under the term that it was validated in, however long that took.
+  // Propose in the term in which validation started, however long it takes.
   const propose = (): Promise<Forwarded> => proposeIn(term, encoded, frame);
   return command.type === "Update" ? gate.pass(command, propose) : propose();
 }
@@ -393,7 +390,10 @@ export async function acceptCall(
  * Whether chunks come from a lost attempt of a step that has ended since. The state refuses them
  * only if it knows the step: while that is pending, or if any of its attempts has written.
  */
-function isObsolete({ workflowId, key }: StreamWrite, { host, engine }: AcceptingFrame): boolean {
+function isObsolete(
+  { workflowId, key }: StreamWrite,
+  { host, engine }: AcceptDependencies,
+): boolean {
   const run = host.machine.activeRun(workflowId);
   return run !== undefined && !engine.awaitsStep(run, key);
 }

@@ -1,8 +1,8 @@
 /**
- * QueryCalls asks the functions of runs: here if this node can run them, else on the leader, then on the other nodes that have the
- * definition.
+ * QueryCalls queries the functions of runs: on this node if it can run them, otherwise on the leader, then on the other nodes that have
+ * the definition.
  *
- * Invariant: an answer shows everything that was acknowledged before the question, whichever node gives it.
+ * Invariant: an answer reflects everything that was acknowledged before the query, whichever node gives it.
  */
 import type { QueryRequest, RunTarget } from "../../api/service.ts";
 import {
@@ -41,8 +41,7 @@ import {
 } from "./node-stats.ts";
 import type { RunReader } from "./run-reader.ts";
 
-/** What questions need. */
-export interface QueryCallsOptions extends AskedNodesOptions {
+export interface QueryCallsOptions extends RemoteQueriesOptions {
   readonly reader: RunReader;
   readonly registry: Registry;
   readonly engine: {
@@ -50,37 +49,39 @@ export interface QueryCallsOptions extends AskedNodesOptions {
   };
   readonly settings: ExecutorSettings;
   readonly guard: RunGuard;
-  /** For the size of it. @defaultValue there is none */
+  /** Used only to report its size. @defaultValue none */
   readonly dataDir?: string | undefined;
-  /** The last log entry that is known here to be committed. @defaultValue what is applied */
+  /** Returns the highest log index known here to be committed. @defaultValue the applied index */
   readonly commitIndex?: (() => Promise<number>) | undefined;
 }
 
-/** What this node can say by itself. */
+/** Result of a query on this node. */
 type OwnAnswer = Exclude<Asked<Uint8Array>, { readonly type: "moved" }>;
 
-/** A run that is about to continue as new has done so after this long, as a rule. */
+/** Retry delay in ms for a run that is about to continue as new, which usually takes less. */
 const NEXT_RUN_MS = 2;
 
-/** The questions to the runs of one group. */
+/** Queries to the runs of one group. */
 export class QueryCalls {
   readonly #options: QueryCallsOptions;
   readonly #endedRuns: EndedRuns;
-  readonly #others: AskedNodes;
+  readonly #others: RemoteQueries;
   #isClosed = false;
   readonly #openedAt: number;
 
   constructor(options: QueryCallsOptions) {
     this.#options = options;
     this.#endedRuns = new EndedRuns(options);
-    this.#others = new AskedNodes(options);
+    this.#others = new RemoteQueries(options);
     this.#openedAt = options.scheduler.wallMs();
   }
 
   /**
-   * Asks a run a query, and gives the encoded answer.
-   *
-   * @throws {WorkflowNotFoundError} @throws {WorkflowIdConflictError} @throws {HandlerNotFoundError} @throws {QueryFailedError}
+   * Queries a run and returns the encoded answer.
+   * @throws {WorkflowNotFoundError}
+   * @throws {WorkflowIdConflictError}
+   * @throws {HandlerNotFoundError}
+   * @throws {QueryFailedError}
    * @throws {WorkflowNotRegisteredError} when no node has the definition.
    */
   async query(target: RunTarget, request: QueryRequest, timeoutMs: number): Promise<Uint8Array> {
@@ -99,7 +100,7 @@ export class QueryCalls {
     }
   }
 
-  /** Asks a run that is known here, wherever it can be asked. */
+  /** Queries a run that is known here, on any node that can answer. */
   async ask(run: RunView, question: Question, timeoutMs: number): Promise<Uint8Array> {
     const own = await this.#ask(run, question);
     if (own.type === "answered") return own.answer;
@@ -116,7 +117,10 @@ export class QueryCalls {
     throw new WorkflowNotRegisteredError({ name: workflowName, version: workflowVersion });
   }
 
-  /** Answers a question of another node. @throws {MalformedBytesError} when it is none. */
+  /**
+   * Answers a query from another node.
+   * @throws {MalformedBytesError} when the bytes are not a query.
+   */
   async answer(encoded: Uint8Array): Promise<Uint8Array> {
     const { host } = this.#options;
     if (isStatsQuestion(encoded)) {
@@ -133,16 +137,16 @@ export class QueryCalls {
     }
   }
 
-  /** How a node stands; null when it does not say so within `timeoutMs`. */
+  /** Returns a node's stats; null if it does not report them within `timeoutMs`. */
   async statsOf(nodeId: string, timeoutMs: number): Promise<NodeStats | null> {
     const { link, nodeId: own } = this.#options;
     if (nodeId === own) return this.#ownStats();
     try {
-      const told = await link?.ask(nodeId, encodeStatsQuestion(), timeoutMs);
-      const answer = told === undefined ? null : decodeAskAnswer(told);
+      const response = await link?.ask(nodeId, encodeStatsQuestion(), timeoutMs);
+      const answer = response === undefined ? null : decodeAskAnswer(response);
       return answer?.type === "answered" ? decodeStats(answer.answer) : null;
     } catch {
-      // It cannot be reached, or its version does not know the question.
+      // The node is unreachable, or its version does not know the request.
       return null;
     }
   }
@@ -159,7 +163,7 @@ export class QueryCalls {
     });
   }
 
-  /** Lets go of the functions of ended runs. */
+  /** Releases the cached ended runs. */
   close(): void {
     this.#isClosed = true;
     this.#endedRuns.close();
@@ -178,7 +182,7 @@ export class QueryCalls {
       if (found.status !== "running") return this.#askEnded(found, ask);
       const asked = await engine.ask(found, ask);
       if (asked.type !== "moved") return asked;
-      // What has moved it may still be at work in this turn.
+      // The change that moved the run may still be in progress in this macrotask.
       await new Promise<void>((resolve) => {
         scheduler.setImmediate(resolve);
       });
@@ -193,7 +197,7 @@ export class QueryCalls {
     return this.#endedRuns.ask({ run: asActive(run), definition, events }, ask);
   }
 
-  /** @throws {WorkflowNotFoundError} when the run is being forgotten. */
+  /** @throws {WorkflowNotFoundError} when the run is being deleted. */
   async #eventsBeforeEnd(run: RunView): Promise<readonly RunEvent[]> {
     const all: RunEvent[] = [];
     while (all.length < run.historyLength) {
@@ -205,22 +209,19 @@ export class QueryCalls {
   }
 }
 
-// AskedNodes puts questions about runs to other nodes, the leader first.
-//
-// Invariant: at most `ASKED_MAX` questions of this node are under way to others; the rest waits in line. A node that is asked too much at
-// once would not be heard any more for what matters more.
+// Maximum number of queries in flight from this node to others; the rest are queued. A node that is flooded with queries would be late
+// with more important messages.
 
-const ASKED_MAX = 64;
+const IN_FLIGHT_MAX = 64;
 
-/** What other nodes say together. */
+/** Combined result from the other nodes. */
 type OthersAnswer =
   | { readonly type: "answered"; readonly answer: Uint8Array }
-  /** None of them can run the function; `failure` is why one that has it did not answer. */
+  /** None of them answered. `failure` is the error of one that has the definition. */
   | { readonly type: "unable"; readonly failure: Error | null };
 
-/** What questions to other nodes need. */
-interface AskedNodesOptions {
-  /** This node's own: it is not asked by way of `link`. @defaultValue none: there are no others */
+interface RemoteQueriesOptions {
+  /** Id of this node, which is never queried through `link`. @defaultValue none: there are no other nodes */
   readonly nodeId?: string | undefined;
   readonly host: StateHost;
   readonly scheduler: Scheduler;
@@ -228,26 +229,26 @@ interface AskedNodesOptions {
   readonly link: LeaderLink | null;
 }
 
-/** The other nodes, as far as they can answer questions. */
-class AskedNodes {
-  readonly #options: AskedNodesOptions;
-  readonly #line: (() => void)[] = [];
-  #underWay = 0;
+/** Sends queries to other nodes, the leader first. */
+class RemoteQueries {
+  readonly #options: RemoteQueriesOptions;
+  readonly #queue: (() => void)[] = [];
+  #inFlight = 0;
 
-  constructor(options: AskedNodesOptions) {
+  constructor(options: RemoteQueriesOptions) {
     this.#options = options;
   }
 
-  /** Asks one after the other. Rejects with what the run's handler answered if that is an error. */
+  /** Queries one node after the other. Rejects with the error of the run's handler, if it throws. */
   async ask(run: RunView, question: Question, timeoutMs: number): Promise<OthersAnswer> {
     const { link, scheduler } = this.#options;
-    const others = link === null ? [] : this.#thatHave(run);
+    const others = link === null ? [] : this.#nodesWithDefinition(run);
     const deadline = scheduler.now() + timeoutMs;
     const { workflowId, runNumber } = run;
     const encoded = encodeAsk({ ...question, workflowId, runNumber });
     let failure: Error | null = null;
     for (const [at, nodeId] of others.entries()) {
-      // One that does not answer leaves time for those behind it.
+      // Split the time, so that an unresponsive node leaves some for the next ones.
       const shareMs = (): number => (deadline - scheduler.now()) / (others.length - at);
       const asked = await this.#askOne(nodeId, encoded, shareMs);
       if (asked instanceof Error) failure = asked;
@@ -256,29 +257,29 @@ class AskedNodes {
     return { type: "unable", failure };
   }
 
-  /** Null when that node cannot run the function; an error when it did not answer. */
+  /** Returns null if that node cannot run the function, and an error if it did not answer. */
   async #askOne(
     nodeId: string,
     encoded: Uint8Array,
     leftMs: () => number,
   ): Promise<Uint8Array | Error | null> {
-    const answered = await this.#inTurn(nodeId, encoded, leftMs);
+    const answered = await this.#send(nodeId, encoded, leftMs);
     if (answered instanceof Error) return answered;
     const answer = decodeAskAnswer(answered);
     if (answer.type === "failed") throw errorOf(answer.failure);
     return answer.type === "answered" ? answer.answer : null;
   }
 
-  async #inTurn(
+  async #send(
     nodeId: string,
     encoded: Uint8Array,
     leftMs: () => number,
   ): Promise<Uint8Array | Error> {
-    if (this.#underWay < ASKED_MAX) this.#underWay += 1;
+    if (this.#inFlight < IN_FLIGHT_MAX) this.#inFlight += 1;
     else {
-      // Whoever is done leaves its place to the first in line.
+      // A query that finishes passes its slot to the first one in the queue.
       await new Promise<void>((resolve) => {
-        this.#line.push(resolve);
+        this.#queue.push(resolve);
       });
     }
     try {
@@ -289,14 +290,14 @@ class AskedNodes {
     } catch (error) {
       return error instanceof Error ? error : new Error(String(error));
     } finally {
-      const next = this.#line.shift();
-      if (next === undefined) this.#underWay -= 1;
+      const next = this.#queue.shift();
+      if (next === undefined) this.#inFlight -= 1;
       else next();
     }
   }
 
-  /** Nodes that have said that they have the run's definition, the leader first. */
-  #thatHave({ workflowName: name, workflowVersion: version }: RunView): string[] {
+  /** Returns the other nodes that have published the run's definition, the leader first. */
+  #nodesWithDefinition({ workflowName: name, workflowVersion: version }: RunView): string[] {
     const { host, nodeId: own } = this.#options;
     const { members } = host.machine.members();
     return members
@@ -312,29 +313,29 @@ class AskedNodes {
   }
 }
 
-// Questions to a run's function on another node, to bytes and back.
+// ---- wire format
 
-/** A question to one run. */
+/** A query to one run. */
 interface AskRequest extends RunName, Question {}
 
-/** What a node answers. */
+/** A node's response. */
 type AskAnswer =
   /** An encoded payload, or ASK_NEXT_RUN. */
   | { readonly type: "answered"; readonly answer: Uint8Array }
   | { readonly type: "failed"; readonly failure: Failure }
-  /** It cannot run the function. */
+  /** The node cannot run the function. */
   | { readonly type: "unable" };
 
 const OUTCOMES: readonly AskAnswer["type"][] = ["answered", "failed", "unable"];
 
-/** The bytes of a question. */
+/** Encodes a query. */
 function encodeAsk(request: AskRequest): Uint8Array {
   const validates = request.type === "validation" ? true : null;
   const follow = request.follow === true ? true : null;
   return raftwork.AskRequest.encode({ ...request, validates, follow }).finish();
 }
 
-/** Reads a question; `input` is a view. @throws {MalformedBytesError} */
+/** Decodes a query; `input` is a view. @throws {MalformedBytesError} */
 export function decodeAsk(encoded: Uint8Array): AskRequest {
   const wire = decodeWith("AskRequest", () => raftwork.AskRequest.decode(encoded));
   return {
@@ -347,7 +348,7 @@ export function decodeAsk(encoded: Uint8Array): AskRequest {
   };
 }
 
-/** The bytes of an answer. */
+/** Encodes a response. */
 function encodeAskAnswer(answer: AskAnswer): Uint8Array {
   return raftwork.AskAnswer.encode({
     outcome: OUTCOMES.indexOf(answer.type),
@@ -356,7 +357,7 @@ function encodeAskAnswer(answer: AskAnswer): Uint8Array {
   }).finish();
 }
 
-/** Reads an answer. @throws {MalformedBytesError} */
+/** Decodes a response. @throws {MalformedBytesError} */
 function decodeAskAnswer(encoded: Uint8Array): AskAnswer {
   const wire = decodeWith("AskAnswer", () => raftwork.AskAnswer.decode(encoded));
   const type = choice(OUTCOMES, wire.outcome, "AskAnswer.outcome");

@@ -1,6 +1,6 @@
 /**
- * RunReader reads what can be told of runs: from the applied state of one group, and from the functions that run on
- * this node.
+ * RunReader describes, lists and counts runs and reads their histories. It uses the applied state of one group, and the functions that run
+ * on this node.
  */
 import type { LookCounts, PendingOperation, RunSummary } from "../../api/description.ts";
 import { originOfFork } from "../../api/history-view.ts";
@@ -47,13 +47,12 @@ import type { RunInspection, RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { NeedsAttention } from "./needs-attention.ts";
 
-/** What can be told of a run at a glance. */
+/** A run's summary with its pending operations. */
 export interface RunStatusSummary extends RunSummary {
-  /** Those that the state knows, and those of a function that is in memory. */
+  /** Those in the state, and those of the function if the run is cached. */
   readonly pendingOperations: readonly PendingOperation[];
 }
 
-/** What a reader stands on. */
 interface RunReaderOptions {
   readonly group: number;
   readonly host: StateHost;
@@ -61,13 +60,13 @@ interface RunReaderOptions {
   readonly leaderNodeId: () => string | null;
 }
 
-/** Nothing is left to inspect of a run that has ended. */
+/** An ended run has nothing to inspect. */
 const ENDED: RunInspection = { waitingFor: null, standstill: null, keys: [] };
-/** Events of one answer. */
+/** Maximum number of events in one answer. */
 const EVENTS_MAX = 1000;
 /** An answer ends with the event that reaches this size, so that a large history is never in memory at once. */
 const EVENTS_BYTES = 1024 * 1024;
-/** Rows of one scan when runs are counted. */
+/** Rows per scan when runs are counted. */
 const COUNTED_ROWS = 1000;
 
 /** Reads of one group on this node. */
@@ -78,7 +77,7 @@ export class RunReader {
     this.#options = options;
   }
 
-  /** The last event's command of a run that has ended. */
+  /** Returns the command of an ended run's last event. */
   lastCommand(run: RunView): Command {
     return this.lastEvent(run).command;
   }
@@ -111,12 +110,15 @@ export class RunReader {
     return waitMsOf(active ?? run, last, overlay);
   }
 
-  /** Everything that can be told of a run. @throws {WorkflowNotFoundError} when it has been forgotten meanwhile. */
+  /**
+   * Describes a run in full.
+   * @throws {WorkflowNotFoundError} when it has been deleted meanwhile.
+   */
   async describe(found: RunView): Promise<DescribedRun> {
     const { runStatus, host } = this.#options;
     const { workflowId, runNumber } = found;
     const inspection = found.status === "running" ? await runStatus.inspect(found) : ENDED;
-    // It may have ended while its function was brought to where it is, and the state may have been replaced.
+    // While the function was catching up, the run may have ended or the state may have been replaced.
     await host.loaded();
     const run = host.machine.findRun(workflowId, runNumber);
     if (run === undefined) throw new WorkflowNotFoundError({ workflowId, runNumber });
@@ -132,31 +134,31 @@ export class RunReader {
       }
     }
     const standstill = isRunning ? inspection.standstill : null;
-    const given = start?.type === "RunStart" ? start : null;
+    const initial = start?.type === "RunStart" ? start : null;
     return {
       summary: {
-        ...this.#summary(run, this.#look()),
+        ...this.#summary(run, this.#needsAttention()),
         waitingFor: isRunning ? inspection.waitingFor : null,
       },
       blockedBy: standstill === null ? null : `${standstill.name}: ${standstill.message}`,
       queue: placeOf(host.machine.activeRun(workflowId), runNumber)?.queue ?? null,
       variables: new Map([...variables].map(([name, { payload }]) => [name, payload])),
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
-      attributes: this.#attributes(run, given?.attributes ?? null),
-      memo: given?.memo ?? null,
-      forkedFrom: given?.forkedFrom === undefined ? null : originOfFork(given.forkedFrom),
+      attributes: this.#attributes(run, initial?.attributes ?? null),
+      memo: initial?.memo ?? null,
+      forkedFrom: initial?.forkedFrom === undefined ? null : originOfFork(initial.forkedFrom),
       forkedTo: run.forkedTo ?? null,
     };
   }
 
-  /** How a run stands, without bringing its function back. Null when it has been forgotten. */
+  /** Returns a run's status without hydrating it; null if it has been deleted. */
   glance({ workflowId, runNumber }: RunName): RunStatusSummary | null {
     const { runStatus, host } = this.#options;
     const run = host.machine.findRun(workflowId, runNumber);
     if (run === undefined) return null;
     const isRunning = run.status === "running";
     return {
-      ...this.#summary(run, this.#look()),
+      ...this.#summary(run, this.#needsAttention()),
       pendingOperations: isRunning ? this.#pending(run, runStatus.pendingKeys(run)) : [],
     };
   }
@@ -166,7 +168,7 @@ export class RunReader {
     return this.#options.host.machine.isNewest(run);
   }
 
-  /** Events of a run from `from` on, as many as one answer takes. */
+  /** Returns the events of a run starting at `from`, as many as fit in one answer. */
   async events(run: RunView, from: number): Promise<EventsAnswer> {
     const { runNumber, runId, endSeq } = run;
     const events: RunEvent[] = [];
@@ -180,10 +182,10 @@ export class RunReader {
 
   /** One page of runs. @throws {InvalidArgumentError} for a cursor of another listing. */
   async list(request: RunQuery): Promise<ListAnswer> {
-    const look = this.#look();
+    const look = this.#needsAttention();
     const needed = request.needsLook === true ? look : null;
-    const listing = listRuns(request, this.#listed(needed));
-    const { runs, nextCursor } = await this.#searched(listing, {
+    const listing = listRuns(request, this.#listingSource(needed));
+    const { runs, nextCursor } = await this.#runSearch(listing, {
       look: needed,
       isOver: () => false,
     });
@@ -191,7 +193,7 @@ export class RunReader {
     return { runs: runs.map((run) => this.#summary(run, look)), nextCursor, machineTime };
   }
 
-  /** How many runs there are, by their groups. It stops when nobody waits for it any more. */
+  /** Counts runs, grouped as requested. Stops early once `isOver` returns true. */
   async count(
     { wanted, by }: CountRequest,
     isOver: () => boolean,
@@ -203,14 +205,14 @@ export class RunReader {
     const { overlay } = this.#options.host;
     const tallies = talliesOf(wanted, by);
     if (tallies === null) {
-      const look = wanted.needsLook === true ? this.#look() : null;
-      const source = this.#listed(look);
+      const look = wanted.needsLook === true ? this.#needsAttention() : null;
+      const source = this.#listingSource(look);
       const take = (run: RunView): boolean => {
         for (const group of groupsOf(run, by, () => source.attributesOf(run))) add(group);
         return false;
       };
       const search = { wanted, source, take, rowsMax: COUNTED_ROWS, examinedMax: Infinity };
-      await this.#searched(searchRuns(null, search), { look, isOver });
+      await this.#runSearch(searchRuns(null, search), { look, isOver });
       return counts;
     }
     for (const { range, groupOf } of tallies) {
@@ -225,8 +227,8 @@ export class RunReader {
     return counts;
   }
 
-  /** Where a search looks at runs; with `look` it sees those only that need one. */
-  #listed(look: NeedsAttention | null): ListingSource<RunView> {
+  /** Returns the source of runs for a search. With `look`, it has only those that need attention. */
+  #listingSource(look: NeedsAttention | null): ListingSource<RunView> {
     const { machine, overlay } = this.#options.host;
     return {
       find: ({ workflowId, runNumber }) => {
@@ -238,8 +240,8 @@ export class RunReader {
     };
   }
 
-  /** Makes the scans of a search. Once it is over it finds nothing more. */
-  async #searched<T>(
+  /** Performs the scans of a search. Once `isOver` returns true, the scans find nothing. */
+  async #runSearch<T>(
     search: Search<T>,
     { look, isOver }: { readonly look: NeedsAttention | null; readonly isOver: () => boolean },
   ): Promise<T> {
@@ -259,12 +261,12 @@ export class RunReader {
     return next.value;
   }
 
-  /** How many runs need a look. */
+  /** Counts the runs that need attention. */
   countNeedsLook(): LookCounts {
-    return this.#look().counts();
+    return this.#needsAttention().counts();
   }
 
-  /** Runs that cannot go on on this node, counted by workflow. */
+  /** Counts the runs that are blocked on this node, by workflow. */
   blockedByWorkflow(): [workflowName: string, runs: number][] {
     const counts = new Map<string, number>();
     for (const { workflowName } of this.#options.runStatus.blockedRuns()) {
@@ -273,7 +275,7 @@ export class RunReader {
     return [...counts];
   }
 
-  #look(): NeedsAttention {
+  #needsAttention(): NeedsAttention {
     const { host, runStatus } = this.#options;
     const lastCommand = (run: RunView): Command => this.lastCommand(run);
     return new NeedsAttention({ machine: host.machine, runStatus, lastCommand });
@@ -305,12 +307,12 @@ export class RunReader {
     };
   }
 
-  /** What the start was given, with what has become of it since. */
-  #attributes(run: RunView, given: Uint8Array | null): Uint8Array | null {
+  /** Returns the attributes of the start, with all later changes applied. */
+  #attributes(run: RunView, initial: Uint8Array | null): Uint8Array | null {
     const known = attributesOf(this.#options.host.overlay, run);
-    if (known.length === 0) return given;
+    if (known.length === 0) return initial;
     const shown = new Map(
-      Object.entries(given === null ? {} : (decodePayload(given, "attributes") ?? {})),
+      Object.entries(initial === null ? {} : (decodePayload(initial, "attributes") ?? {})),
     );
     for (const { name, value } of known) {
       if (value === null) shown.delete(name);
@@ -320,7 +322,7 @@ export class RunReader {
     return encodePayload(all, { field: "attributes", limitBytes: Number.POSITIVE_INFINITY });
   }
 
-  /** Since when a run is paused, and why; null when it is not. */
+  /** Returns when and why a run was paused; null if it is not paused. */
   #pauseOf(run: RunView): { machineTime: number; reason: string | null } | null {
     const { pauseSeq: seq, status } = run;
     if (seq === null || status !== "running") return null;
@@ -328,7 +330,10 @@ export class RunReader {
     const event = readValue(host.overlay, historyKey(run, seq), (row) =>
       decodeLastEvent(seq, row, { group, index: seq }),
     );
-    invariant(event?.command.type === "Pause", () => `${run.workflowId} was paused by no Pause`);
+    invariant(
+      event?.command.type === "Pause",
+      () => `${run.workflowId} is paused, but has no Pause event`,
+    );
     const { machineTime, command } = event;
     return { machineTime, reason: command.reason === "" ? null : command.reason };
   }
@@ -363,7 +368,7 @@ export class RunReader {
     const { machine } = this.#options.host;
     const known = new Set(keys);
     for (const { key } of machine.pendingOperations(run)) {
-      // Nothing is waited for by a run that has its place.
+      // The queue entry of an admitted run is not something that it waits for.
       if (key === PLACE_KEY) continue;
       if (machine.operation(run, key)?.isSettled !== true) known.add(key);
     }
@@ -380,7 +385,7 @@ export class RunReader {
   }
 }
 
-/** Where an active run waits, or has its place. */
+/** Returns the queue entry of an active run, whether it is waiting or admitted. */
 function placeOf(run: ActiveRun | undefined, runNumber: number): Place | undefined {
   if (run?.runNumber !== runNumber) return undefined;
   return waitingPlace(run) ?? run.pending(PLACE_KEY)?.place;
@@ -397,7 +402,7 @@ function noteVariable(
   key: string,
   payload: Uint8Array,
 ): void {
-  // Most checkpoints are no variable's; taking a key apart costs more than looking.
+  // Most checkpoints are not for variables, so check the prefix before parsing the key.
   const own = key.lastIndexOf("/") + 1;
   if (!key.startsWith("var:", own)) return;
   const { name, count } = parseOperationKey(key);
@@ -408,14 +413,14 @@ function noteVariable(
   }
 }
 
-// Running runs for a listing, from memory. On the disk their rows lie among those of all that have ended lately, which were removed and
-// have to be passed over: that takes longer than a look at each active run.
+// Listings take running runs from memory. On disk their rows lie among the deleted rows of recently ended runs, and skipping those takes
+// longer than checking each active run.
 
-/** Among more active runs than this the disk soon finds enough. */
+/** With more active runs than this, a disk scan finds enough quickly. */
 const ACTIVE_MAX = 50_000;
 const NO_VALUE = new Uint8Array(0);
 
-/** The rows that a scan of running runs would find; null when the scan has to be made. */
+/** Returns the rows that a scan of running runs would find; null if the scan is needed. */
 export function runningRows(
   machine: Pick<Machine, "activeRuns" | "activeRunCount">,
   { status, span, range, limit }: ListingScan,
@@ -430,7 +435,7 @@ export function runningRows(
     if (startedAt < from || (last !== null && startedAt > last)) return false;
     return startedAt !== last || compareUtf8(keyOf(run), range.lt) < 0;
   };
-  // They come in the order of their starts: the first of the last ones is as old as any that is wanted.
+  // Runs come in start order, so the oldest of the last `limit` matches is a lower bound for the result.
   const newest = new Float64Array(limit);
   let count = 0;
   for (const run of machine.activeRuns()) {

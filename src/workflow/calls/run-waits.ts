@@ -1,7 +1,8 @@
 /**
- * RunWaits knows who waits for a run on this node: for its end, or for its next event.
+ * Waiting for runs on this node: RunWaits holds the calls that wait for a run's end or next event, and RunWatchers the listeners for all
+ * runs.
  *
- * Invariant: who waits has looked at the state in the same step, so that nothing falls between the two.
+ * Invariant: a waiter checks the state and subscribes synchronously, so it misses nothing in between.
  */
 import type {
   CallBounds,
@@ -24,35 +25,37 @@ import type { BoundedCall, CallHandler } from "./bounded-call.ts";
 import { foundRun, isMeant, notMeant } from "./call-answers.ts";
 import type { RunReader } from "./run-reader.ts";
 
-/** Somebody waits for the end of a run. */
+/** A call that waits for the end of a run. */
 interface EndWait {
   readonly call: BoundedCall<RunEnding>;
-  /** Also for that of the runs that it continues as. */
+  /** Whether to follow the run across continue-as-new. */
   readonly follow: boolean;
-  /** Of the run that is waited for now. */
+  /** The run that is currently awaited. */
   run: RunName;
 }
 
 type Follower = BoundedCall<void>;
 
-/** Where runs are looked at. */
 interface RunWaitsOptions {
   readonly host: StateHost;
   readonly reader: RunReader;
 }
 
-/** Who waits for the runs of one group. */
+/** The waits for the runs of one group. */
 export class RunWaits {
   readonly #options: RunWaitsOptions;
   readonly #waiters = new ChurnMap<string, Set<EndWait>>();
-  /** Who waits for the next event of a run, or its end. */
+  /** Calls that wait for the next event of a run, or its end. */
   readonly #followers = new ChurnMap<string, Set<Follower>>();
 
   constructor({ host, reader }: RunWaitsOptions) {
     this.#options = { host, reader };
   }
 
-  /** Answers with the end of a run or subscribes to it, and says what to unsubscribe; null when there is no such run here. */
+  /**
+   * Resolves the call with a run's end, or subscribes it to that end. Returns the wait, for unsubscribing; null if this node has no such
+   * run.
+   */
   awaitEnd(target: RunTarget, call: BoundedCall<RunEnding>): EndWait | null {
     const { workflowId, runNumber, follow = false } = target;
     const { machine } = this.#options.host;
@@ -66,7 +69,7 @@ export class RunWaits {
     return wait;
   }
 
-  /** `wait` is what `awaitEnd` gave. */
+  /** Unsubscribes a wait that `awaitEnd` returned. */
   awaitEndNoMore(wait: EndWait): void {
     remove(this.#waiters, nameOf(wait.run), wait);
   }
@@ -85,7 +88,7 @@ export class RunWaits {
     if (this.#followers.size > 0) this.#wakeFollowers(run);
   }
 
-  /** A run has ended and the state says so. */
+  /** Called once a run's end is in the state. */
   runEnded({ run, status, event }: RunEndedEffect): void {
     const waits = this.#waiters.get(nameOf(run));
     if (waits !== undefined) {
@@ -99,12 +102,12 @@ export class RunWaits {
     this.eventAppended(run);
   }
 
-  /** A run that was active here is unknown to the state that has replaced the former one. */
+  /** Called for a run that was active here and is missing from the state after a snapshot. */
   forgotten(run: RunName): void {
     const waits = this.#waiters.get(nameOf(run)) ?? [];
     this.#waiters.delete(nameOf(run));
     for (const wait of waits) {
-      // Another run may have its number since. Only a later one of its chain is what it has become.
+      // Another run may have its number by now. Only a later run of its chain is its continuation.
       const { machine } = this.#options.host;
       const found = wait.follow ? machine.meantRun({ ...wait.run, follow: true }) : undefined;
       if (found !== undefined && found.runNumber > run.runNumber) this.#awaitAgain(wait);
@@ -112,7 +115,7 @@ export class RunWaits {
     }
   }
 
-  /** The state was replaced by a snapshot: what happened to runs meanwhile was told by no event. */
+  /** Called after a snapshot replaced the state. No events reported the changes, so every wait is checked again. */
   stateLoaded(): void {
     const waits = Array.from(this.#waiters.values(), (some) => [...some]).flat();
     for (const wait of waits) {
@@ -138,7 +141,7 @@ export class RunWaits {
     return true;
   }
 
-  /** The run of a wait has continued as new. It may have ended again in the same step. */
+  /** Follows a run that has continued as new. The next run may have ended in the same batch. */
   #awaitNext(wait: EndWait): void {
     const { workflowId, runNumber } = wait.run;
     wait.run = { workflowId, runNumber: runNumber + 1 };
@@ -179,9 +182,7 @@ function remove<T>(waiters: ChurnMap<string, Set<T>>, key: string, waiter: T): v
   if (others?.delete(waiter) === true && others.size === 0) waiters.delete(key);
 }
 
-// Reading the history of a run, and waiting for what follows.
-
-/** What reads that wait for more stand on. */
+/** Dependencies of reads that wait for more data. */
 export interface FollowingDependencies {
   readonly host: StateHost;
   readonly scheduler: Scheduler;
@@ -190,11 +191,11 @@ export interface FollowingDependencies {
     bounds: WaitBounds,
     begin: (call: BoundedCall<T>) => CallHandler,
   ) => Promise<T>;
-  /** Does work within them. */
+  /** Runs `work` within the bounds. */
   readonly bounded: <T>(bounds: CallBounds, work: () => Promise<T>) => Promise<T>;
 }
 
-/** Events of a run, behind all that was acknowledged before. */
+/** Reads a run's events, once everything acknowledged before the call is applied. Waits for the next event if requested. */
 export async function readEvents(
   target: RunTarget,
   request: EventsRequest & { readonly bounds: CallBounds },
@@ -207,7 +208,7 @@ export async function readEvents(
   const run = foundRun(host.machine, target);
   let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
   if (request.wait && run.status === "running" && run.historyLength <= request.from) {
-    // As long as the run lives; only its caller's signal ends it earlier.
+    // Waits as long as the run lives, unless the caller aborts.
     await nextEvent(run, bounds.abortSignal, frame);
     ({ timeoutMs } = bounds);
   }
@@ -232,25 +233,24 @@ function nextEvent(
   });
 }
 
-// RunWatchers are those who want to know of everything that happens to runs: calls that wait, a feed of changes,
-// counters. They are called once for each event that is applied, on every node, so a watcher notes what it needs and
-// does the rest later.
-
-/** Told after the state is true. Must not throw. */
+/**
+ * Observes all runs: waiting calls, a change feed, counters. Called on every node for each applied event, after the state has changed, so
+ * it should record what it needs and do the rest later. Must not throw.
+ */
 export interface RunWatcher {
   runStarted?(run: ActiveRun): void;
-  /** Something was appended to the history of a run that goes on. */
+  /** An event was appended to the history of a run that continues. */
   eventAppended?(run: ActiveRun, event: RunEvent): void;
   runEnded?(ended: RunEndedEffect): void;
-  /** A run cannot go on on this node. */
+  /** A run is blocked on this node. */
   runBlocked?(run: ActiveRun): void;
-  /** This node has computed something else than what was committed. */
+  /** This node computed a value that differs from the committed one. */
   determinismMismatch?(run: ActiveRun): void;
 }
 
 /** The watchers of one group. */
 export class RunWatchers {
-  /** Replaced, never changed: a watcher may leave while it is told. */
+  /** Copy-on-write, because a watcher may be removed while it is being called. */
   #all: readonly RunWatcher[] = [];
 
   /** Adds a watcher, and returns the function that removes it. */
@@ -261,7 +261,7 @@ export class RunWatchers {
     };
   }
 
-  /** A listener that tells the watchers, and then `next`. */
+  /** Returns a listener that notifies the watchers, and then `next`. */
   before<L extends Omit<EngineListener, "eventAppended">>(next: L): L & EngineListener {
     return {
       ...next,

@@ -1,8 +1,8 @@
 /**
- * StreamCalls carries what steps of this node write to streams to whoever leads, and reads streams for those who ask this node.
+ * StreamCalls sends the stream writes of this node's steps to the leader, and serves stream reads on this node.
  *
- * Invariants: a write is proposed until the state tells what has become of it, which makes that safe: the state takes each chunk once. Who waits
- * for more has looked at the state in the same step, so that nothing falls between the two.
+ * Invariants: a write is retried until the state has its result, which is safe because the state stores each chunk once. A reader checks
+ * the state and subscribes synchronously, so it misses nothing in between.
  */
 import type {
   CallBounds,
@@ -42,7 +42,6 @@ import { foundRun } from "./call-answers.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 import type { FollowingDependencies } from "./run-waits.ts";
 
-/** What they stand on. */
 export interface StreamCallsOptions extends FollowingDependencies {
   readonly proposals: Proposals;
   readonly payloadBytesMax: number;
@@ -57,11 +56,11 @@ interface Reader {
   readonly call: BoundedCall<void>;
 }
 
-/** A write that nobody could take is tried again after this long, in ms… */
-const AGAIN_AFTER_MS = 100;
-/** …and one that waits for the upgrade of a node after this long. */
-const UPGRADED_AFTER_MS = 1000;
-/** Bytes of the rows of one answer, about. */
+/** Retry delay in ms for a write that failed for lack of quorum or capacity. */
+const RETRY_DELAY_MS = 100;
+/** Retry delay in ms for a write that waits for a node's upgrade. */
+const UPGRADE_RETRY_DELAY_MS = 1000;
+/** Approximate limit on the row bytes of one answer. */
 const ANSWER_BYTES = 256 * 1024;
 
 /** The streams of one group on this node. */
@@ -69,7 +68,7 @@ export class StreamCalls implements StreamSink {
   readonly scheduler: Scheduler;
   readonly payloadBytesMax: number;
   readonly #options: StreamCallsOptions;
-  /** Who waits for more, by run. */
+  /** Readers that wait for more, by run. */
   readonly #readers = new ChurnMap<string, Set<Reader>>();
 
   constructor(options: StreamCallsOptions) {
@@ -83,9 +82,9 @@ export class StreamCalls implements StreamSink {
     const bounds = { timeoutMs: undefined, abortSignal };
     const encoded = encodeCommand(command);
     for (;;) {
-      // Whoever leads may be of a version that would not know what it is given.
+      // The leader may run a version that does not know this command.
       while (proposals.levelOf(encoded) > proposals.knownLevel) {
-        await this.#pause(UPGRADED_AFTER_MS, bounds);
+        await this.#pause(UPGRADE_RETRY_DELAY_MS, bounds);
       }
       try {
         return await propose<StreamedResult>(bounds, {
@@ -102,7 +101,7 @@ export class StreamCalls implements StreamSink {
     }
   }
 
-  /** Answers with parts of a stream, and waits for some if that is asked for. @throws {WorkflowNotFoundError} */
+  /** Returns parts of a stream, and waits for some if requested. @throws {WorkflowNotFoundError} */
   async answer(
     target: RunTarget,
     request: StreamRequest,
@@ -114,13 +113,16 @@ export class StreamCalls implements StreamSink {
     const run = foundRun(host.machine, target);
     const answer = this.#read(run, request);
     if (!wait || answer.isLast || answer.parts.length > 0) return answer;
-    await this.#more(run, name, bounds.abortSignal);
+    await this.#waitForMore(run, name, bounds.abortSignal);
     await bounded(bounds, () => host.loaded());
     const { workflowId, runNumber } = run;
     return this.#read(foundRun(host.machine, { workflowId, runNumber }), request);
   }
 
-  /** Parts of a stream as they are here. @throws {WorkflowNotFoundError} when the run is being forgotten. */
+  /**
+   * Reads parts of a stream from the local state.
+   * @throws {WorkflowNotFoundError} when the run is being deleted.
+   */
   #read(run: RunView, { name, from }: Pick<StreamRequest, "name" | "from">): StreamAnswer {
     const { workflowId, runNumber, runId, status } = run;
     const { overlay } = this.#options.host;
@@ -133,8 +135,8 @@ export class StreamCalls implements StreamSink {
     return { runNumber, runId, parts, isLast };
   }
 
-  /** Resolves when a stream has become longer, or its run has ended. */
-  #more(run: RunName, name: string, abortSignal: AbortSignal | undefined): Promise<void> {
+  /** Resolves when the stream has grown, or its run has ended. */
+  #waitForMore(run: RunName, name: string, abortSignal: AbortSignal | undefined): Promise<void> {
     const key = nameOf(run);
     return this.#options.call<void>({ timeoutMs: undefined, abortSignal }, (call) => {
       const reader = { name, call };
@@ -149,23 +151,23 @@ export class StreamCalls implements StreamSink {
     });
   }
 
-  /** Streams of a run have become longer. */
+  /** Wakes the readers of streams that have grown. */
   grew(run: RunName, names: readonly string[]): void {
     if (this.#readers.size > 0) this.#wake(nameOf(run), names);
   }
 
-  /** A run has ended: nothing more will come. */
+  /** Wakes the readers of a run that has ended. */
   runEnded(run: RunName): void {
     if (this.#readers.size > 0) this.#wake(nameOf(run));
   }
 
-  /** The state is another one: whoever waits looks again. */
+  /** Wakes all readers, because a snapshot replaced the state. */
   stateLoaded(): void {
     const readers = Array.from(this.#readers.values(), (some) => [...some]).flat();
     for (const { call } of readers) call.resolve();
   }
 
-  /** Wakes those who read a run, all of them or those of some streams. */
+  /** Wakes the readers of a run: all, or those of the named streams. */
   #wake(key: string, names: readonly string[] | null = null): void {
     for (const { name, call } of this.#readers.get(key) ?? []) {
       if (names === null || names.includes(name)) call.resolve();
@@ -186,10 +188,10 @@ export class StreamCalls implements StreamSink {
   }
 }
 
-/** How long to wait before it is tried again; null when it need not be. */
+/** Returns the delay before a retry; null if the error is final. */
 function pauseAfter(error: unknown): number | null {
-  if (error instanceof UpgradeInProgressError) return UPGRADED_AFTER_MS;
-  return error instanceof NoQuorumError || error instanceof OverloadedError ? AGAIN_AFTER_MS : null;
+  if (error instanceof UpgradeInProgressError) return UPGRADE_RETRY_DELAY_MS;
+  return error instanceof NoQuorumError || error instanceof OverloadedError ? RETRY_DELAY_MS : null;
 }
 
 function nameOf({ workflowId, runNumber }: RunName): string {
@@ -212,12 +214,12 @@ function rowsOf(overlay: StateReader, run: RunName, name: string): (at: number) 
   };
 }
 
-/** Parts from an offset on that is there, as many as one answer takes. */
+/** Returns parts starting at an existing offset, as many as fit in one answer. */
 function partsFrom(
   rowAt: (at: number) => ReadRow,
   { from, rows }: { readonly from: number; readonly rows: number },
 ): StreamRowPart[] {
-  // Who follows is at the end. Anybody else finds the row by halves.
+  // Binary search that tries the last row first, because readers that follow the stream are there.
   let low = 0;
   let high = rows - 1;
   for (let at = high; low < high; at = Math.ceil((low + high) / 2)) {

@@ -1,7 +1,7 @@
 /**
- * UpdateCalls knows who waits on this node for the answer to an update.
+ * UpdateCalls holds the calls on this node that wait for the result of an update. UpdateGate validates updates on the leader.
  *
- * Invariant: an answer is given from the log only, so everybody who asks gets the same one.
+ * Invariant: a result comes only from the log, so all callers get the same one.
  */
 import type { StartedUpdate } from "../../api/service.ts";
 import {
@@ -25,7 +25,7 @@ import type { BoundedCall } from "./bounded-call.ts";
 import type { Forwarded } from "./leader-link.ts";
 import type { RunReader } from "./run-reader.ts";
 
-/** An update, as its waits know it. */
+/** Identifies the update that a call waits for. */
 interface AwaitedUpdate extends StartedUpdate {
   readonly workflowId: string;
   readonly requestId: Uint8Array;
@@ -36,7 +36,7 @@ interface Wait {
   readonly call: BoundedCall<Outcome>;
 }
 
-/** The waits for answers of one group. */
+/** The waits for update results in one group. */
 export class UpdateCalls {
   readonly #options: { readonly host: StateHost; readonly reader: RunReader };
   /** By workflow id and request id. */
@@ -46,7 +46,7 @@ export class UpdateCalls {
     this.#options = options;
   }
 
-  /** Answers a call, now or when the answer is committed; false when no such update is known here. */
+  /** Settles a call, now or when the result is committed. Returns false if this node knows no such update. */
   await(update: AwaitedUpdate, call: BoundedCall<Outcome>): boolean {
     const { host } = this.#options;
     const record = host.machine.updateRequest(update);
@@ -57,11 +57,11 @@ export class UpdateCalls {
       this.#read(run, answerSeq).then(call.resolve.bind(call), call.reject.bind(call));
     } else if (host.machine.findRun(run.workflowId, run.runNumber)?.status === "running") {
       this.#add({ update, call });
-    } else call.reject(endedUnder(update));
+    } else call.reject(endedWithoutResult(update));
     return true;
   }
 
-  /** The call waits no more. */
+  /** Unsubscribes a call. */
   awaitNoMore(update: AwaitedUpdate, call: BoundedCall<Outcome>): void {
     const waits = this.#waits.get(nameOf(update)) ?? new Set();
     for (const wait of waits) if (wait.call === call) waits.delete(wait);
@@ -77,7 +77,7 @@ export class UpdateCalls {
     for (const { call } of waits) call.resolve(command.outcome);
   }
 
-  /** A run has ended: what it has not answered it never will. */
+  /** Called when a run has ended: its unanswered updates will never get a result. */
   runEnded({ run }: RunEndedEffect): void {
     if (this.#waits.size === 0) return;
     this.#checkAgain((update) => update.workflowId === run.workflowId);
@@ -88,10 +88,10 @@ export class UpdateCalls {
     this.#checkAgain(() => true);
   }
 
-  #checkAgain(isMeant: (update: AwaitedUpdate) => boolean): void {
+  #checkAgain(matches: (update: AwaitedUpdate) => boolean): void {
     const waits = Array.from(this.#waits.values(), (some) => [...some]).flat();
     for (const { update, call } of waits) {
-      if (!isMeant(update)) continue;
+      if (!matches(update)) continue;
       this.awaitNoMore(update, call);
       if (!this.await(update, call)) call.reject(new UpdateNotFoundError(update));
     }
@@ -108,7 +108,7 @@ export class UpdateCalls {
     const { host, reader } = this.#options;
     const view = host.machine.findRun(run.workflowId, run.runNumber);
     const command = view && (await reader.events(view, seq)).events[0]?.command;
-    invariant(command?.type === "UpdateCompleted", () => `event ${seq} answers no update`);
+    invariant(command?.type === "UpdateCompleted", () => `event ${seq} is not an update result`);
     return command.outcome;
   }
 }
@@ -120,38 +120,37 @@ function nameOf({
   return `${Buffer.from(requestId).toString("hex")} ${workflowId}`;
 }
 
-function endedUnder({ workflowId, name }: AwaitedUpdate): RunEndedError {
+function endedWithoutResult({ workflowId, name }: AwaitedUpdate): RunEndedError {
   const call = `the answer to update ${JSON.stringify(name)}`;
   return new RunEndedError({ workflowId, call, status: "ended without it" });
 }
 
-// UpdateGate is where updates wait at the leader until their validators have seen what comes before them.
+// UpdateGate queues updates on the leader until their validators can see the updates before them.
 //
-// Invariant: of two updates of one workflow id whose handlers have validators the second is validated when the function has consumed the
-// first. So no two of them are given the last seat.
+// Invariant: of two updates with validators for one workflow id, the second is validated only after the function has consumed the first.
+// So two conflicting updates cannot both be accepted.
 
-/** A run that has not come to rest by then is asked again, by whoever leads. */
+/** Validation timeout in ms. After it the update is retried, at the current leader. */
 const VALIDATION_MS = 5000;
 
-/** What the gate stands on. */
 export interface UpdateGateOptions {
   readonly host: StateHost;
   readonly scheduler: Scheduler;
-  /** Asks the function of a run, wherever it can be asked. */
+  /** Queries the function of a run, on any node that can answer. */
   readonly ask: (run: RunView, question: Question, timeoutMs: number) => Promise<Uint8Array>;
 }
 
-/** The updates that one leader has been given, by workflow id. */
+/** The leader's queues of updates, by workflow id. */
 export class UpdateGate {
   readonly #options: UpdateGateOptions;
-  /** The last one in each line; it resolves when the next one's turn has come. */
-  readonly #lines = new ChurnMap<string, Promise<void>>();
+  /** The tail of each queue. It resolves when the next update may enter. */
+  readonly #tails = new ChurnMap<string, Promise<void>>();
 
   constructor(options: UpdateGateOptions) {
     this.#options = options;
   }
 
-  /** Has an update proposed, unless its validator refuses it. */
+  /** Proposes an update, unless its validator refuses it. */
   async pass(update: Update, propose: () => Promise<Forwarded>): Promise<Forwarded> {
     const leave = await this.#enter(update.workflowId);
     try {
@@ -166,22 +165,25 @@ export class UpdateGate {
     }
   }
 
-  /** Resolves with what lets the next one in. */
+  /** Waits for the previous update. Resolves with a function that lets the next one enter. */
   async #enter(workflowId: string): Promise<() => void> {
-    const before = this.#lines.get(workflowId);
-    let letIn = (): void => {};
+    const before = this.#tails.get(workflowId);
+    let release = (): void => {};
     const own = new Promise<void>((resolve) => {
-      letIn = resolve;
+      release = resolve;
     });
-    this.#lines.set(workflowId, own);
+    this.#tails.set(workflowId, own);
     await before;
     return () => {
-      letIn();
-      if (this.#lines.get(workflowId) === own) this.#lines.delete(workflowId);
+      release();
+      if (this.#tails.get(workflowId) === own) this.#tails.delete(workflowId);
     };
   }
 
-  /** `free`: the next one need not wait for this one. `late`: nobody has answered, or the run is about to continue as new. Rejects with the refusal. */
+  /**
+   * Validates an update; rejects if it is refused. `free`: the next one need not wait for this one. `late`: no node answered, or the run
+   * is about to continue as new.
+   */
   async #validated(update: Update): Promise<"free" | "checked" | "late"> {
     const { host, ask } = this.#options;
     try {
@@ -191,19 +193,19 @@ export class UpdateGate {
     }
     const { name, payload: input } = update;
     const run = host.machine.meantRun(update);
-    // The state has an answer for these.
+    // The state machine answers these itself: the run is not running, or the update is a repeat.
     if (run?.status !== "running" || host.machine.requestResult(update) !== undefined)
       return "free";
     const isOther = update.workflowName !== undefined && update.workflowName !== run.workflowName;
     if (isOther) return "free";
     const asked = ask(run, { type: "validation", name, input }, VALIDATION_MS);
-    const answer = await this.#inTime(asked);
+    const answer = await this.#withTimeout(asked);
     if (answer === null || answer.length === 0) return "late";
     return decodePayload(answer, "the answer of a validator") === true ? "checked" : "free";
   }
 
-  /** Null when it takes too long, or nobody has the definition yet. */
-  async #inTime(asked: Promise<Uint8Array>): Promise<Uint8Array | null> {
+  /** Resolves with null on timeout, or if no node has the definition yet. */
+  async #withTimeout(asked: Promise<Uint8Array>): Promise<Uint8Array | null> {
     const { scheduler } = this.#options;
     return new Promise((resolve, reject) => {
       const timer = scheduler.setTimeout(() => {
