@@ -1,6 +1,6 @@
 /**
- * Chores is the leader's work that belongs to no active run: it gives places to runs that wait in queues, has old runs forgotten, and done
- * what runs that have ended have left behind.
+ * The leader's background jobs, which belong to no single active run: admitting queued runs, upgrading schedules, removing expired runs,
+ * and delivering the outbox of ended runs.
  */
 
 import { type Deliver, encodeCommand } from "../../model/command.ts";
@@ -15,19 +15,19 @@ import { RetentionScan, type RetentionScanOptions } from "./retention-scan.ts";
 import { ScheduleUpgrades, type ScheduleUpgradesOptions } from "./schedule-upgrades.ts";
 import { StartQueues, type StartQueuesOptions } from "./start-queues.ts";
 
-/** What they stand on. */
+/** Dependencies of all background jobs. */
 interface BackgroundJobsOptions
   extends OutboxPumpOptions,
     Omit<RetentionScanOptions, "machine">,
     StartQueuesOptions,
     ScheduleUpgradesOptions {
-  /** For work that nobody waits for. */
+  /** Scheduler for background work that no caller waits for. */
   readonly housekeeping: Scheduler;
 }
 
-/** The chores of one group. */
+/** The background jobs of one group. */
 export class BackgroundJobs {
-  /** Hears of everything that happens to runs. */
+  /** Must be notified of every change to a run. */
   readonly starts: StartQueues;
   readonly schedules: ScheduleUpgrades;
   readonly #outbox: OutboxPump;
@@ -40,38 +40,37 @@ export class BackgroundJobs {
     this.#retention = new RetentionScan({ ...options, scheduler: options.housekeeping });
   }
 
-  /** The state is there. */
+  /** Called once the state is loaded. */
   start(): void {
     this.#retention.start();
   }
 
-  /** This node leads in `term`, and everything before that is applied. */
+  /** Called when this node leads in `term` and has applied all earlier entries. */
   leads(term: number): void {
     this.checkOutbox();
     this.starts.begin(term);
     this.schedules.check();
   }
 
-  /** Runs that have ended have left something behind. */
+  /** Called when ended runs have added rows to the outbox. */
   checkOutbox(): void {
     this.#outbox.wake();
   }
 
-  /** Ends them and waits for what is under way. Idempotent. */
+  /** Stops the jobs and waits for work in progress. Idempotent. */
   async close(): Promise<void> {
     this.starts.close();
     await Promise.all([this.#outbox.close(), this.#retention.close()]);
   }
 }
 
-// OutboxPump has the outbox emptied while this node leads: what runs that have ended still have to do to others. It names the rows in the
-// log, a page at a time, so that no entry has more to do than that, however many runs have ended.
+// The outbox holds what ended runs still have to do to other runs. The leader proposes its rows one page at a time, which bounds the work
+// per log entry however many runs have ended.
 
-/** What a pump stands on. */
 interface OutboxPumpOptions {
   readonly state: StateReader;
   readonly proposals: Proposals;
-  /** The term this node leads in, and has applied everything before; null otherwise. */
+  /** The current term if this node leads and has applied all earlier entries; otherwise null. */
   readonly term: () => number | null;
   readonly onError: (error: unknown) => void;
 }
@@ -81,7 +80,7 @@ class OutboxPump {
   readonly #options: OutboxPumpOptions;
   readonly #tasks: TaskGroup;
   #isRunning = false;
-  /** Something has come since the outbox was looked at last. */
+  /** True if rows may have been added since the last scan. */
   #isWoken = false;
 
   constructor(options: OutboxPumpOptions) {
@@ -89,7 +88,7 @@ class OutboxPump {
     this.#tasks = new TaskGroup(options.onError);
   }
 
-  /** There may be something to do: this node leads now, or rows have come. */
+  /** Starts delivery. Called when this node becomes the leader, and when rows are added. */
   wake(): void {
     this.#isWoken = true;
     if (this.#isRunning || this.#options.term() === null) return;
@@ -106,12 +105,12 @@ class OutboxPump {
     });
   }
 
-  /** Does nothing more, and waits for what is being read. Idempotent. */
+  /** Stops delivery and waits for the read in progress. Idempotent. */
   close(): Promise<void> {
     return this.#tasks.close();
   }
 
-  /** Has a first page carried out; false when there is none, or another leader has to go on. */
+  /** Delivers the first page. Returns false if the outbox is empty or the page was not committed in this term. */
   async #deliver(): Promise<boolean> {
     const { state, proposals, term } = this.#options;
     const now = term();

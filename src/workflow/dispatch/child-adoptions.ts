@@ -1,8 +1,8 @@
 /**
- * ChildAdoptions is the leader's side of machine/adoption.ts: it proposes a ChildAdopt for each placeholder of a fork, with what the
- * replayed function knows of the child.
+ * The leader's side of child adoption: proposes a ChildAdopt for each placeholder of a fork, using what the replayed function knows about
+ * the child.
  *
- * Invariant: no operation of a fork is driven while it has a placeholder. So a signal reaches the restarted child, not the one that is
+ * Invariant: no operation of a fork is dispatched while it has a placeholder. So a signal reaches the restarted child, not the one that is
  * still cleaning up, and the fork's end closes all its children.
  */
 import { hasUnadopted, isUnadopted } from "../../machine/adoption.ts";
@@ -14,7 +14,7 @@ import type { RunEndsHost } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
-/** The driver, as adoptions use it. */
+/** The part of the dispatcher that adoptions use. */
 export interface AdoptionHost extends RunEndsHost {
   readonly sends: SendHost;
 }
@@ -47,7 +47,7 @@ export class ChildAdoptions {
     return true;
   }
 
-  /** The active run of a workflow id has ended. */
+  /** Called when the active run of a workflow id has ended. */
   runEnded(workflowId: string): void {
     const waiting = this.#waiting.get(workflowId);
     if (waiting === undefined) return;
@@ -55,7 +55,7 @@ export class ChildAdoptions {
     for (const proposeAgain of waiting) proposeAgain();
   }
 
-  /** The term is over. */
+  /** Called when the term ends. */
   end(): void {
     this.#started = new WeakSet();
     this.#waiting.clear();
@@ -77,7 +77,7 @@ export class ChildAdoptions {
     this.#propose(slot, { type: "ChildAdopt", ...refOf(slot), key, child, restart });
   }
 
-  /** Null if the start cannot be made, for instance because no node has the child's workflow. */
+  /** Returns null if the start cannot be built, for instance because no node has the child's workflow. */
   async #restartOf({ run }: RunSlot, key: string, copied: CopiedChild): Promise<RunStart | null> {
     try {
       const call = await copied.prepare({ run, key, host: this.#host.sends });

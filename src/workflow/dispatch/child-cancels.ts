@@ -1,6 +1,6 @@
 /**
- * ChildCancels asks children to end themselves whose start belongs to a cancelled scope. Each leader does it again for every child that has
- * not been asked yet: the request id is made of the operation, so the second time changes nothing.
+ * Requests cancellation of children that were started in a cancelled scope. Each new leader repeats this for every child without a cancel
+ * request. The request id is derived from the operation, so a duplicate has no effect.
  */
 import { cancelledWith } from "../../machine/children.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -15,7 +15,7 @@ interface Runs {
   activeRun(workflowId: string): ActiveRun | undefined;
 }
 
-/** The commands that ask the cancelled children of a run to end. */
+/** Returns the Cancel commands for the children of a run's cancelled scopes. */
 export function* childCancels(
   { run, runId }: RunSlot,
   { operations }: RunExecutor,
@@ -26,7 +26,7 @@ export function* childCancels(
       type: "Cancel",
       workflowId: child.workflowId,
       runNumber: child.runNumber,
-      // What it has become by continuing as new is meant, too.
+      // Also cancels the run that the child has continued as.
       follow: true,
       requestId: childCancelId(runId, key),
       reason: cancelledWith(run.workflowId),
@@ -34,7 +34,7 @@ export function* childCancels(
   }
 }
 
-/** True when each of them has been asked, or has ended: the state knows that a cancellation is on its way. */
+/** Returns true if every such child has ended or has a cancel request in the state. */
 export function areChildrenAsked(
   { run }: RunSlot,
   { operations }: RunExecutor,
@@ -52,7 +52,7 @@ function* openCancelled(
   for (const key of keys) {
     const child = run.pending(key)?.child;
     if (child === undefined) continue;
-    // As long as its row is there, the active run is the child, or what that has become.
+    // While the child's row exists, the active run is the child or its continuation.
     if (runs.activeRun(child.workflowId)?.cancelRequested === false) yield [key, child];
   }
 }

@@ -1,9 +1,10 @@
 /**
- * Driver does what only the leader does: it runs the functions of pending steps, proposes outcomes, sets timers and
- * fires those that are due. It exists on every node and works only between `begin` and `end` of a term.
+ * The leader's side of one group: runs pending steps, proposes their results, sets and fires timers. Every node has a dispatcher; it works
+ * only between `begin` and `end` of a term. This file also has its helpers for draining, for proposing the runs' own commands, and for
+ * history limits.
  *
- * Invariants: one drive per pending operation and term; no function starts while outcomes wait for room in the log, while a
- * majority has not been heard of for an election timeout, nor once draining has begun.
+ * Invariants: one task per pending operation and term. No step starts while results wait for capacity in the log, after the leader lease
+ * has expired (no majority for an election timeout), or during a drain.
  */
 import {
   CancelledError,
@@ -68,13 +69,13 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly #inTurn: (slot: RunSlot, work: () => void) => void;
   readonly #runs: ActiveRunSource;
   readonly #timers: DueTimers;
-  /** Steps with an attempt under way, or one whose outcome is not committed yet. */
+  /** Steps with an attempt in flight, or with a result that is not committed yet. */
   readonly #attempts: SlowSteps;
   readonly #held: HeldTasks;
   readonly #ends: RunEnds;
   readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(() => this.isAtWork);
-  /** Keys of the steps whose functions have been called since somebody cleared it: in the turn that drains. */
+  /** Keys of the steps whose functions were called in the current turn. The turn clears it. */
   readonly calledKeys: string[] = [];
 
   constructor(options: DispatcherOptions) {
@@ -109,9 +110,9 @@ export class Dispatcher implements TaskHost, RunEndsHost {
         this.#due(timer);
       },
     });
-    const telling = { scheduler: options.housekeeping, logger: options.logger };
-    this.#attempts = new SlowSteps({ ...telling, isAlone: options.steps === null });
-    this.failures = new FailureLog(telling);
+    const logging = { scheduler: options.housekeeping, logger: options.logger };
+    this.#attempts = new SlowSteps({ ...logging, isAlone: options.steps === null });
+    this.failures = new FailureLog(logging);
     this.#held = new HeldTasks(options);
     this.nodeId = options.self.nodeId;
     this.places = new Workers(options);
@@ -119,17 +120,17 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.calls = options;
   }
 
-  /** The term this node leads in and drives; null when it does not. */
+  /** The term in which this node leads and dispatches; null if it does not lead. */
   get term(): number | null {
     return this.#own.term;
   }
 
-  /** Whether functions of steps are under way here, or outcomes of theirs on their way to the log. */
+  /** True while step functions are running here or their results are not committed yet. */
   get isAtWork(): boolean {
     return this.#attempts.size > 0;
   }
 
-  /** This node leads, and everything before its term is applied. */
+  /** Called when this node leads and has applied all entries before its term. */
   begin(term: number): void {
     invariant(this.term === null, () => `term ${term} begins inside term ${this.term}`);
     this.#own.begin(term);
@@ -137,7 +138,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#timers.arm(timersOf(this.#runs.activeRuns()));
   }
 
-  /** The term is over: functions are aborted, their outcomes are discarded. */
+  /** Called when the term ends: aborts step functions and discards their results. */
   end(slots: Iterable<RunSlot>): void {
     const { term } = this;
     if (term === null) return;
@@ -150,9 +151,9 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.places.end();
   }
 
-  // ---- what executors have done
+  // ---- executor events
 
-  /** A run was started in this term: nobody has driven it before. */
+  /** Called for a run that was started in this term, so no earlier leader has dispatched it. */
   started(slot: RunSlot, executor: RunExecutor): void {
     if (this.term === null) return;
     executor.lead.dispatchFrom = -1;
@@ -160,7 +161,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     slot.dispatchedIn = this.term;
   }
 
-  /** A turn of a run has drained. */
+  /** Called when a turn of a run has drained. */
   turned(slot: RunSlot, executor: RunExecutor, work: TurnWork): void {
     if (this.term === null) return;
     if (!executor.lead.isLive) {
@@ -177,13 +178,13 @@ export class Dispatcher implements TaskHost, RunEndsHost {
       executor.lead.isLeftAlone = true;
       return;
     }
-    // A handler was called behind the end: it may need what was left behind then.
+    // A handler was called after the function ended: it may need the operations that were left pending then.
     const operations = executor.lead.isLeftAlone ? executor.pending() : work.created;
     executor.lead.isLeftAlone = false;
     for (const operation of operations) if (!operation.isSettled) this.#task(slot, operation);
   }
 
-  /** Pending operations are driven once everything that was there when the term began is consumed. */
+  /** Dispatches the pending operations once the run has consumed all events that existed when the term started. */
   maybeGoLive(slot: RunSlot, executor: RunExecutor): void {
     if (this.term === null || !executor.mayGoLive) return;
     if (this.#adoptions.maybeAdopt(slot, executor)) return;
@@ -195,14 +196,14 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     slot.dispatchedIn = this.term;
   }
 
-  // ---- what has become state
+  // ---- state changes
 
-  /** The operation is settled in the state: no more work on it. */
+  /** Called when the operation is settled in the state; drops its task. */
   settled(slot: RunSlot, key: string): void {
     slot.tasks.delete(key);
   }
 
-  /** The run has ended. */
+  /** Called when the run has ended. */
   runEnded(ended: RunEndedEffect, slot: RunSlot | undefined): void {
     const { run, status } = ended;
     if (this.term !== null) this.failures.runEnded(ended);
@@ -211,23 +212,23 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     for (const operation of run.pendingOperations()) if (isTimed(operation)) this.timerRemoved();
   }
 
-  /** A timer or retry delay became state. */
+  /** Called when a timer or retry delay has been applied. */
   timerSet(run: ActiveRun, { key, deadline }: { key: string; deadline: number }): void {
     const operation = timedOperation(run, key);
-    // What a later command of the same batch has changed tells of itself.
+    // If a later command of the same batch has changed the deadline, it reports that itself.
     if (operation?.deadline === deadline) this.#timers.add({ run, operation });
   }
 
-  /** A timer is no more. */
+  /** Called when a timer has been removed from the state. */
   timerRemoved(): void {
     this.#timers.removed();
   }
 
-  // ---- the end
+  // ---- draining and shutdown
 
   /**
-   * Starts nothing more and calls back when the functions in flight have ended, their outcomes are applied, and the log says of all
-   * steps that follow that they have not begun. After `end`, that is at once.
+   * Stops starting steps. Calls back when the functions in flight have ended, their results are applied, and the log marks all following
+   * steps as not started. After `end`, it calls back at once.
    */
   drain(slots: Iterable<RunSlot>, onDrained: () => void): void {
     this.#held.drain();
@@ -235,12 +236,12 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#drains.wait(this.term === null ? [] : slots, onDrained);
   }
 
-  /** Takes one `drain` back; starts again what was not started meanwhile when it was the last. */
+  /** Undoes one `drain`. After the last one, the held steps start. */
   goOn(): void {
     this.#held.goOn();
   }
 
-  /** Aborts what runs; for a runtime that closes. */
+  /** Aborts all running steps. Called when the runtime closes. */
   abort(slots: Iterable<RunSlot>, reason: Error): void {
     this.#held.drain();
     for (const slot of slots) this.#abandonAll(slot, reason);
@@ -252,10 +253,10 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#proposals.stop();
   }
 
-  // ---- for drives
+  // ---- TaskHost
 
   get tellsMore(): boolean {
-    return this.#proposals.knownLevel >= MORE_LEVEL;
+    return this.#proposals.knownLevel >= ATTEMPT_DETAILS_LEVEL;
   }
 
   machineTimeNow(): number {
@@ -264,7 +265,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
 
   propose(command: Command, task: Task, owner: ProposalOwner): void {
     if (task.term !== this.term || this.#own.propose(task.slot, command, owner)) return;
-    // Nobody is going to tell what became of it.
+    // The command was not proposed, so its owner is never called.
     this.attemptSettled(task);
   }
 
@@ -308,9 +309,9 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     else this.#drains.settled(task.slot);
   }
 
-  // ---- inside
+  // ---- private
 
-  /** Begins to work on a pending operation, once per term. */
+  /** Starts the task of a pending operation, once per term. */
   #task(slot: RunSlot, operation: Operation): void {
     const { type } = operation.work;
     if (this.term === null || type === "wait" || type === "child") return;
@@ -319,14 +320,14 @@ export class Dispatcher implements TaskHost, RunEndsHost {
       known.adopt(operation);
       return;
     }
-    // A timer that the state has is set already.
+    // A timer that is in the state is already set.
     if (type === "timer" && timedOperation(slot.run, operation.key) !== undefined) return;
     const task = createTask({ slot, operation, term: this.term, host: this });
     slot.tasks.set(operation.key, task);
     task.begin();
   }
 
-  /** Something else than its own event has settled an operation. */
+  /** Releases an operation that was settled by something other than its own event. */
   #release(slot: RunSlot, operation: Operation): void {
     const { key, scope } = operation;
     const task = slot.tasks.get(key);
@@ -344,14 +345,14 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     }
   }
 
-  /** What earlier leaders, or earlier executors, have left behind of operations that nobody waits for any more. */
+  /** Removes timers and tasks that earlier leaders or executors left for operations that are no longer pending. */
   #cleanUp(slot: RunSlot, executor: RunExecutor): void {
     const { operations } = executor;
     for (const { operation } of timersOf([slot.run])) {
       const { key } = operation;
-      // Timers of the run itself have keys that no operation can have.
+      // The run's own timers have keys that no operation can have.
       if (operations.get(key) !== undefined || key.startsWith("$")) continue;
-      // The old branch may be about to make it: until that is known it stays.
+      // The old branch of a patch may still create the operation: keep the timer until that is known.
       if (executor.patches.isOpen && !operations.isCreated(key)) executor.lead.hasToCleanUp = true;
       else this.#own.cancelTimer(slot, key);
     }
@@ -361,7 +362,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   #runClosed(slot: RunSlot, status: string): void {
-    // Most runs end with nothing in flight, and an error with its stack is dear.
+    // Most runs end with nothing in flight, and creating an error with a stack is expensive.
     if (slot.tasks.size === 0) return;
     this.#abandonAll(slot, new RunClosedError({ workflowId: slot.run.workflowId, status }));
   }
@@ -389,7 +390,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     }
     const owner: ProposalOwner = {
       proposalSettled: (outcome) => {
-        // The machine may have found the timer too early: then it is armed again.
+        // If the state machine found that the timer fired too early, it is armed again.
         if (outcome.type === "committed") this.#timers.addAgain(timer);
       },
     };
@@ -398,27 +399,28 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 }
 
-/** Nodes of level 1 would leave the times of attempts out of what they keep of a history, and know no places. */
-const MORE_LEVEL = 2;
+/**
+ * Command level required for attempt durations and recorded workers. Nodes of level 1 would drop the durations from their histories, and
+ * do not know StepPlaced.
+ */
+const ATTEMPT_DETAILS_LEVEL = 2;
 
-// What the driver of a group stands on.
-
-/** The active runs as the machine has them. */
+/** The active runs in the state machine. */
 export interface ActiveRunSource {
   activeRun(workflowId: string): ActiveRun | undefined;
-  /** All of them, the oldest first. */
+  /** All active runs, oldest first. */
   activeRuns(): Iterable<ActiveRun>;
 }
 
-/** What a driver stands on. */
+/** Dependencies of the dispatcher. */
 export interface DispatcherOptions extends StepCalls {
-  /** This node as a place for steps. */
+  /** This node's settings as a worker. */
   readonly self: WorkerSettings;
   /** Null when there are no other nodes. */
   readonly steps: StepDependencies | null;
-  /** Attempts that this node carries out for whoever leads. */
+  /** Number of attempts that this node runs as a worker, for any leader. */
   readonly assignedHere: () => number;
-  /** Takes an attempt that this node has begun as the leader, and carries it out for whoever leads. */
+  /** Hands an attempt that this node started as the leader to its worker side, so that it outlives the term. */
   readonly carryOn: (own: OwnAttempt) => void;
   readonly log: ReplicatedLog;
   /** The applied state. */
@@ -426,59 +428,57 @@ export interface DispatcherOptions extends StepCalls {
   readonly proposals: Proposals;
   readonly registry: Registry;
   readonly scheduler: Scheduler;
-  /** For work that nobody waits for. */
+  /** Scheduler for background work that no caller waits for. */
   readonly housekeeping: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
-  /** Takes what steps write. @defaultValue `logger` */
+  /** Logger given to steps. @defaultValue `logger` */
   readonly userLogger?: Logger | undefined;
-  /** @defaultValue nothing is counted */
+  /** @defaultValue no timings are recorded */
   readonly times?: GroupTimes | undefined;
   readonly payloadBytesMax: number;
   readonly historyLimits: HistoryLimits;
   /** Whether some node has this version of a workflow. */
   readonly knowsWorkflow: (name: string, version: number) => boolean;
   readonly runs: ActiveRunSource;
-  /** The slot of an active run whose timer is due. */
+  /** Returns the slot of the active run whose timer is due. */
   readonly slotOf: (timer: Timer) => RunSlot | undefined;
   /** Calls back in a macrotask that belongs to the run. */
   readonly inTurn: (slot: RunSlot, work: () => void) => void;
 }
 
-// Drains are those who wait until no step of a group is under way, and until the log says of all others that they have not begun.
-
-/** Waits of one group. */
+/** Callers that wait until no step of the group is in flight and the log marks all other steps as not started. */
 class Drains {
   readonly #isAtWork: () => boolean;
   #waiting: (() => void)[] = [];
-  /** Functions that have events to consume, and may call steps then. */
+  /** Number of workflow functions that still have events to consume, and so may call more steps. */
   #following = 0;
 
-  /** `isAtWork`: an attempt is under way, or something that the next leader has to know is not committed yet. */
+  /** `isAtWork`: true while an attempt is in flight, or something that the next leader must know is not committed yet. */
   constructor(isAtWork: () => boolean) {
     this.#isAtWork = isAtWork;
   }
 
-  /** Calls back when there is nothing to wait for; functions that run have to come as far as their events. */
+  /** Calls back when nothing is in flight and all live workflow functions have consumed their events. */
   wait(slots: Iterable<RunSlot>, onDrained: () => void): void {
     this.#waiting.push(onDrained);
     for (const slot of slots) if (slot.executor?.lead.isLive === true) this.#follow(slot);
     this.check();
   }
 
-  /** A step of this run has come to something: its function goes on. */
+  /** Called when a step of this run has settled, so its workflow function continues. */
   settled(slot: RunSlot): void {
     if (this.#waiting.length === 0) return;
     if (slot.executor !== null || slot.later !== null) this.#follow(slot);
     this.check();
   }
 
-  /** Calls back if there is nothing to wait for any more. */
+  /** Notifies the waiting callers if the drain is complete. */
   check(): void {
     if (this.#following > 0 || this.#isAtWork()) return;
-    const told = this.#waiting;
+    const callbacks = this.#waiting;
     this.#waiting = [];
-    for (const onDrained of told) onDrained();
+    for (const onDrained of callbacks) onDrained();
   }
 
   #follow(slot: RunSlot): void {
@@ -490,9 +490,7 @@ class Drains {
   }
 }
 
-// Which drive an operation gets.
-
-/** The drive of a pending operation. */
+/** Creates the task for a pending operation. */
 function createTask(options: TaskOptions): Task {
   const { work } = options.operation;
   switch (work.type) {
@@ -513,52 +511,51 @@ function createTask(options: TaskOptions): Task {
   }
 }
 
-// OwnProposals proposes what the runs of one group do themselves, in the term of its leader: operations, timers, ends.
-//
-// Invariant: none makes a history larger than it may be. The run fails instead.
-
-/** What they stand on. */
 interface OwnProposalsOptions {
   readonly proposals: Proposals;
   readonly historyLimits: HistoryLimits;
   readonly logger: Logger;
 }
 
-/** The commands of one group's runs. */
+/**
+ * Proposes the commands that runs issue themselves (operations, timers, ends) in the leader's term.
+ *
+ * Invariant: no such command takes a history over its limits. The run fails instead.
+ */
 class OwnProposals {
   readonly #proposals: Proposals;
-  readonly #room: HistoryCapacity;
-  /** A run is about to fail. */
+  readonly #historyCapacity: HistoryCapacity;
+  /** Called when a run is about to fail. */
   readonly #failing: (slot: RunSlot) => void;
   #term: number | null = null;
 
   constructor(options: OwnProposalsOptions, failing: (slot: RunSlot) => void) {
     this.#proposals = options.proposals;
-    this.#room = new HistoryCapacity(options);
+    this.#historyCapacity = new HistoryCapacity(options);
     this.#failing = failing;
   }
 
-  /** The term that this node leads in; null while it does not. */
+  /** The term in which this node leads; null if it does not lead. */
   get term(): number | null {
     return this.#term;
   }
 
-  /** This node leads in `term`. */
+  /** Called when this node starts to lead in `term`. */
   begin(term: number): void {
     this.#term = term;
-    this.#room.begin();
+    this.#historyCapacity.begin();
   }
 
-  /** The term is over: nothing is proposed. */
+  /** Called when the term ends; nothing is proposed afterwards. */
   end(): void {
     this.#term = null;
   }
 
-  /** False when it is not proposed: nobody is going to tell what became of it. */
+  /** Returns false if the command was not proposed; its owner is then never called. */
   propose(slot: RunSlot, command: Command, owner: ProposalOwner): boolean {
     if (this.#term === null) return false;
     const encoded = encodeCommand(command);
-    const full = this.#room.fullFor(slot, command.type, encoded.length);
+    const full = this.#historyCapacity.fullFor(slot, command.type, encoded.length);
     if (full !== null) {
       this.#endFull(slot, full);
       return false;
@@ -567,12 +564,12 @@ class OwnProposals {
     return true;
   }
 
-  /** Takes away what the state has of an operation. */
+  /** Removes an operation's rows from the state. */
   cancelTimer(slot: RunSlot, key: string): void {
     this.propose(slot, { type: "TimerCancelled", ...refOf(slot), key }, NOBODY);
   }
 
-  /** Fails a run whose own operations would make its history too large, once a term. */
+  /** Fails a run whose own operations would make its history too large. Acts once per term. */
   #endFull(slot: RunSlot, full: FullHistory): void {
     if (slot.fullIn === this.#term) return;
     slot.fullIn = this.#term;
@@ -583,9 +580,7 @@ class OwnProposals {
   }
 }
 
-// HistoryCapacity knows whether the history of a run has room for what the run's own operations add, and warns once a term of a large one.
-
-/** Commands of a run's own making that make its history grow, but for its end. */
+/** Commands of a run that grow its history, except those that end it. */
 const GROWS: ReadonlySet<Command["type"]> = new Set([
   "Checkpoint",
   "UpdateCompleted",
@@ -595,18 +590,18 @@ const GROWS: ReadonlySet<Command["type"]> = new Set([
   "Send",
 ] as const);
 
-/** The limits a history has reached, and its size: the fields of a HistoryLimitError. */
+/** The limits and the size of a full history: the fields of a HistoryLimitError. */
 type FullHistory = HistoryLimits & {
   readonly workflowId: string;
   readonly historyLength: number;
   readonly historyBytes: number;
 };
 
-/** Room in the histories of one group's runs. */
+/** Checks whether a run's history has capacity for the run's own commands, and warns once per term about a large history. */
 class HistoryCapacity {
   readonly #limits: HistoryLimits;
   readonly #logger: Logger;
-  /** Runs that have been warned of in this term. */
+  /** Runs for which a warning was logged in this term. */
   #large = new WeakSet<RunSlot>();
 
   constructor({ historyLimits, logger }: { historyLimits: HistoryLimits; logger: Logger }) {
@@ -614,12 +609,12 @@ class HistoryCapacity {
     this.#logger = logger;
   }
 
-  /** Begins a term: each large run is warned of again. */
+  /** Starts a term: each large run gets a new warning. */
   begin(): void {
     this.#large = new WeakSet();
   }
 
-  /** Null when a command of `addedBytes` fits the run's history. */
+  /** Returns null if a command of `addedBytes` fits into the run's history. */
   fullFor(slot: RunSlot, type: Command["type"], addedBytes: number): FullHistory | null {
     if (!GROWS.has(type)) return null;
     const { workflowId, runNumber, historyLength, historyBytes } = slot.run;

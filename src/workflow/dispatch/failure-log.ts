@@ -1,6 +1,6 @@
 /**
- * FailureLog tells people of what fails: each attempt of a step with its cause and when the next one is, the end of the trying, and each
- * run. In an outage thousands fail at once; then some are told, and how many were not.
+ * Logs failures: each failed attempt with its cause and retry delay, each step that fails permanently, and each failed run. In an outage
+ * thousands fail at once, so the lines are rate limited and the number of suppressed ones is logged.
  */
 import type { RunEndedEffect } from "../../machine/effects.ts";
 import type { Failure } from "../../model/command.ts";
@@ -9,9 +9,8 @@ import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Task } from "./task.ts";
 
-/** What FailureLog needs. */
 export interface FailureLogOptions {
-  /** For work that nobody waits for. */
+  /** Scheduler for background work that no caller waits for. */
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
@@ -19,31 +18,31 @@ export interface FailureLogOptions {
 /** An attempt that failed. */
 export interface FailedAttempt {
   readonly attempt: number;
-  /** What its function threw. */
+  /** The value that the step's function threw. */
   readonly error: unknown;
-  /** Pause before the next attempt, in ms. */
+  /** Delay before the next attempt, in ms. */
   readonly retryInMs: number;
-  /** It is none of the attempts that the step has. */
+  /** True if the attempt does not count towards the step's maximum. */
   readonly isExcused: boolean;
-  /** It was the last one, and the run is paused for it. @defaultValue false */
+  /** True if this was the last attempt and the run is paused because of it. @defaultValue false */
   readonly isExhausted?: boolean | undefined;
 }
 
-/** Lines of each kind in a period… */
+/** Maximum number of lines of each kind per period. */
 const LINES_MAX = 100;
-/** …of so many ms. */
+/** Length of a period, in ms. */
 const PERIOD_MS = 1000;
 
 /** Lines of one kind. */
 interface Lines {
   readonly level: "warn" | "error";
-  /** Said when there were too many. */
+  /** Message logged when lines were suppressed. */
   readonly more: string;
   /** Failures in this period. */
   count: number;
 }
 
-/** Tells of failures in one group, while this node leads. */
+/** Logs the failures of one group while this node leads. */
 export class FailureLog {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
@@ -56,55 +55,55 @@ export class FailureLog {
     this.#logger = logger;
   }
 
-  /** An attempt failed, and another one follows. */
+  /** Logs a failed attempt that will be retried. */
   attemptFailed(task: Task, failed: FailedAttempt): void {
     const { attempt, error, retryInMs, isExcused, isExhausted } = failed;
     if (isExhausted === true) {
       const told = (): object => ({ ...namesOf(task), attempt, err: error });
-      this.#tell(this.#steps, "the attempts of a step are used up, and its run is paused", told);
+      this.#log(this.#steps, "the attempts of a step are used up, and its run is paused", told);
       return;
     }
     const what = isExcused
       ? "a step could not reach the engine and is tried again; the attempt does not count"
       : "a step failed and is tried again";
-    this.#tell(this.#steps, what, () => ({ ...namesOf(task), attempt, retryInMs, err: error }));
+    this.#log(this.#steps, what, () => ({ ...namesOf(task), attempt, retryInMs, err: error }));
   }
 
-  /** A step has failed for good; its workflow may catch that. Told is the error that its function threw, if it threw one. */
+  /** Logs a step that failed permanently; its workflow may still catch the error. Logs the error that the function threw, if there is one. */
   stepFailed(task: Task, { attempts, failure }: { attempts: number; failure: Failure }): void {
     const thrown = failure.code === "ERR_STEP_FAILED" ? failure.cause : null;
     const error = errorOf(thrown ?? failure);
     const what = "a step failed and is not tried again";
-    this.#tell(this.#steps, what, () => ({ ...namesOf(task), attempts, err: error }));
+    this.#log(this.#steps, what, () => ({ ...namesOf(task), attempts, err: error }));
   }
 
-  /** A run has ended. It is told when it failed or ran out of time: other ends are as somebody wanted them. */
+  /** Logs a run that failed or timed out. Other ends are intended, and are not logged. */
   runEnded({ run, status, event: { command } }: RunEndedEffect): void {
     const { workflowId, runNumber, workflowName } = run;
     const names = { workflowId, runNumber, workflowName };
-    if (status === "timedOut") this.#tell(this.#runs, "a run timed out", () => names);
+    if (status === "timedOut") this.#log(this.#runs, "a run timed out", () => names);
     if (status !== "failed" || command.type !== "RunFail") return;
     const { failure } = command;
-    this.#tell(this.#runs, "a run failed", () => ({ ...names, err: errorOf(failure) }));
+    this.#log(this.#runs, "a run failed", () => ({ ...names, err: errorOf(failure) }));
   }
 
-  /** Tells nothing more. Idempotent. */
+  /** Stops the timer and logs the number of suppressed lines. Idempotent. */
   stop(): void {
     if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
     this.#timer = null;
-    this.#periodOver();
+    this.#endPeriod();
   }
 
-  #tell(lines: Lines, message: string, fields: () => object): void {
+  #log(lines: Lines, message: string, fields: () => object): void {
     this.#timer ??= this.#scheduler.setTimeout(() => {
       this.#timer = null;
-      this.#periodOver();
+      this.#endPeriod();
     }, PERIOD_MS);
     lines.count += 1;
     if (lines.count <= LINES_MAX) this.#logger[lines.level](fields(), message);
   }
 
-  #periodOver(): void {
+  #endPeriod(): void {
     for (const lines of [this.#steps, this.#runs]) {
       const failures = lines.count - LINES_MAX;
       lines.count = 0;

@@ -1,17 +1,14 @@
-/**
- * Heartbeats keeps what the attempts of one step say of themselves on this node, and tells what of it is to be written: not every one
- * is.
- */
+/** Stores the heartbeats of one step's attempts on this node, and decides which of them are written to the log. */
 import { encodePayload } from "../../model/payload-codec.ts";
 import { ownCopy } from "../../util/slab.ts";
 
 /** One heartbeat. */
 export interface Heartbeat {
-  /** What the step's function has given. */
+  /** The details that the step's function passed. */
   readonly details: unknown;
   readonly field: string;
   readonly limitBytes: number;
-  /** By the monotonic clock, in ms. */
+  /** Monotonic time, in ms. */
   readonly now: number;
   /** Null for a step without a heartbeat timeout. */
   readonly timeoutMs: number | null;
@@ -19,20 +16,19 @@ export interface Heartbeat {
 
 /** The heartbeats of one step. */
 export class Heartbeats {
-  /** Details of the last one that came here, as a payload; null when none did. */
+  /** Details of the latest heartbeat, as a payload; null if none was received. */
   #last: Uint8Array | null = null;
   #writtenAt = -Infinity;
   #isUnwritten = false;
 
-  /** Details of the last one that came here, as a payload; null when none did. */
+  /** Details of the latest heartbeat, as a payload; null if none was received. */
   get last(): Uint8Array | null {
     return this.#last;
   }
 
   /**
-   * Takes one, and gives its details when they are to be written now: at most twice in the time that may pass between two.
-   *
-   * @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be kept.
+   * Records a heartbeat. Returns its details if they must be written now, which is at most twice per heartbeat timeout.
+   * @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored.
    */
   take({ details, field, limitBytes, now, timeoutMs }: Heartbeat): Uint8Array | null {
     this.#last = ownCopy(encodePayload(details, { field, limitBytes }));
@@ -43,13 +39,13 @@ export class Heartbeats {
     return this.#last;
   }
 
-  /** Takes a payload that another node has sent. */
+  /** Records a payload that another node has sent. */
   heard(payload: Uint8Array, isWritten: boolean): void {
     this.#last = payload;
     this.#isUnwritten = !isWritten;
   }
 
-  /** Those that the state does not have yet, to go with what is written next; null when it has them. */
+  /** Returns the details that are not in the state yet, to send with the next command; null if there are none. */
   takeUnwritten(): Uint8Array | null {
     const unwritten = this.#isUnwritten ? this.#last : null;
     this.#isUnwritten = false;

@@ -1,11 +1,10 @@
 /**
- * HeldTasks keeps the steps that may not start yet: while outcomes of the engine wait for room in the log, while this leader
- * does not know that a majority still follows it (it may have been deposed without hearing of it), and while the node drains.
+ * Holds the steps that may not start yet: while results wait for capacity in the log, while the leader lease has expired (this leader may
+ * have been deposed without knowing it), and while the node drains.
  *
- * Invariant: those that wait begin in the order in which they came, and whatever comes while some wait goes behind them. Each begins in
- * a turn of its own run, so the line moves on in rounds: all that wait ask for their turns, and the next round begins when the last one
- * has come. Turns come in the order of the asking. A step whose beginning has to be committed first leaves the line when that is
- * proposed.
+ * Invariant: held steps start in arrival order, and a new step queues after them. Each starts in a turn of its own run, so the queue
+ * advances in rounds: all held steps request their turns, and the next round starts after the last of those turns. Turns run in the order
+ * requested. A step whose start must be committed first leaves the queue when that is proposed.
  */
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
@@ -13,33 +12,33 @@ import type { DispatcherOptions } from "./dispatcher.ts";
 import type { Proposals } from "./proposals.ts";
 import type { Task } from "./task.ts";
 
-/** Contact is looked at again after this long. */
+/** Interval between checks of the leader lease, in ms. */
 const LEASE_RECHECK_MS = 5;
 
-/** What is kept of a drive that waits. */
+/** The part of a task that is used while it is held. */
 export type HeldTask = Pick<Task, "slot" | "begin" | "isStartRecorded" | "noteNotStarted">;
 
-/** Drives that have asked for their turns. */
+/** Tasks that have requested their turns. */
 interface Round {
   /** Turns still to come. */
   turnsLeft: number;
-  /** Those that may not begin yet, after all. */
+  /** Tasks that still could not start in their turn. */
   readonly kept: HeldTask[];
 }
 
-/** Drives of one group that wait to begin. */
+/** The tasks of one group that wait to start. */
 export class HeldTasks {
   readonly #log: ReplicatedLog;
   readonly #proposals: Proposals;
   readonly #scheduler: Scheduler;
   readonly #inTurn: DispatcherOptions["inTurn"];
-  /** Those of no round, behind those of the round. */
+  /** Tasks outside the current round; they come after it. */
   #held: HeldTask[] = [];
-  /** Null while nobody has asked for a turn. */
+  /** Null while no turn is requested. */
   #round: Round | null = null;
-  /** The one of the round whose turn it is. */
-  #called: HeldTask | null = null;
-  /** How many want that no step starts: a node that leaves or closes may do so while leadership is being handed over. */
+  /** The task of the round whose turn is running. */
+  #current: HeldTask | null = null;
+  /** Number of active drains. A node may leave or close while it transfers leadership, so there can be several. */
   #drains = 0;
   #timer: TimerHandle | null = null;
 
@@ -48,45 +47,45 @@ export class HeldTasks {
     this.#proposals = options.proposals;
     this.#scheduler = options.scheduler;
     this.#inTurn = options.inTurn;
-    options.proposals.onCapacity = this.#room;
+    options.proposals.onCapacity = this.#wake;
   }
 
-  /** Whether a step's function may be called now; otherwise its drive begins later. */
+  /** Returns true if the step's function may be called now. Otherwise holds the task and calls its `begin` later. */
   mayStart(task: HeldTask): boolean {
-    // The next leader would take an attempt for made that is committed to begin: it begins here.
-    if (this.#drains > 0 && task.isStartRecorded && this.#isFit()) return true;
+    // The next leader would count an attempt whose start is committed, so it must start here.
+    if (this.#drains > 0 && task.isStartRecorded && this.#canRunSteps()) return true;
     const mayStart = this.#mayStart(task);
     if (!mayStart && this.#drains > 0) task.noteNotStarted();
     return mayStart;
   }
 
-  /** No step starts any more, until `goOn` was called as often. */
+  /** Stops starting steps until `goOn` has been called as many times. */
   drain(): void {
     this.#drains += 1;
     for (const task of [...this.#held, ...(this.#round?.kept ?? [])]) task.noteNotStarted();
   }
 
-  /** Takes one `drain` back. After the last one steps start again, those first that have waited. */
+  /** Undoes one `drain`. After the last one steps start again, the held ones first. */
   goOn(): void {
     this.#drains -= 1;
-    if (this.#drains === 0) this.#room();
+    if (this.#drains === 0) this.#wake();
   }
 
-  /** The term is over: those that wait never begin. */
+  /** Called when the term ends: the held tasks never start. */
   clear(): void {
     this.#held = [];
     this.#round = null;
-    this.#called = null;
+    this.#current = null;
     if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
 
   #isOpen(): boolean {
-    return this.#drains === 0 && this.#isFit();
+    return this.#drains === 0 && this.#canRunSteps();
   }
 
-  /** Whether this node may call functions at all. */
-  #isFit(): boolean {
+  /** Whether the log has capacity and the leader lease is valid. */
+  #canRunSteps(): boolean {
     return !this.#proposals.congested && this.#log.hasLease();
   }
 
@@ -99,24 +98,24 @@ export class HeldTasks {
   }
 
   #mayStartInRound(task: HeldTask, { kept }: Round): boolean {
-    if (task !== this.#called) {
+    if (task !== this.#current) {
       this.#held.push(task);
       return false;
     }
-    this.#called = null;
-    // What has become possible since the turn before is the first one's that waits.
+    this.#current = null;
+    // Capacity that appeared since the previous turn belongs to the first task that still waits.
     if (kept.length === 0 && this.#isOpen()) return true;
     kept.push(task);
     return false;
   }
 
-  readonly #room = (): void => {
+  readonly #wake = (): void => {
     // Steps are not run inside the log's delivery.
-    if (this.#held.length > 0) this.#scheduler.setImmediate(this.#begin);
+    if (this.#held.length > 0) this.#scheduler.setImmediate(this.#startRound);
   };
 
-  readonly #begin = (): void => {
-    // The end of a round looks for itself.
+  readonly #startRound = (): void => {
+    // A round in progress checks again when it ends.
     if (this.#round !== null || this.#held.length === 0) return;
     if (!this.#isOpen()) {
       this.#arm();
@@ -134,28 +133,28 @@ export class HeldTasks {
   };
 
   #turn(task: HeldTask, round: Round): void {
-    // Of a term that is over.
+    // The round belongs to an earlier term.
     if (round !== this.#round) return;
-    this.#called = task;
-    // One that was abandoned, or is out of time, does not ask whether it may start.
+    this.#current = task;
+    // A task that was abandoned or has timed out does not call `mayStart`.
     task.begin();
     if (round !== this.#round) return;
-    this.#called = null;
+    this.#current = null;
     round.turnsLeft -= 1;
     if (round.turnsLeft > 0) return;
     this.#round = null;
     if (round.kept.length > 0) this.#held = round.kept.concat(this.#held);
-    if (this.#isOpen()) this.#room();
+    if (this.#isOpen()) this.#wake();
     else this.#arm();
   }
 
   #arm(): void {
-    // When there is room again the log says so.
+    // While the log is congested, `onCapacity` does the wake-up.
     if (this.#timer !== null || this.#held.length === 0 || this.#proposals.congested) return;
     if (this.#drains > 0) return;
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
-      this.#begin();
+      this.#startRound();
     }, LEASE_RECHECK_MS);
   }
 }

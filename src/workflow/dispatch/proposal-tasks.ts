@@ -1,6 +1,6 @@
 /**
- * SimpleTask is what drives have in common whose work is to propose a command: no function of the user's runs, and nothing is tried again
- * after a delay of its own.
+ * Tasks whose work is to propose a command: values and timers, attribute changes, and calls to other runs. They run no step function and
+ * have no retry policy.
  */
 
 import type { Command, SentCall } from "../../model/command.ts";
@@ -12,7 +12,7 @@ import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { checkedOutcome, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
 
-/** The base of such a drive, which adds `begin`. */
+/** Base class of these tasks; subclasses implement `begin`. */
 abstract class SimpleTask implements Task {
   readonly slot: RunSlot;
   readonly term: number;
@@ -21,7 +21,7 @@ abstract class SimpleTask implements Task {
   readonly isStartRecorded = false;
   isKnownSlow = false;
   protected readonly host: TaskHost;
-  /** It was abandoned. */
+  /** True once the task is abandoned. */
   protected isOver = false;
   #operation: Operation;
 
@@ -37,7 +37,7 @@ abstract class SimpleTask implements Task {
     return this.#operation;
   }
 
-  /** What is proposed is still under way. */
+  /** False, because the proposal is still in flight. */
   get isAtRest(): boolean {
     return false;
   }
@@ -59,12 +59,13 @@ abstract class SimpleTask implements Task {
   }
 }
 
-// ProposalTask is the leader's work on what needs nothing but a proposal: it proposes a value, or sets a timer.
-
-/** True when the state has an operation that the function has not made: code without the marker has made it, right behind that place. */
+/**
+ * Returns true if the state has an operation that the function has not created: code without the patch marker created it, right after this
+ * point.
+ */
 function isInOldBranch({ run, executor }: RunSlot): boolean {
   for (const { key } of run.pendingOperations()) {
-    // Timers of the run itself have keys that no operation can have.
+    // The run's own timers have keys that no operation can have.
     if (!key.startsWith("$") && executor?.operations.isCreated(key) === false) return true;
   }
   return false;
@@ -102,19 +103,19 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
   }
 
   proposalSettled(_outcome: ProposalOutcome): void {
-    // Committed, it comes back as an effect; otherwise the term is over, and the driver with it.
+    // If committed, the command comes back as an effect. Otherwise the term is over, and so is this task.
   }
 }
 
-// AttributesTask is the leader's work on a change of attributes: it proposes it.
-//
-// Invariant: the changes of one run are committed in the order in which they were called, so that the last one counts. Each waits for
-// the one before it, because a log without room may take two of them in another order.
-
-/** Changes of one run that are not committed, in the order in which they were called. */
+/** Uncommitted attribute changes of each run, in call order. */
 const pendingChanges = new WeakMap<RunSlot, AttributesTask[]>();
 
-/** Proposes one change. */
+/**
+ * Proposes one attribute change.
+ *
+ * Invariant: the changes of one run are committed in call order, so the last one wins. Each waits for the previous one, because a
+ * congested log may reorder two proposals.
+ */
 export class AttributesTask extends SimpleTask implements ProposalOwner {
   readonly #work: AttributesWork;
 
@@ -124,24 +125,24 @@ export class AttributesTask extends SimpleTask implements ProposalOwner {
   }
 
   begin(): void {
-    // What an earlier term has left is nobody's.
-    const line = (pendingChanges.get(this.slot) ?? []).filter(({ term }) => term === this.term);
-    pendingChanges.set(this.slot, line);
-    line.push(this);
-    if (line.length === 1) this.#propose();
+    // Drop the tasks of earlier terms.
+    const queue = (pendingChanges.get(this.slot) ?? []).filter(({ term }) => term === this.term);
+    pendingChanges.set(this.slot, queue);
+    queue.push(this);
+    if (queue.length === 1) this.#propose();
   }
 
-  /** Committed, it comes back as an effect; otherwise the term is over, and the driver with it. */
+  /** If committed, the command comes back as an effect. Otherwise the term is over, and so is this task. */
   proposalSettled(): void {
-    const line = pendingChanges.get(this.slot);
-    if (line === undefined || line[0] !== this) return;
-    line.shift();
-    for (let [next] = line; next !== undefined; [next] = line) {
+    const queue = pendingChanges.get(this.slot);
+    if (queue === undefined || queue[0] !== this) return;
+    queue.shift();
+    for (let [next] = queue; next !== undefined; [next] = queue) {
       if (!next.isOver) {
         next.#propose();
         return;
       }
-      line.shift();
+      queue.shift();
     }
   }
 
@@ -159,24 +160,23 @@ export class AttributesTask extends SimpleTask implements ProposalOwner {
   }
 }
 
-// SendTask is the leader's work on a call to another run: it makes the command, which may have to wait for a schema of the user's, and
-// proposes it.
-//
-// Invariant: what a run sends leaves in the order in which it was called. One that cannot be sent has its error for its outcome.
+/** Initial delay before a start is retried while the existing run is ending, in ms. It doubles with each retry. */
+const RETRY_DELAY_MS = 50;
+const RETRY_DELAY_MAX_MS = 2000;
 
-/** A start is made again after this long while the run that was found is ending, and each time after twice as long. */
-const AGAIN_AFTER_MS = 50;
-const AGAIN_AFTER_MS_MAX = 2000;
+/** Calls of each run that are not proposed yet, in call order. */
+const pendingSends = new WeakMap<RunSlot, SendTask[]>();
 
-/** Calls of one run that have not left, in the order in which they were made. */
-const lines = new WeakMap<RunSlot, SendTask[]>();
-
-/** Sends one call. */
+/**
+ * Builds and proposes one call to another run. Building may have to wait for a user's schema.
+ *
+ * Invariant: the calls of a run are proposed in call order. If a call cannot be sent, the error is its result.
+ */
 export class SendTask extends SimpleTask implements ProposalOwner {
   readonly #work: SendWork;
-  /** Null while it is being made. */
+  /** Null while the command is being built. */
   #command: Command | null = null;
-  #againAfterMs = AGAIN_AFTER_MS;
+  #retryDelayMs = RETRY_DELAY_MS;
   #timer: TimerHandle | null = null;
 
   constructor(options: TaskOptions, work: SendWork) {
@@ -185,18 +185,18 @@ export class SendTask extends SimpleTask implements ProposalOwner {
   }
 
   begin(): void {
-    const line = lines.get(this.slot) ?? [];
-    lines.set(this.slot, line);
-    line.push(this);
+    const queue = pendingSends.get(this.slot) ?? [];
+    pendingSends.set(this.slot, queue);
+    queue.push(this);
     const { run } = this.slot;
     const { key } = this.operation;
     this.#work.prepare({ run, key, host: this.host.sends }).then(
       (call) => {
-        this.#made(this.#sendOf(call));
+        this.#setCommand(this.#sendOf(call));
       },
       (error: unknown) => {
         const outcome = { type: "failure", failure: failureOf(error) } as const;
-        this.#made({ type: "Checkpoint", ...refOf(this.slot), key, outcome });
+        this.#setCommand({ type: "Checkpoint", ...refOf(this.slot), key, outcome });
       },
     );
   }
@@ -204,10 +204,10 @@ export class SendTask extends SimpleTask implements ProposalOwner {
   override abandon(reason: Error): void {
     super.abandon(reason);
     if (this.#timer !== null) this.host.scheduler.clearTimeout(this.#timer);
-    this.#leave();
+    this.#proposeReady();
   }
 
-  /** Committed, it comes back as an effect, as a rule; otherwise the term is over, and the driver with it. */
+  /** If committed, the command usually comes back as an effect. Otherwise the term is over, and so is this task. */
   proposalSettled(outcome: ProposalOutcome): void {
     if (this.isOver || outcome.type !== "committed" || outcome.result.type !== "ignored") return;
     if (outcome.result.reason !== "notReached") return;
@@ -215,8 +215,8 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     this.#timer = this.host.scheduler.setTimeout(() => {
       const command = this.#command;
       if (command !== null) this.host.propose(command, this, this);
-    }, this.#againAfterMs);
-    this.#againAfterMs = Math.min(this.#againAfterMs * 2, AGAIN_AFTER_MS_MAX);
+    }, this.#retryDelayMs);
+    this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, RETRY_DELAY_MAX_MS);
   }
 
   #sendOf(call: SentCall): Command {
@@ -224,17 +224,17 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     return { type: "Send", ...refOf(this.slot), key: this.operation.key, call, child };
   }
 
-  #made(command: Command): void {
+  #setCommand(command: Command): void {
     this.#command = command;
-    this.#leave();
+    this.#proposeReady();
   }
 
-  /** All leave that are ready and wait for none before them. */
-  #leave(): void {
-    const line = lines.get(this.slot) ?? [];
-    for (let [first] = line; first !== undefined; [first] = line) {
+  /** Proposes the calls that are ready, up to the first one that is not. */
+  #proposeReady(): void {
+    const queue = pendingSends.get(this.slot) ?? [];
+    for (let [first] = queue; first !== undefined; [first] = queue) {
       if (!first.isOver && first.#command === null) return;
-      line.shift();
+      queue.shift();
       if (!first.isOver && first.#command !== null) {
         first.host.propose(first.#command, first, first);
       }

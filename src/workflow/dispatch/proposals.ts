@@ -1,8 +1,8 @@
 /**
- * Proposals knows what this node has proposed and not yet heard of.
+ * Tracks this node's proposals until their outcome is known.
  *
- * Outcomes of the engine are kept until they are committed or their term is over: when the log had no room for one, it
- * is proposed again. Calls from outside are told at once. No command is proposed that some member of the group does not know.
+ * The engine's proposals are kept until they are committed or their term ends, and are retried if the log had no capacity. External calls
+ * are refused at once instead. No command is proposed unless all members of the group support it.
  */
 import type { CommandResult } from "../../machine/effects.ts";
 import {
@@ -15,26 +15,26 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TicketQueue } from "../../util/ticket-line.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 
-/** What became of a proposal. After `lost` it may still commit; `tooNew`: some member does not know the command. */
+/** The outcome of a proposal. After `lost` it may still commit. `tooNew`: some member does not support the command. */
 export type ProposalOutcome =
   | { readonly type: "committed"; readonly result: CommandResult }
   | { readonly type: "dropped"; readonly reason: DropReason }
   | TooNew
   | { readonly type: "lost" };
 
-/** A command of a later level than all members know. */
+/** The command's level is higher than some member supports. */
 export interface TooNew {
   readonly type: "tooNew";
-  /** What all members know, or the one that was asked. */
+  /** The level that all members support, or that of the member that was asked. */
   readonly knownLevel: number;
 }
 
-/** Who proposed, and is told. */
+/** Receives the outcome of a proposal. */
 export interface ProposalOwner {
   proposalSettled(outcome: ProposalOutcome): void;
 }
 
-/** Nobody is told. */
+/** An owner that ignores the outcome. */
 export const NOBODY: ProposalOwner = Object.freeze({ proposalSettled: () => {} });
 
 /** One command to propose. */
@@ -45,13 +45,13 @@ export interface ProposalRequest {
   readonly owner: ProposalOwner;
 }
 
-/** The log told that it has no room; it is asked again after this long. */
-const AGAIN_AFTER_MS = 5;
+/** Delay before retrying when the log had no capacity, in ms. */
+const RETRY_DELAY_MS = 5;
 const LOST: ProposalOutcome = { type: "lost" };
 /** No proposal has this ticket. */
 const NO_TICKET = 0;
 
-/** Proposals of one group that are under way. */
+/** The in-flight proposals of one group. */
 export class Proposals {
   readonly #log: ReplicatedLog;
   readonly #scheduler: Scheduler;
@@ -59,24 +59,24 @@ export class Proposals {
   readonly #levels: CommandLevels;
   readonly #newestLevel: number;
   #waiting: ProposalRequest[] = [];
-  /** Outcomes of the engine that wait until all members know their commands. */
+  /** Engine proposals that wait until all members support their commands. */
   #tooNew: ProposalRequest[] = [];
   #knownLevel = Infinity;
   #timer: TimerHandle | null = null;
   readonly #times: GroupTimes | undefined;
-  /** The proposal of which it is counted how long it takes, and when it was made. */
+  /** Ticket and start time of the proposal whose commit latency is being sampled. */
   #timed = NO_TICKET;
   #timedSince = 0;
   #isClosed = false;
-  /** Called when the last proposal that waited for room has been handed over. */
+  /** Called when the last proposal that waited for capacity has been passed to the log. */
   onCapacity: () => void = () => {};
 
-  /** `levels` are those of this version unless a test pretends another one. */
+  /** `levels` defaults to those of this version; tests set it to simulate another version. */
   constructor(options: {
     log: ReplicatedLog;
     scheduler: Scheduler;
     levels?: CommandLevels | undefined;
-    /** @defaultValue nothing is counted */
+    /** @defaultValue no timings are recorded */
     times?: GroupTimes | undefined;
   }) {
     this.#log = options.log;
@@ -86,12 +86,12 @@ export class Proposals {
     this.#times = options.times;
   }
 
-  /** True while outcomes of the engine wait for room: nothing new is to be begun. */
+  /** True while engine proposals wait for capacity; no new work should start. */
   get congested(): boolean {
     return this.#waiting.length > 0;
   }
 
-  /** All members know commands up to this level: no other ones are proposed. */
+  /** Sets the command level that all members support. Newer commands are not proposed. */
   knownToAll(level: number): void {
     const isHigher = level > this.#knownLevel;
     this.#knownLevel = level;
@@ -101,20 +101,20 @@ export class Proposals {
     for (const request of waiting) this.propose(request);
   }
 
-  /** What all members know: whoever encodes a command leaves out what is newer, where it can do without. */
+  /** The level that all members support. Callers omit optional fields of a higher level. */
   get knownLevel(): number {
     return Math.min(this.#knownLevel, this.#newestLevel);
   }
 
-  /** The level that an encoded command is of. */
+  /** Returns the level of an encoded command. */
   levelOf(command: Uint8Array): number {
     return levelOfCommand(command, this.#levels);
   }
 
-  /** Hands a command to the log. */
+  /** Passes a command to the log. */
   propose(request: ProposalRequest): void {
     if (this.#isClosed) {
-      // Not before the caller is done: it may not expect an answer yet.
+      // Deferred: the caller may not expect the outcome before `propose` returns.
       queueMicrotask(() => {
         request.owner.proposalSettled({ type: "dropped", reason: "closed" });
       });
@@ -130,7 +130,7 @@ export class Proposals {
     this.#log.propose({ command, term, ticket, source });
   }
 
-  /** A batch of ours is committed and applied. */
+  /** Called when a batch of this node's proposals is committed and applied. */
   committed(tickets: readonly number[], results: readonly CommandResult[]): void {
     for (let at = 0; at < tickets.length; at += 1) {
       const result = results[at];
@@ -144,7 +144,7 @@ export class Proposals {
     }
   }
 
-  /** The log did not append these. */
+  /** Called when the log did not append these proposals. */
   dropped(tickets: readonly number[], reason: DropReason): void {
     const forLoad = reason === "overloaded" || reason === "transferring";
     for (const ticket of tickets) {
@@ -157,7 +157,7 @@ export class Proposals {
     this.#arm();
   }
 
-  /** The term is over: whatever is under way may still commit, and is nobody's any more. */
+  /** Called when the term ends. Reports all pending proposals as lost; they may still commit. */
   termEnded(): void {
     const requests = [...this.#requests.takeAll(), ...this.#waiting, ...this.#tooNew];
     this.#waiting = [];
@@ -167,7 +167,7 @@ export class Proposals {
     for (const request of requests) request.owner.proposalSettled(LOST);
   }
 
-  /** Nothing more is proposed. A log that has ended says nothing, so whatever is under way is told now; it may still commit. */
+  /** Stops proposing. A closed log reports no outcomes, so all pending proposals are reported as lost now; they may still commit. */
   close(): void {
     this.#isClosed = true;
     this.termEnded();
@@ -184,7 +184,7 @@ export class Proposals {
     if (this.levelOf(request.command) <= knownLevel) return false;
     if (request.source === "engine") this.#tooNew.push(request);
     else {
-      // Not before the caller is done.
+      // Deferred until `propose` has returned.
       queueMicrotask(() => {
         request.owner.proposalSettled({ type: "tooNew", knownLevel });
       });
@@ -196,18 +196,18 @@ export class Proposals {
     if (this.#timer !== null || this.#waiting.length === 0) return;
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
-      this.#again();
-    }, AGAIN_AFTER_MS);
+      this.#retry();
+    }, RETRY_DELAY_MS);
   }
 
-  #again(): void {
+  #retry(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
     let at = 0;
     for (; at < waiting.length && this.#log.hasCapacity("engine"); at += 1) {
       this.propose(waiting[at] as ProposalRequest);
     }
-    // What was dropped again in the meantime comes behind what has waited longer.
+    // Proposals that were dropped again meanwhile go after those that have waited longer.
     if (at < waiting.length) this.#waiting = [...waiting.slice(at), ...this.#waiting];
     if (this.#waiting.length === 0) this.onCapacity();
     this.#arm();

@@ -1,11 +1,11 @@
 /**
- * RemoteWorker is another node as its leader sees it: what it can take, the attempts that it was given, and those that are on their way.
+ * Another node as the leader sees it: its capacity, the attempts assigned to it, and the window that limits them.
  *
- * One message is under way at a time; what comes meanwhile goes with the next one. A message that was not answered is said again, which
- * is harmless: the node begins an attempt once.
+ * One request is in flight at a time; later attempts go with the next. An unacknowledged request is resent, which is safe because a worker
+ * starts an attempt once.
  *
- * No step begins later than the leader may count on a majority, however late a message is: each answer of the node bears a quote, that
- * is, the node's own time. The leader sends it back with the time that has passed since it came, and that for which it still has contact.
+ * No step starts after the leader lease, however late the request arrives. Each response carries a lease token, which is the worker's
+ * clock. The leader returns it with the time since it arrived plus the lease that is left.
  */
 
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
@@ -27,19 +27,18 @@ import { AttemptClock, type ClockBound, totalLeftMs, totalTimeout } from "./step
 import type { StepLink } from "./step-link.ts";
 import type { StepWorker } from "./workers.ts";
 
-/** An attempt that was given to another node. */
-interface GivenAttempt {
+/** An attempt assigned to another node. */
+interface Assignment {
   readonly assignment: () => StepAssignment;
-  /** The node has it, or may have it. */
+  /** True if the worker has or may have received it. */
   isMaybeThere: boolean;
-  /** Until then the node may begin it, however late the message is; by this node's monotonic clock. */
+  /** Latest time at which the worker may start it, however late the request arrives, on this node's monotonic clock. */
   mayBeginUntil: number;
-  /** The node is lost, or was not reached at all. */
+  /** Called when the worker is lost or was never reached. */
   readonly lost: () => void;
   readonly reported: (report: StepReport) => void;
 }
 
-/** What a place goes by. */
 export interface RemoteWorkerOptions {
   readonly nodeId: string;
   readonly replicaId: number;
@@ -51,55 +50,55 @@ export interface RemoteWorkerOptions {
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly appliedIndex: () => number;
-  /** For how long the leader may count on a majority, in ms. */
+  /** Returns the time left of the leader lease, in ms. */
   readonly contactLeftMs: () => number;
-  /** The node can take something that it could not take before, or has said what it is. */
+  /** Called when the worker's availability has changed or become known. */
   readonly onNews: () => void;
 }
 
-/** A quote is good for so long, in ms: clocks do not go alike for ever. */
+/** Lifetime of a lease token, in ms. It is limited because clocks drift. */
 const LEASE_TOKEN_MS = 10_000;
-/** A node that takes no steps is asked again after this long, then after twice as long, up to the other, in ms. */
-const ASK_MS_MIN = 100;
-const ASK_MS_MAX = 2000;
-/** One that has steps is asked so often whether it still lives, in ms. */
-const ALIVE_MS = 1000;
-/** A message that failed is said again after this long, in ms, and to a node that was not reached after that long. */
-const AGAIN_MS = 20;
-const AWAY_MS = 100;
-/** Bytes of one message, unless a single step needs more. */
+/** Poll interval for a worker that accepts no steps, in ms. It doubles from the minimum to the maximum. */
+const POLL_MIN_MS = 100;
+const POLL_MAX_MS = 2000;
+/** Interval between liveness checks of a worker that has steps, in ms. */
+const LIVENESS_CHECK_MS = 1000;
+/** Delay before a failed request is resent, in ms; the second applies to an unreachable worker. */
+const RETRY_MS = 20;
+const UNREACHABLE_RETRY_MS = 100;
+/** Size limit of one request, unless a single step needs more. */
 const MESSAGE_BYTES = 1_048_576;
-/** Of an assignment without its heartbeat, about. */
+/** Approximate size of an assignment without its heartbeat. */
 const STEP_BYTES = 256;
 
-/** A node's time, as the leader has it. */
+/** A reading of the worker's clock, held by the leader. */
 interface LeaseToken {
   readonly bytes: Uint8Array;
-  /** By this node's monotonic clock, in ms. */
+  /** Arrival time on this node's monotonic clock, in ms. */
   readonly cameAt: number;
-  /** There and back. */
+  /** Round-trip time. */
   readonly wayMs: number;
 }
 
 const NO_LEASE_TOKEN: LeaseToken = { bytes: new Uint8Array(0), cameAt: -Infinity, wayMs: Infinity };
 
-/** Another node. */
+/** Another node as a worker. */
 export class RemoteWorker implements StepWorker {
   readonly isHere: boolean = false;
   count = 0;
   readonly #options: RemoteWorkerOptions;
-  /** By operation; see step-places.ts. */
-  readonly attempts: Map<string, GivenAttempt> = new Map();
-  #waiting: GivenAttempt[] = [];
-  #said: AssignmentsAnswer | null = null;
+  /** Assigned attempts, by {@link attemptId}. */
+  readonly attempts: Map<string, Assignment> = new Map();
+  #waiting: Assignment[] = [];
+  #lastAnswer: AssignmentsAnswer | null = null;
   readonly window: AssignmentWindow = new AssignmentWindow();
-  /** The quote that was on its way for the shortest time, and when it came. */
-  #quote = NO_LEASE_TOKEN;
+  /** The recent lease token with the shortest round trip. */
+  #leaseToken = NO_LEASE_TOKEN;
   #state: "unknown" | "open" | "tooOld" | "away" = "unknown";
-  #isTalking = false;
+  #isSending = false;
   #offers = 0;
-  #askMs = ASK_MS_MIN / 2;
-  #askAt = -Infinity;
+  #pollMs = POLL_MIN_MS / 2;
+  #pollAt = -Infinity;
   #isOver = false;
   #timer: TimerHandle | null = null;
 
@@ -119,17 +118,17 @@ export class RemoteWorker implements StepWorker {
     return this.count;
   }
 
-  /** Whether it takes steps at all, full or not. */
+  /** Whether the worker accepts steps at all, even if it is full. */
   get isOpen(): boolean {
-    return this.#state === "open" && this.#said?.isDraining !== true;
+    return this.#state === "open" && this.#lastAnswer?.isDraining !== true;
   }
 
-  /** It takes steps, and did not get to the last one in time. */
+  /** True for a short time after the worker was too slow to start its only attempt. */
   get isPaused(): boolean {
     return this.window.isPaused(this.#options.scheduler.now());
   }
 
-  /** It has not said yet whether it does. */
+  /** True until the worker has reported whether it accepts steps. */
   get isUnknown(): boolean {
     return this.#state === "unknown";
   }
@@ -137,54 +136,54 @@ export class RemoteWorker implements StepWorker {
   get hasCapacity(): boolean {
     const now = this.#options.scheduler.now();
     const isAble = this.isOpen && this.window.hasCapacity(this.count, now);
-    return isAble && this.count < (this.#said?.concurrency ?? Infinity);
+    return isAble && this.count < (this.#lastAnswer?.concurrency ?? Infinity);
   }
 
   hasLabel(label: string): boolean {
-    return label === `node:${this.nodeId}` || this.#said?.labels.includes(label) === true;
+    return label === `node:${this.nodeId}` || this.#lastAnswer?.labels.includes(label) === true;
   }
 
-  /** Asks the node when it is time to, and tells whether there is going to be more to ask. */
+  /** Polls the worker if that is due. Returns true if it needs further polling. */
   look(): boolean {
     const isBusy = this.isOpen && this.attempts.size > 0;
     if (this.isOpen && !isBusy) return false;
     const now = this.#options.scheduler.now();
-    if (now >= this.#askAt) {
-      this.#askMs = isBusy ? ASK_MS_MIN : Math.min(2 * this.#askMs, ASK_MS_MAX);
-      this.#askAt = now + (isBusy ? ALIVE_MS : this.#askMs);
+    if (now >= this.#pollAt) {
+      this.#pollMs = isBusy ? POLL_MIN_MS : Math.min(2 * this.#pollMs, POLL_MAX_MS);
+      this.#pollAt = now + (isBusy ? LIVENESS_CHECK_MS : this.#pollMs);
       this.talk();
     }
     return true;
   }
 
-  /** The number of the next attempt that it is given in this term. */
+  /** Returns the sequence number of the worker's next assignment in this term. */
   nextOffer(): number {
     this.#offers += 1;
     return this.#offers;
   }
 
-  /** Gives it an attempt. */
-  give(attempt: GivenAttempt): void {
+  /** Assigns an attempt to the worker. */
+  give(attempt: Assignment): void {
     this.#waiting.push(attempt);
     this.talk();
   }
 
-  /** Asks for a quote, or says what is to be said. */
+  /** Sends the waiting assignments, or requests a lease token. */
   talk(): void {
-    if (this.#isTalking || this.#isOver) return;
-    this.#isTalking = true;
-    void this.#talk();
+    if (this.#isSending || this.#isOver) return;
+    this.#isSending = true;
+    void this.#sendLoop();
   }
 
-  /** The node is gone: what it had is lost, what it never had is not. */
+  /** Called when the worker is gone. Attempts that it may have received are lost; the others never started. */
   lose(): void {
     this.#state = "away";
-    this.#quote = NO_LEASE_TOKEN;
-    this.#askMs = ASK_MS_MIN / 2;
+    this.#leaseToken = NO_LEASE_TOKEN;
+    this.#pollMs = POLL_MIN_MS / 2;
     this.#loseAttempts();
   }
 
-  /** The term is over, or the node is no member any more. */
+  /** Called when the term ends or the node is no longer a member. */
   end(): void {
     this.#isOver = true;
     this.#waiting = [];
@@ -192,41 +191,41 @@ export class RemoteWorker implements StepWorker {
     this.#timer = null;
   }
 
-  async #talk(): Promise<void> {
-    // What is given in the same turn goes along.
+  async #sendLoop(): Promise<void> {
+    // Batch the attempts that are assigned in the same turn.
     await Promise.resolve();
     let isAgain = true;
-    while (isAgain && !this.#isOver) isAgain = (await this.#say()) && this.#waiting.length > 0;
-    this.#isTalking = false;
-    if (this.#waiting.length > 0) this.#again();
+    while (isAgain && !this.#isOver) isAgain = (await this.#send()) && this.#waiting.length > 0;
+    this.#isSending = false;
+    if (this.#waiting.length > 0) this.#scheduleRetry();
   }
 
-  /** Says one message; false when there is no use in saying the next one at once. */
-  async #say(): Promise<boolean> {
+  /** Sends one request. Returns false if the next one should not follow immediately. */
+  async #send(): Promise<boolean> {
     const { link, scheduler, replicaId } = this.#options;
-    // Before the contact is read: this process may be stopped in between.
-    const askedAt = scheduler.now();
+    // Read the clock before the lease: the process may be paused in between.
+    const sentAt = scheduler.now();
     const contactLeftMs = Math.min(this.#options.contactLeftMs(), LEASE_MS_MAX);
-    const heldMs = askedAt - this.#quote.cameAt;
+    const heldMs = sentAt - this.#leaseToken.cameAt;
     const isFresh = heldMs <= LEASE_TOKEN_MS;
-    // Without contact nothing may begin: this is asked again in a moment.
+    // No step may start without a lease. The request is retried shortly.
     if (isFresh && contactLeftMs <= 0) return false;
     const attempts = isFresh ? this.#take() : [];
     const payload = this.#encode(attempts, isFresh ? heldMs + contactLeftMs : 0);
     const isNew = attempts.filter(({ isMaybeThere }) => !isMaybeThere);
-    const mayBeginUntil = askedAt + contactLeftMs;
+    const mayBeginUntil = sentAt + contactLeftMs;
     for (const attempt of attempts) {
       attempt.isMaybeThere = true;
       attempt.mayBeginUntil = mayBeginUntil;
     }
     const answer = await link.ask(replicaId, "steps", payload);
     if (this.#isOver) return false;
-    if (answer.type === "answered") return this.#answered(answer.payload, askedAt);
+    if (answer.type === "answered") return this.#answered(answer.payload, sentAt);
     if (answer.type !== "unclear") {
       for (const attempt of isNew) attempt.isMaybeThere = false;
       this.#state = answer.type === "tooOld" ? "tooOld" : "away";
     }
-    // Whatever is not over by now is said again.
+    // Resend the attempts that are still pending.
     const open = new Set(this.attempts.values());
     this.#waiting = [...attempts, ...this.#waiting].filter((attempt) => open.has(attempt));
     if (this.#state !== "open") this.#loseAttempts(({ isMaybeThere }) => !isMaybeThere);
@@ -234,7 +233,7 @@ export class RemoteWorker implements StepWorker {
     return false;
   }
 
-  #encode(attempts: readonly GivenAttempt[], contactLeftMs: number): Uint8Array {
+  #encode(attempts: readonly Assignment[], contactLeftMs: number): Uint8Array {
     const { group, term, leaderId, replicaId, appliedIndex } = this.#options;
     return encodeStepAssignments({
       group,
@@ -242,40 +241,40 @@ export class RemoteWorker implements StepWorker {
       replicaId,
       leaderId: leaderId(),
       appliedIndex: appliedIndex(),
-      quote: this.#quote.bytes,
+      quote: this.#leaseToken.bytes,
       contactLeftMs: Math.max(0, contactLeftMs),
       steps: attempts.map(({ assignment }) => assignment()),
     });
   }
 
-  #answered(payload: Uint8Array, askedAt: number): boolean {
-    const before = this.#said;
+  #answered(payload: Uint8Array, sentAt: number): boolean {
+    const before = this.#lastAnswer;
     const wasOpen = this.isOpen;
     try {
-      this.#said = decodeAssignmentsAnswer(payload);
+      this.#lastAnswer = decodeAssignmentsAnswer(payload);
     } catch (error) {
       const { nodeId, logger } = this.#options;
       logger.warn({ nodeId, err: error }, "a node has answered with what is no answer");
       return false;
     }
     this.#state = "open";
-    const isSame = before === null || Buffer.compare(before.life, this.#said.life) === 0;
+    const isSame = before === null || Buffer.compare(before.life, this.#lastAnswer.life) === 0;
     const now = this.#options.scheduler.now();
-    const { quote: bytes } = this.#said;
-    const { wayMs, cameAt } = this.#quote;
-    if (!isSame || now - askedAt <= wayMs || now - cameAt > LEASE_TOKEN_MS / 2) {
-      this.#quote = { bytes, cameAt: now, wayMs: now - askedAt };
+    const { quote: bytes } = this.#lastAnswer;
+    const { wayMs, cameAt } = this.#leaseToken;
+    if (!isSame || now - sentAt <= wayMs || now - cameAt > LEASE_TOKEN_MS / 2) {
+      this.#leaseToken = { bytes, cameAt: now, wayMs: now - sentAt };
     }
-    // Another process: what the one before it had is lost.
+    // The worker has restarted: the attempts of its previous process are lost.
     if (!isSame) this.#loseAttempts();
     if (!wasOpen || !isSame) this.#options.onNews();
     return true;
   }
 
-  /** What fits into one message; a large step goes alone. */
-  #take(): GivenAttempt[] {
+  /** Takes the attempts that fit into one request; a large step goes alone. */
+  #take(): Assignment[] {
     const open = new Set(this.attempts.values());
-    // The others were given up while they waited.
+    // The others were abandoned while they waited.
     const waiting = this.#waiting.filter((attempt) => open.has(attempt));
     let bytes = 0;
     const end = waiting.findIndex((attempt, at) => {
@@ -287,7 +286,7 @@ export class RemoteWorker implements StepWorker {
     return taken;
   }
 
-  #loseAttempts(isLost: (attempt: GivenAttempt) => boolean = () => true): void {
+  #loseAttempts(isLost: (attempt: Assignment) => boolean = () => true): void {
     const lost = [...this.attempts].filter(([, attempt]) => isLost(attempt));
     for (const [key] of lost) this.attempts.delete(key);
     const gone = new Set(lost.map(([, attempt]) => attempt));
@@ -295,9 +294,9 @@ export class RemoteWorker implements StepWorker {
     for (const [, attempt] of lost) attempt.lost();
   }
 
-  #again(): void {
+  #scheduleRetry(): void {
     if (this.#timer !== null || this.#isOver) return;
-    const againMs = this.#state === "away" ? AWAY_MS : AGAIN_MS;
+    const againMs = this.#state === "away" ? UNREACHABLE_RETRY_MS : RETRY_MS;
     this.#timer = this.#options.scheduler.setTimeout(() => {
       this.#timer = null;
       this.talk();
@@ -305,89 +304,90 @@ export class RemoteWorker implements StepWorker {
   }
 }
 
-// AssignmentWindow bounds how many attempts another node is given at a time. A node that is too busy to begin what it is given in time gets
-// half as much, and more again when it gets on with that. One that could not begin a single attempt gets none for a while.
-
-/** Refusals that come together count as one, in ms. */
-const TOGETHER_MS = 100;
-/** A node that could not begin a single attempt gets none for so long, in ms. */
+/** Refusals within this time count as one, in ms. */
+const SHRINK_INTERVAL_MS = 100;
+/** How long a worker that could not start even one attempt gets none, in ms. */
 const PAUSE_MS = 250;
 
-/** The window of one node. Times are monotonic, in ms. */
+/**
+ * Limits the number of concurrent attempts on one worker. The window halves when the worker is too busy to start an attempt in time, and
+ * grows as it makes progress. A worker that could not start even one attempt gets none for a while. Times are monotonic, in ms.
+ */
 export class AssignmentWindow {
   #size = Infinity;
   #shrunkAt = -Infinity;
   #pausedUntil = -Infinity;
 
-  /** Whether the node takes one more, besides the `count` that it has. */
+  /** Whether the worker can take one more attempt in addition to its `count`. */
   hasCapacity(count: number, now: number): boolean {
     return count < this.#size && !this.isPaused(now);
   }
 
-  /** It gets none at the moment: others are asked in its place. */
+  /** Whether the worker gets no attempts for now; other workers are used instead. */
   isPaused(now: number): boolean {
     return now < this.#pausedUntil;
   }
 
-  /** The node has something to say of an attempt that it has begun. */
+  /** Called when the worker reports on an attempt that it has started. */
   served(): void {
     this.#size += 1;
   }
 
-  /** It was too late to begin an attempt; `count`: of those that the node has, this one among them. */
+  /** Called when the worker was too late to start an attempt. `count` is its number of attempts, including this one. */
   late(count: number, now: number): void {
-    if (now - this.#shrunkAt < TOGETHER_MS) return;
+    if (now - this.#shrunkAt < SHRINK_INTERVAL_MS) return;
     this.#shrunkAt = now;
     if (count <= 1) this.#pausedUntil = now + PAUSE_MS;
     this.#size = Math.max(1, Math.floor(Math.min(count, this.#size) / 2));
   }
 }
 
-// RemoteAttempt is an attempt that another node carries out, as its leader sees it. That node keeps the attempt's clocks, decides whether
-// it is tried again, and says what has come of it. The leader waits a little longer than those clocks, should the node hang.
-//
-// Invariant: it ends once; what is said of it after that has no effect.
+// ---- remote attempts
 
-/** What has come of an attempt elsewhere. `lost`: it may have ended, and nobody will say how. */
+/** The result of a remote attempt. `lost`: it may have ended, but no report will come. */
 export type RemoteAttemptEnd =
   | Exclude<ReportedEnd, { readonly type: "heartbeat" | "lasts" }>
   | { readonly type: "lost" }
-  /** The node has not said in time that it is out of time. */
+  /** The attempt timed out and the worker did not report that in time. */
   | { readonly type: "outOfTime"; readonly error: Error; readonly isTotal: boolean };
 
-/** Who waits for it. */
+/** Receives the progress and the result of a remote attempt. */
 export interface RemoteAttemptOwner {
   /** The attempt is alive; `details` are a payload. */
   remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void;
-  /** The attempt has begun, and takes long. */
+  /** The attempt has started and is long-running. */
   remoteLongRunning(attempt: RemoteAttempt): void;
   remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void;
 }
 
-/** What it is made of. */
 interface RemoteAttemptOptions extends RunRef {
-  /** Of the attempt. */
+  /** The attempt number. */
   readonly number: number;
-  /** The log says that it begins. */
+  /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
-  /** The log says that it runs at `place`, whoever gave it to that. */
+  /** True if the log records that it runs on `place`, possibly assigned by an earlier leader. */
   readonly isPlaced: boolean;
   readonly place: RemoteWorker;
   readonly operation: Pick<Operation, "key" | "name">;
   readonly work: StepWork;
-  /** Since the step was called, in ms. */
+  /** Returns the time since the step was called, in ms. */
   readonly elapsedMs: () => number;
-  /** Details of the last heartbeat before, as a payload. */
+  /** Details of the previous heartbeat, as a payload. */
   readonly lastHeartbeat: Uint8Array | null;
   readonly scheduler: Scheduler;
   readonly owner: RemoteAttemptOwner;
 }
 
-/** The leader waits so much longer than the clocks where the attempt runs, in ms. */
+/** How much longer the leader waits than the worker's own timeouts, in ms. */
 const GRACE_MS = 2000;
 
-/** One attempt on another node. */
-export class RemoteAttempt implements GivenAttempt {
+/**
+ * An attempt that runs on a worker, as the leader sees it. The worker enforces the timeouts, decides on a retry, and reports the result.
+ * The leader waits a little longer than those timeouts, in case the worker hangs.
+ *
+ * Invariant: the attempt ends once; later reports have no effect.
+ */
+export class RemoteAttempt implements Assignment {
   readonly number: number;
   readonly isStartRecorded: boolean;
   readonly isPlaced: boolean;
@@ -395,10 +395,10 @@ export class RemoteAttempt implements GivenAttempt {
   mayBeginUntil: number = -Infinity;
   readonly #options: RemoteAttemptOptions;
   readonly #clock: AttemptClock | null;
-  /** Of this node's assignments in its term. */
+  /** Sequence number among the worker's assignments in this term. */
   readonly #offer: number;
-  /** Its node is gone, and what was said to it may still arrive there. */
-  #arriving: TimerHandle | null = null;
+  /** Runs while the worker is lost but the assignment may still arrive there. */
+  #lostTimer: TimerHandle | null = null;
   #hasEnded = false;
 
   constructor(options: RemoteAttemptOptions) {
@@ -407,18 +407,18 @@ export class RemoteAttempt implements GivenAttempt {
     this.isStartRecorded = options.isStartRecorded;
     this.isPlaced = options.isPlaced;
     this.isMaybeThere = options.isPlaced;
-    this.#clock = this.#watched();
+    this.#clock = this.#createClock();
     this.#offer = options.place.nextOffer();
     options.place.attempts.set(this.#id, this);
     options.place.give(this);
   }
 
-  /** Of the node that carries it out. */
+  /** The worker's replica id. */
   get replicaId(): number {
     return this.#options.place.replicaId;
   }
 
-  /** What the node is told. */
+  /** Returns the assignment to send to the worker. */
   readonly assignment = (): StepAssignment => {
     const { workflowId, runId, operation, lastHeartbeat } = this.#options;
     const elapsedMs = Math.floor(this.#options.elapsedMs());
@@ -426,7 +426,10 @@ export class RemoteAttempt implements GivenAttempt {
     return { ...name, offer: this.#offer, elapsedMs, lastHeartbeat, isPlaced: this.isPlaced };
   };
 
-  /** Its node is gone, or was never reached. Nothing follows while it could still begin there: its connection alone may have broken. */
+  /**
+   * Called when the worker is gone or was never reached. Waits until the attempt can no longer start there, because only the connection
+   * may have failed.
+   */
   readonly lost = (): void => {
     if (!this.isMaybeThere) {
       this.#end({ type: "notBegun", why: "unable" }, 0);
@@ -435,14 +438,14 @@ export class RemoteAttempt implements GivenAttempt {
     const { scheduler } = this.#options;
     const leftMs = this.mayBeginUntil - scheduler.now();
     if (leftMs < 0) this.#end({ type: "lost" }, 0);
-    else if (!this.#hasEnded && this.#arriving === null) {
-      this.#arriving = scheduler.setTimeout(() => {
+    else if (!this.#hasEnded && this.#lostTimer === null) {
+      this.#lostTimer = scheduler.setTimeout(() => {
         this.#end({ type: "lost" }, 0);
       }, leftMs + 1);
     }
   };
 
-  /** Takes what the node says of this step; what it says of earlier attempts, or of earlier offers, is of no interest. */
+  /** Handles the worker's report on this step. Ignores reports on earlier attempts or offers. */
   reported({ attempt, offer, what, tookMs }: StepReport): void {
     if (this.#hasEnded || attempt !== this.number || offer !== this.#offer) return;
     const { place, scheduler } = this.#options;
@@ -456,9 +459,9 @@ export class RemoteAttempt implements GivenAttempt {
     }
   }
 
-  /** Whatever comes of it is of no use any more. The node sees why in its own log. */
+  /** Discards the attempt's result. The worker learns the reason from its own log. */
   abandon(): void {
-    this.#over();
+    this.#cleanUp();
   }
 
   get #id(): string {
@@ -466,7 +469,7 @@ export class RemoteAttempt implements GivenAttempt {
     return attemptId({ runId, key: operation.key });
   }
 
-  #watched(): AttemptClock | null {
+  #createClock(): AttemptClock | null {
     const { work, elapsedMs, scheduler } = this.#options;
     const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs } = work;
     if (timeoutMs === null && totalTimeoutMs === null && heartbeatTimeoutMs === null) return null;
@@ -474,7 +477,7 @@ export class RemoteAttempt implements GivenAttempt {
     const bounds = {
       timeoutMs: longer(timeoutMs),
       totalMs: longer(totalLeftMs(work, elapsedMs())),
-      // Not every heartbeat is told.
+      // Not every heartbeat is reported.
       heartbeatMs: longer(heartbeatTimeoutMs === null ? null : 1.5 * heartbeatTimeoutMs),
     };
     return new AttemptClock(scheduler, bounds, (bound) => {
@@ -499,21 +502,21 @@ export class RemoteAttempt implements GivenAttempt {
 
   #end(end: RemoteAttemptEnd, tookMs: number): void {
     if (this.#hasEnded) return;
-    this.#over();
+    this.#cleanUp();
     this.#options.owner.remoteEnded(this, end, tookMs);
   }
 
-  #over(): void {
+  #cleanUp(): void {
     this.#hasEnded = true;
     this.#clock?.stop();
     const { place, scheduler } = this.#options;
-    if (this.#arriving !== null) scheduler.clearTimeout(this.#arriving);
-    this.#arriving = null;
+    if (this.#lostTimer !== null) scheduler.clearTimeout(this.#lostTimer);
+    this.#lostTimer = null;
     if (place.attempts.get(this.#id) === this) place.attempts.delete(this.#id);
   }
 }
 
-/** Of a step: it has one attempt under way at a time. */
+/** Returns the key of a step's attempt. A step has one attempt in flight at a time. */
 export function attemptId({ runId, key }: Pick<AttemptName, "runId" | "key">): string {
   return Buffer.from(runId.buffer, runId.byteOffset, runId.length).toString("latin1") + key;
 }

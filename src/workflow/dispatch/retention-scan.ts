@@ -1,9 +1,9 @@
 /**
- * RetentionScan is the leader's look for what may be forgotten: ended runs past their retention, and requests that nobody
- * may repeat any more. It names them in the log, so that all replicas forget the same.
+ * The leader's scan for data to remove: ended runs past their retention, and request ids that callers may no longer retry. It proposes
+ * them in the log, so that all replicas remove the same data.
  *
- * Machine time follows a wall clock that jumps, and those who repeat a call do not: a request goes when it was applied here that long ago
- * by the monotonic clock, too.
+ * Machine time follows a wall clock that can jump, but the deadlines of retrying callers do not. So a request id is removed only when it
+ * is old enough by this node's monotonic clock, too.
  */
 import type { Machine } from "../../machine/machine.ts";
 import { RetentionPlan } from "../../machine/retention.ts";
@@ -15,45 +15,47 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import type { Proposals } from "./proposals.ts";
 
-/** What a scan stands on. */
 export interface RetentionScanOptions {
   readonly state: StateReader;
-  /** The state machine as it is now. */
+  /** Returns the current state machine. */
   readonly machine: () => Pick<Machine, "endedRuns" | "machineTime">;
   readonly proposals: Proposals;
   readonly scheduler: Scheduler;
-  /** The log clock in ms: the machine's own stands still while nothing happens. */
+  /** The log clock in ms. The state machine's own clock does not advance while the log is idle. */
   readonly machineTimeNow: () => number;
   readonly retention: Retention;
-  /** The term this node leads in, and has applied everything before; null otherwise. */
+  /** The current term if this node leads and has applied all earlier entries; otherwise null. */
   readonly term: () => number | null;
   readonly onError: (error: unknown) => void;
 }
 
-/** Between two scans that find nothing, in ms; less when something may be forgotten sooner. */
+/** Interval between scans that find nothing, in ms. It is shorter if the retention is short. */
 const INTERVAL_MAX_MS = 60_000;
 const INTERVAL_MIN_MS = 1000;
-/** Scans in the shortest time for which anything is kept. */
+/** Number of scans within the shortest retention period. */
 const SCANS = 4;
 
-/** What was applied at a moment: everything that bears an earlier machine time, because later batches bear no earlier one. */
+/**
+ * The applied machine time at one moment. Everything with an earlier machine time was applied by then, because machine time never
+ * decreases.
+ */
 interface Mark {
   /** Monotonic, in ms. */
   readonly at: number;
   readonly machineTime: number;
 }
 
-/** Scans from time to time. */
+/** Scans one group periodically. */
 export class RetentionScan {
   readonly #options: RetentionScanOptions;
   readonly #intervalMs: number;
   readonly #tasks: TaskGroup;
   readonly #forever: ForeverRuns;
-  /** Oldest first; behind the first one all are of the dedupe window. */
+  /** Oldest first. All but the first are within the dedupe window. */
   readonly #marks: Mark[] = [];
   #timer: TimerHandle | null = null;
-  /** Ends the wait for what was proposed. */
-  #giveUp: () => void = () => {};
+  /** Stops waiting for the pending proposal. */
+  #cancelWait: () => void = () => {};
 
   constructor(options: RetentionScanOptions) {
     this.#options = options;
@@ -63,29 +65,32 @@ export class RetentionScan {
     this.#intervalMs = Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, shortest / SCANS));
   }
 
-  /** Begins to scan. */
+  /** Starts scanning. */
   start(): void {
     if (!this.#tasks.closed) this.#arm();
   }
 
-  /** Scans no more and waits for the scan under way. Idempotent. */
+  /** Stops scanning and waits for the scan in progress. Idempotent. */
   async close(): Promise<void> {
     if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
     const closed = this.#tasks.close();
-    this.#giveUp();
+    this.#cancelWait();
     await closed;
   }
 
-  /** Remembers how far the state is now; leader or not, this node may lead later. */
+  /** Records the applied machine time. Followers do this too, because they may lead later. */
   #mark(): void {
     const { scheduler, machine } = this.#options;
     const at = scheduler.now();
     this.#marks.push({ at, machineTime: machine().machineTime });
-    this.#newestOfBefore();
+    this.#newestExpiredMark();
   }
 
-  /** The newest mark that is a dedupe window old; undefined when this node has not been there for so long. Those before it are let go. */
-  #newestOfBefore(): Mark | undefined {
+  /**
+   * Returns the newest mark that is at least a dedupe window old, and drops older ones. Returns undefined if this node has not run that
+   * long.
+   */
+  #newestExpiredMark(): Mark | undefined {
     const latest = this.#options.scheduler.now() - DEDUPE_WINDOW_MS;
     while ((this.#marks[1]?.at ?? Infinity) <= latest) this.#marks.shift();
     const [oldest] = this.#marks;
@@ -103,17 +108,17 @@ export class RetentionScan {
     }, this.#intervalMs);
   }
 
-  /** Forgets a first part of what may be forgotten; false when there is nothing. */
+  /** Removes one batch of expired data. Returns false if nothing was removed. */
   async #scan(): Promise<boolean> {
     const { state, machine, proposals, retention, term } = this.#options;
     const now = term();
     if (now === null) return false;
     const { endedRuns } = machine();
     const machineTime = this.#options.machineTimeNow();
-    // Requests of before it are as old as they have to be.
-    const repeatedBefore = this.#newestOfBefore()?.machineTime ?? 0;
-    const isCrowded = endedRuns > retention.endedRunsMax;
-    const foreverRuns = isCrowded ? await this.#forever.count(machine().machineTime) : 0;
+    // Requests before this machine time are old enough to remove.
+    const repeatedBefore = this.#newestExpiredMark()?.machineTime ?? 0;
+    const isOverLimit = endedRuns > retention.endedRunsMax;
+    const foreverRuns = isOverLimit ? await this.#forever.count(machine().machineTime) : 0;
     const plan = new RetentionPlan({
       machineTime,
       repeatedBefore,
@@ -128,10 +133,10 @@ export class RetentionScan {
       plan.take(rows);
     }
     const retire = plan.command();
-    // What was found belongs to a term: another leader makes its own plan.
+    // The plan is valid for one term only: the next leader makes its own.
     if (retire === null || term() !== now || this.#tasks.closed) return false;
     return new Promise((resolve) => {
-      this.#giveUp = () => {
+      this.#cancelWait = () => {
         resolve(false);
       };
       proposals.propose({
@@ -148,12 +153,13 @@ export class RetentionScan {
   }
 }
 
-// ForeverRuns counts the ended runs that are never forgotten. They stay and lie in the order of their ends, so that each is counted once.
-
-/** The runs of one group that are kept for ever. */
+/**
+ * Counts the ended runs of one group that are retained permanently. They are stored in order of their end and never removed, so each is
+ * counted once.
+ */
 class ForeverRuns {
   readonly #state: StateReader;
-  /** Of those that had ended before `#countedBefore`, in ms of machine time. */
+  /** Number of those that ended before `#countedBefore`, a machine time in ms. */
   #counted = 0;
   #countedBefore = 0;
 
@@ -161,7 +167,7 @@ class ForeverRuns {
     this.#state = state;
   }
 
-  /** How many there are. More may end at `machineTime` and later, but none before it. */
+  /** Returns their number. More runs may end at or after `machineTime`, but none before it. */
   async count(machineTime: number): Promise<number> {
     this.#counted += await this.#between(this.#countedBefore, machineTime);
     this.#countedBefore = machineTime;

@@ -1,8 +1,9 @@
 /**
- * RunEnds ends runs as their leader: it proposes how a function has ended once that has seen everything.
+ * Ends runs on the leader: proposes a workflow function's result once it has seen all events, builds the next run for continue-as-new, and
+ * warns about work that the run leaves unfinished.
  *
- * Invariant: a signal that was accepted is not lost. When one has come behind what the function had seen, the state does not end the run:
- * the function sees it, its handlers do their work, and the end is proposed again.
+ * Invariant: an accepted signal is never lost. If one arrived after the last event that the function saw, the state machine does not end
+ * the run. The function sees the signal, its handlers run, and the end is proposed again.
  */
 
 import { createHash } from "node:crypto";
@@ -35,11 +36,11 @@ import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
-/** What it needs of the driver. */
+/** The part of the dispatcher that ending a run uses. */
 export interface RunEndsHost {
   readonly term: number | null;
   readonly logger: Logger;
-  /** The level of commands that all members know. */
+  /** The command level that all members support. */
   readonly knownLevel: number;
   proposeOwn(slot: RunSlot, command: Command, owner: ProposalOwner): void;
 }
@@ -54,14 +55,14 @@ export class RunEnds {
     this.#nextStarts = new NextStarts(options);
   }
 
-  /** True when the run is about to end: nothing that its function has left behind is driven any more. */
+  /** Returns true if the run is about to end; its remaining operations are then not dispatched. */
   maybeEnd(slot: RunSlot, executor: RunExecutor): boolean {
-    // A paused run ends when it goes on.
+    // A paused run ends when it resumes.
     if (slot.isPaused) return executor.ending !== null;
-    const ending = executor.ending ?? this.#endingInVain(slot, executor);
+    const ending = executor.ending ?? this.#endingWithoutHandlers(slot, executor);
     if (ending === null) {
       const { call, continuation } = executor;
-      // The next run takes what still comes.
+      // With continue-as-new, the next run receives later signals.
       if (call.isCalledLate && continuation.next === null) this.#close(slot, executor);
       return false;
     }
@@ -82,20 +83,20 @@ export class RunEnds {
     this.#host.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {
         if (outcome.type !== "committed") return;
-        if (isNotReached(outcome)) this.#again(slot, executor);
+        if (isNotReached(outcome)) this.#retryEnd(slot, executor);
         else warnOfLeftovers(slot.run, leftovers, this.#host.logger);
       },
     });
   }
 
-  /** What comes while the command is on its way goes on with the next run. */
+  /** Proposes continue-as-new. Signals that arrive while the command is in flight go to the next run. */
   async #continue(slot: RunSlot, executor: RunExecutor, ending: ContinuedEnding): Promise<void> {
     const { term } = this.#host;
     const { workflowId, runId } = ending;
     try {
-      const made = this.#nextStarts.of(slot, ending, this.#host.knownLevel);
-      const start = made instanceof Promise ? await made : made;
-      // It may have taken long.
+      const built = this.#nextStarts.of(slot, ending, this.#host.knownLevel);
+      const start = built instanceof Promise ? await built : built;
+      // Validation may have taken a long time.
       if (this.#host.term !== term || slot.executor !== executor) return;
       const { consumedThrough, continuation } = executor;
       const seen = { consumedThrough, kept: continuation.kept() };
@@ -117,13 +118,13 @@ export class RunEnds {
     }
   }
 
-  /** Something had come that the function had not seen. It may have seen it by now. */
-  #again(slot: RunSlot, executor: RunExecutor): void {
+  /** Retries the end after an event arrived that the function had not seen. It may have seen it by now. */
+  #retryEnd(slot: RunSlot, executor: RunExecutor): void {
     executor.lead.endingProposedIn = null;
     this.#checkAgain(slot, executor);
   }
 
-  /** Unless a turn is coming, behind which this is looked at anyway. */
+  /** Checks whether the run can end, unless a turn is pending: that is followed by a check anyway. */
   #checkAgain(slot: RunSlot, executor: RunExecutor): void {
     if (slot.executor !== executor || !executor.lead.isLive) return;
     if (executor.state === "idle" && executor.consumedThrough === slot.run.lastSeq) {
@@ -131,7 +132,7 @@ export class RunEnds {
     }
   }
 
-  /** Signals that go on coming keep no run alive whose function has returned. */
+  /** Marks the run as closing, so that a stream of signals cannot keep it alive after its function has returned. */
   #close(slot: RunSlot, executor: RunExecutor): void {
     const { term, knownLevel } = this.#host;
     if (slot.run.is("closing") || slot.closingIn === term || knownLevel < REPLAY_RULES_LEVEL) {
@@ -149,20 +150,20 @@ export class RunEnds {
     );
   }
 
-  /** How a run ends whose function has, while handlers wait for nothing but signals, of which none comes any more. */
-  #endingInVain(slot: RunSlot, executor: RunExecutor): FunctionEnding | null {
+  /** Returns the ending of a closing run whose handlers wait only for signals, which can no longer arrive. */
+  #endingWithoutHandlers(slot: RunSlot, executor: RunExecutor): FunctionEnding | null {
     if (!slot.run.is("closing") || executor.consumedThrough < slot.run.lastSeq) return null;
     return waitsForSignalsOnly(executor) ? executor.call.endWithoutHandlers() : null;
   }
 }
 
-/** True when handlers are at work, and all there is to wait for is a signal, or what only signals can change. */
+/** Returns true if handlers are running and wait only for signals, or for conditions that only signals can change. */
 function waitsForSignalsOnly({ state, signals, operations }: RunExecutor): boolean {
   if (state !== "idle" || signals.running === 0 || operations.awaitable === 0) return false;
   for (const { key, work, promise } of operations.pending()) {
-    // What has lost a race is waited for by nobody.
+    // An operation that lost a race is not awaited.
     if (work.type !== "wait" && isHeard(promise)) return false;
-    // It is settled until the run ends.
+    // A durable promise can be settled until the run ends.
     if (isPromiseKey(key) && isAwaited(promise)) return false;
   }
   return true;
@@ -173,10 +174,8 @@ function isNotReached(outcome: ProposalOutcome & { readonly type: "committed" })
   return result.type === "ignored" && result.reason === "notReached";
 }
 
-// NextStarts makes the start of the run that another one continues as. What the function did not say is as it was at the start before; what
-// a definition's schema makes of the input is made here, once, by the leader.
+// ---- continue-as-new
 
-/** What it needs. */
 interface NextStartsOptions {
   readonly state: StateReader;
   readonly registry: Pick<Registry, "get">;
@@ -184,7 +183,10 @@ interface NextStartsOptions {
   readonly payloadBytesMax: number;
 }
 
-/** Starts of runs that others continue as. */
+/**
+ * Builds the start of the run that another run continues as. Options that the function did not set are copied from the previous start. The
+ * leader applies the definition's input schema here, once.
+ */
 class NextStarts {
   readonly #options: NextStartsOptions;
 
@@ -193,10 +195,9 @@ class NextStarts {
   }
 
   /**
-   * The start of the next run. A promise only for an asynchronous schema.
-   *
-   * @throws {ValidationError} when the input does not fit the schema of the next run's definition, if that is registered here.
-   * @throws {PayloadTooLargeError} when the input is too large together with the attributes and the memo.
+   * Returns the start of the next run; a promise only if the schema is asynchronous.
+   * @throws {ValidationError} if the input does not match the schema of the next run's definition, when that is registered here.
+   * @throws {PayloadTooLargeError} if the input, attributes and memo together are too large.
    */
   of(
     { run, runId }: RunSlot,
@@ -234,7 +235,7 @@ class NextStarts {
         retentionMs,
         scheduledTime,
         formerPlace: knownLevel >= NESTED_START_LEVEL ? place : undefined,
-        // A forked run knows the parent of the run that it is of, which does not wait for it.
+        // A fork's start names the original run's parent, but that parent does not wait for the fork.
         parent: run.is("hasParent") ? parent : undefined,
       };
     };
@@ -256,31 +257,31 @@ class NextStarts {
   }
 }
 
-/** Follows from the id of the run before: whoever leads proposes the same. */
+/** Derives the next run's id from the previous one, so that every leader proposes the same id. */
 function idAfter(runId: Uint8Array): Uint8Array {
   const hash = createHash("sha256").update(runId).update("continue as new").digest();
   return new Uint8Array(hash.subarray(0, ID_BYTES));
 }
 
-// What a run leaves behind when its function returns: said, because it is rarely meant.
+// ---- warnings about unfinished work, which is rarely intended
 
-/** What is left of a run. */
+/** The unfinished work of a run. */
 interface Leftovers {
-  /** Keys of operations that nobody has awaited. */
+  /** Keys of operations that were not awaited. */
   readonly abandoned: readonly string[];
-  /** Keys of what handlers wait for in vain. */
+  /** Keys of waits that handlers are still blocked on. */
   readonly waiting: readonly string[];
-  /** Names of signals that nobody has taken. */
+  /** Names of signals that were not consumed. */
   readonly signals: readonly string[];
 }
 
-/** What a run would leave behind if it ended now. */
+/** Returns the work that would be unfinished if the run ended now. */
 function leftoversOf(executor: RunExecutor): Leftovers {
   const abandoned: string[] = [];
   const waiting: string[] = [];
   const areWaiting = executor.signals.running > 0;
   for (const { key, work } of executor.pending()) {
-    // Waits and timers that lost a race are nothing to warn of.
+    // Waits and timers that lost a race need no warning.
     if (work.type === "step" || work.type === "assign" || work.type === "send") abandoned.push(key);
     else if (areWaiting && work.type === "wait") waiting.push(key);
   }
@@ -288,7 +289,7 @@ function leftoversOf(executor: RunExecutor): Leftovers {
   return { abandoned, waiting, signals: [...untaken, ...executor.continuation.names()] };
 }
 
-/** Warns of what a function came to that went on behind `ctx.continueAsNew`. */
+/** Warns if the function continued after `ctx.continueAsNew` and its result or error is discarded. */
 function warnOfLostEnd(
   { workflowId, runNumber }: ActiveRun,
   lost: FunctionEnd | null,
@@ -302,7 +303,7 @@ function warnOfLostEnd(
   );
 }
 
-/** Warns of what a run has left behind. */
+/** Warns about the unfinished work of an ended run. */
 function warnOfLeftovers(
   { workflowId, runNumber }: ActiveRun,
   { abandoned, waiting, signals }: Leftovers,

@@ -1,7 +1,7 @@
 /**
- * RunSlot is what this node has in memory of one active run beside its record: executor, what its leader is doing.
+ * This node's in-memory data for one active run, in addition to its record: the executor and the leader's tasks.
  *
- * A run that is parked has none: there may be a million of those.
+ * A suspended run has no slot, because there may be a million of them.
  */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -9,9 +9,9 @@ import { SmallMap } from "../../util/small-map.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { Task } from "./task.ts";
 
-/** Waits for a function to have come as far as its history. */
+/** Waits until a workflow function has caught up with its history. */
 export interface SettledWaiter {
-  /** Seq through which events are to be consumed: of a run that is always behind, all of them never are. */
+  /** Seq through which events must be consumed. A fixed bound, because a busy run may never consume all of them. */
   readonly through: number;
   readonly tell: () => void;
 }
@@ -21,34 +21,35 @@ export class RunSlot {
   readonly run: ActiveRun;
   /** Null while the run is out of memory, or its definition is not registered. */
   executor: RunExecutor | null = null;
-  /** Events that came while the history before them is being read; null when nothing is being read. */
+  /** Events that arrived while the earlier history is being read; null if no read is in progress. */
   later: RunEvent[] | null = null;
-  /** It is in the line of runs that are brought back one at a time. */
+  /** True while the run is queued to be recovered one at a time. */
   isReturning = false;
-  /** Functions of its steps that have not ended here, those that were aborted with them. */
+  /** Number of its step functions that are still running here, including aborted ones. */
   closures = 0;
-  /** Sweep of the residency at which it was last seen to do something. */
+  /** The eviction sweep in which the run was last active. */
   activeAt = 0;
-  /** What the residency counts it with; null while the run is out of memory. */
+  /** Size that the cache accounts for the run; null while it is out of memory. */
   residentBytes: number | null = null;
   /** With `replay: "always"`: seq through which its function has been replayed. */
   replayedThrough = -1;
-  /** Term in which its operations were driven last on this node; null when they never were. */
+  /** Last term in which this node dispatched its operations; null if it never has. */
   dispatchedIn: number | null = null;
   /**
-   * Seq of the last event that may have been there when this node's term began. What the function calls behind a later one no earlier
-   * leader has driven. Of a run that was parked then: the seq through which it was, because what is pending is in the state.
+   * Seq of the last event that may have existed when this node's term started. No earlier leader has dispatched what the function calls
+   * after a later event. For a run that was suspended then, it is the seq at which it was suspended, because its pending operations are in
+   * the state.
    */
   oldThrough: number = Infinity;
-  /** Term of this node in which its history was read last; null when that was in none. */
+  /** This node's term in which the history was last read; null if it was not leading then. */
   hydratedIn: number | null = null;
-  /** While it comes back for an event: the seq of that; what the function logs from there on is new. */
+  /** While the run is reloaded for an event: that event's seq. What the function logs from there on is not a replay. */
   freshFrom: number | null = null;
-  /** Term of this node in which its history was found to be full, and that is about to end it; null when it never was. */
+  /** This node's term in which the history was found full and the run's failure was proposed; otherwise null. */
   fullIn: number | null = null;
-  /** Term of this node in which it was said that the run is closing; null when it never was. */
+  /** This node's term in which RunClosing was proposed; otherwise null. */
   closingIn: number | null = null;
-  /** Called when its executor has come as far as each of them waits for, or cannot. */
+  /** Waiters to notify when the executor has reached their seq, or cannot. */
   onSettled: SettledWaiter[] | null = null;
   #runId: Uint8Array | null = null;
   #tasks: SmallMap<Task> | null = null;
@@ -57,29 +58,29 @@ export class RunSlot {
     this.run = run;
   }
 
-  /** A copy of `run.runId`, which makes one at every call. */
+  /** Cached `run.runId`, which allocates a copy on every access. */
   get runId(): Uint8Array {
     return (this.#runId ??= this.run.runId);
   }
 
-  /** What the leader is doing for this run, by operation key. */
+  /** The leader's tasks for this run, by operation key. */
   get tasks(): SmallMap<Task> {
     return (this.#tasks ??= new SmallMap());
   }
 
-  /** True while no step of the run begins: it is paused, or its function has not come to where it goes on. */
+  /** True while no step may start: the run is paused, or its function has not yet reached the resume event. */
   get isPaused(): boolean {
     return this.run.pauseSeq !== null || this.executor?.isPaused === true;
   }
 
-  /** Steps begin that were held while the run was paused, once its function has come to where it goes on. */
+  /** Starts the steps that were held during a pause, once the function has reached the resume event. */
   goOnFromPause(): void {
     if (this.executor?.hasResumed !== true || this.isPaused) return;
     this.executor.hasResumed = false;
     for (const task of this.tasks.values()) task.resumed();
   }
 
-  /** True when its function has consumed what there is of its events through a seq, or cannot. */
+  /** Returns true if the function has consumed its events through the given seq, or cannot. */
   isSettled(through: number = Infinity): boolean {
     if (this.later !== null || this.executor === null) return false;
     const { state, consumedThrough } = this.executor;
@@ -88,13 +89,13 @@ export class RunSlot {
     return consumedThrough >= Math.min(through, this.run.lastSeq);
   }
 
-  /** Calls back when its function has consumed what there is of its events now, or cannot; at once if it has. */
+  /** Calls back when the function has consumed all events that exist now, or cannot; at once if it already has. */
   whenSettled(tell: () => void): void {
     if (this.isSettled()) tell();
     else (this.onSettled ??= []).push({ through: this.run.lastSeq, tell });
   }
 
-  /** Tells those of the waiters that have waited long enough; they wait no more. */
+  /** Notifies and removes the waiters that are due. */
   tellSettled(isDue: (waiter: SettledWaiter) => boolean): void {
     const waiters = this.onSettled ?? [];
     const due = waiters.filter(isDue);
@@ -103,7 +104,7 @@ export class RunSlot {
     for (const { tell } of due) tell();
   }
 
-  /** True when nothing is here that the state would not bring back. */
+  /** True if the slot holds nothing that cannot be rebuilt from the state. */
   get isEmpty(): boolean {
     if (this.executor !== null || this.later !== null || this.onSettled !== null) return false;
     return (

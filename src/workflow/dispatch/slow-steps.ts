@@ -1,36 +1,35 @@
 /**
- * SlowSteps knows the attempts of steps that are under way. Where there are other nodes it looks for those that last, which are to outlive
- * their leader. It warns of those that run for long without any timeout: nobody would notice if they hung.
+ * Tracks the step attempts in flight. In a cluster it finds the long-running ones, which must outlive their leader. It also warns about
+ * attempts that run for a long time without any timeout, because a hang would go unnoticed.
  */
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Task } from "./task.ts";
 
-/** What it stands on. */
 export interface SlowStepsOptions {
-  /** For work that nobody waits for. */
+  /** Scheduler for background work that no caller waits for. */
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  /** There are no other nodes. */
+  /** True if there are no other nodes. */
   readonly isAlone: boolean;
 }
 
-/** Attempts are looked at so often for those that last, in ms. */
+/** Interval between checks for long-running attempts, in ms. */
 const CHECK_INTERVAL_MS = 200;
-/** A step without timeout that runs for longer than this is warned of. */
+/** A step without a timeout gets a warning after running this long, in ms. */
 const SLOW_AFTER_MS = 60_000;
 
-/** Attempts under way, or whose outcome is not committed yet. */
+/** Attempts that are in flight, or whose result is not committed yet. */
 export class SlowSteps {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   readonly #attempts = new ChurnSet<Task>();
-  /** Those that were there at the last look, which took place `SLOW_AFTER_MS` after the one before. */
+  /** Attempts without a timeout that were in flight at the last check. Checks are `SLOW_AFTER_MS` apart. */
   #seen: readonly [task: Task, attempt: number][] = [];
   #timer: TimerHandle | null = null;
   readonly #isAlone: boolean;
-  #looking: TimerHandle | null = null;
+  #longRunningTimer: TimerHandle | null = null;
   #isStopped = false;
 
   constructor({ scheduler, logger, isAlone }: SlowStepsOptions) {
@@ -39,17 +38,17 @@ export class SlowSteps {
     this.#isAlone = isAlone;
   }
 
-  /** Attempts under way. */
+  /** Number of attempts in flight. */
   get size(): number {
     return this.#attempts.size;
   }
 
   started(task: Task): void {
     this.#attempts.add(task);
-    // One timer for all, left alone when they end: a timer or a look at the clock for each would cost more than the
-    // warning is worth.
-    if (this.#timer === null && !this.#isStopped) this.#look();
-    if (this.#looking === null && !this.#isAlone && !this.#isStopped) this.#checkLongRunning();
+    // One shared timer, not cleared when attempts end: a timer or clock read per attempt would cost more than the warning is worth.
+    if (this.#timer === null && !this.#isStopped) this.#checkSlow();
+    if (this.#longRunningTimer === null && !this.#isAlone && !this.#isStopped)
+      this.#checkLongRunning();
   }
 
   ended(task: Task): void {
@@ -58,23 +57,23 @@ export class SlowSteps {
 
   stop(): void {
     this.#isStopped = true;
-    for (const timer of [this.#timer, this.#looking]) {
+    for (const timer of [this.#timer, this.#longRunningTimer]) {
       if (timer !== null) this.#scheduler.clearTimeout(timer);
     }
     this.#timer = null;
-    this.#looking = null;
+    this.#longRunningTimer = null;
     this.#seen = [];
   }
 
   #checkLongRunning(): void {
-    this.#looking = this.#scheduler.setTimeout(() => {
-      this.#looking = null;
+    this.#longRunningTimer = this.#scheduler.setTimeout(() => {
+      this.#longRunningTimer = null;
       for (const task of this.#attempts) task.maybeLasts?.();
       if (this.#attempts.size > 0) this.#checkLongRunning();
     }, CHECK_INTERVAL_MS);
   }
 
-  #look(): void {
+  #checkSlow(): void {
     const seen: [task: Task, attempt: number][] = [];
     for (const task of this.#attempts) if (!isBounded(task)) seen.push([task, task.attempts]);
     this.#seen = seen;
@@ -82,7 +81,7 @@ export class SlowSteps {
       this.#timer = null;
       for (const [task, attempt] of this.#seen) this.#maybeWarn(task, attempt);
       this.#seen = [];
-      if (this.#attempts.size > 0) this.#look();
+      if (this.#attempts.size > 0) this.#checkSlow();
     }, SLOW_AFTER_MS);
   }
 

@@ -1,9 +1,8 @@
 /**
- * StartQueues gives runs their places, while this node leads: it proposes an Admit for those whose turn it is, as long as the limits of their
- * queue have room.
+ * Admits queued runs while this node leads: proposes an Admit for the next runs in order, as long as the limits of their queue allow.
  *
- * Who waits, who has a place and when runs have begun is state, and counted by the machine. A queue has one Admit under way at most, so that
- * what is counted is all there is: no limit is exceeded, whoever led before. Here is only the order of those that wait.
+ * The state machine stores and counts which runs wait, which are admitted, and when they started. A queue has at most one Admit in flight,
+ * so those counts are complete and no limit is exceeded, even across leader changes. Only the order of the waiting runs is kept here.
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
@@ -19,7 +18,6 @@ import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { ProposalOutcome, Proposals } from "./proposals.ts";
 
-/** What they stand on. */
 export interface StartQueuesOptions {
   readonly machine: () => Machine;
   readonly registry: Registry;
@@ -28,34 +26,37 @@ export interface StartQueuesOptions {
   readonly machineTimeNow: () => number;
 }
 
-/** Of a queue that no definition names any more. */
+/** Limits of a queue that no definition names any more. */
 const NO_LIMITS: QueueLimits = Object.freeze({});
-/** Every tenth start is that of the run that waits longest. */
+/** Every tenth start goes to the run that has waited longest. */
 const OLDEST_EVERY = 10;
 
-/** What a leader knows of a queue beside the state. */
-interface LeadQueue {
+/** The leader's in-memory data for a queue. */
+interface LeaderQueue {
   readonly name: string;
   readonly line: WaitingRuns;
-  /** Keys that have no room by their rate, by the machine time at which they have. */
+  /** Rate-limited keys, by the machine time at which they have capacity again. */
   readonly dueKeys: MinHeap<string>;
   /** Runs whose definition this node does not have. */
   homeless: ActiveRun[];
   starts: number;
   isUnderWay: boolean;
-  /** Machine time at which the queue has room again by its rate; Infinity when it does not wait for that. */
+  /** Machine time at which the rate limit allows a start again; Infinity if the queue does not wait for that. */
   dueAt: number;
 }
 
 /** The queues of one group. */
 export class StartQueues {
   readonly #options: StartQueuesOptions;
-  readonly #queues = new Map<string, LeadQueue>();
-  /** Those of which something has changed. */
+  readonly #queues = new Map<string, LeaderQueue>();
+  /** Names of the queues that have changed since the last check. */
   readonly #changed = new Set<string>();
-  /** Runs that are to begin later, by the machine time at which they enter their lines. */
+  /** Delayed runs, by the machine time at which they enter their queues. */
   #delayed = new MinHeap<ActiveRun>();
-  /** Those whose beginning later starts have moved, by the machine time at which they are looked at: however many starts there are. */
+  /**
+   * Runs whose start time was moved by later starts, with the machine time of their next check. One entry per run, however many starts
+   * there are.
+   */
   readonly #moved = new Map<ActiveRun, number>();
   #term: number | null = null;
   #isClosed = false;
@@ -66,17 +67,17 @@ export class StartQueues {
     this.#options = options;
   }
 
-  /** This node leads in `term`, and everything before that is applied. */
+  /** Called when this node leads in `term` and has applied all earlier entries. */
   begin(term: number): void {
-    // What a closing node has still to write can make it the leader.
+    // A closing node can still become the leader while it finishes its writes.
     if (this.#isClosed) return;
     this.#term = term;
-    // The oldest first, so that each stands where it did.
-    for (const run of this.#options.machine().activeRuns()) this.#wait(run);
+    // Oldest first, so that each run keeps its position.
+    for (const run of this.#options.machine().activeRuns()) this.#enqueue(run);
     this.look();
   }
 
-  /** This node leads no more. Idempotent. */
+  /** Called when this node stops leading. Idempotent. */
   end(): void {
     this.#term = null;
     this.#queues.clear();
@@ -86,24 +87,24 @@ export class StartQueues {
     this.#disarm();
   }
 
-  /** Gives no places any more. Idempotent. */
+  /** Stops admitting runs permanently. Idempotent. */
   close(): void {
     this.#isClosed = true;
     this.end();
   }
 
-  // ---- what has become state
+  // ---- state changes
 
   runStarted(run: ActiveRun): void {
-    if (this.#term !== null) this.#wait(run);
+    if (this.#term !== null) this.#enqueue(run);
   }
 
   eventAppended(run: ActiveRun, { command, machineTime }: RunEvent): void {
     if (this.#term === null) return;
     const deadline = run.pending(START_KEY)?.deadline ?? 0;
-    // A later start has moved the beginning. Else the run stands in its line already.
+    // A later start has moved the start time. Otherwise the run is already queued.
     const isMoved = command.type === "RunStart" && deadline >= machineTime;
-    if (isMoved || command.type === "Resume") this.#wait(run, true);
+    if (isMoved || command.type === "Resume") this.#enqueue(run, true);
   }
 
   runEnded({ run }: RunEndedEffect): void {
@@ -113,25 +114,25 @@ export class StartQueues {
     this.#changed.add(place.queue);
   }
 
-  /** Somebody has paused a queue, had it go on, or changed its limits. */
+  /** Called when a queue was paused or resumed, or its limits changed. */
   queueChanged(name: string): void {
     if (this.#term === null) return;
     this.#queues.get(name)?.line.releaseAll();
     this.#changed.add(name);
   }
 
-  /** A definition was registered here: it may bring other limits, and its runs can begin. */
+  /** Called when a definition is registered here: it may change limits, and its runs can start. */
   definitionAdded(): void {
     for (const queue of this.#queues.values()) {
       const { homeless } = queue;
       queue.homeless = [];
-      for (const run of homeless) this.#wait(run);
+      for (const run of homeless) this.#enqueue(run);
       this.queueChanged(queue.name);
     }
     this.look();
   }
 
-  /** Gives places where something has changed; when a batch has been taken. */
+  /** Admits runs of the queues that have changed. Called after each applied batch. */
   look(): void {
     if (this.#changed.size === 0) return;
     const names = [...this.#changed];
@@ -140,10 +141,10 @@ export class StartQueues {
     this.#arm();
   }
 
-  // ---- inside
+  // ---- private
 
-  /** A run that waits for its place enters its line, when its time has come. */
-  #wait(run: ActiveRun, isMoved = false): void {
+  /** Enqueues a run that waits for admission, or delays it until its start time. */
+  #enqueue(run: ActiveRun, isMoved = false): void {
     const place = waitingPlace(run);
     if (place === undefined) return;
     const deadline = run.pending(START_KEY)?.deadline ?? 0;
@@ -160,20 +161,20 @@ export class StartQueues {
     this.#changed.add(place.queue);
   }
 
-  /** The time of a run has come, unless it was moved since. */
+  /** Enqueues a delayed run that is due, unless its start time has moved since. */
   #dueAt(run: ActiveRun, at: number): void {
     const movedTo = this.#moved.get(run);
     if (movedTo !== undefined && movedTo !== at) return;
     this.#moved.delete(run);
-    this.#wait(run, movedTo !== undefined);
+    this.#enqueue(run, movedTo !== undefined);
   }
 
-  #queue(name: string): LeadQueue {
+  #queue(name: string): LeaderQueue {
     const known = this.#queues.get(name);
     if (known !== undefined) return known;
-    const queue: LeadQueue = {
+    const queue: LeaderQueue = {
       name,
-      line: new WaitingRuns((run) => this.#mayBegin(run)),
+      line: new WaitingRuns((run) => this.#mayStart(run)),
       dueKeys: new MinHeap(),
       homeless: [],
       starts: 0,
@@ -184,7 +185,7 @@ export class StartQueues {
     return queue;
   }
 
-  #mayBegin(run: ActiveRun): boolean {
+  #mayStart(run: ActiveRun): boolean {
     const { machine, machineTimeNow } = this.#options;
     return machine().activeRun(run.workflowId) === run && mayBegin(run, machineTimeNow());
   }
@@ -204,9 +205,9 @@ export class StartQueues {
     if (runs.length > 0) this.#propose(queue, { runs, usedUp, windowMs: windowOf(limits) });
   }
 
-  /** The runs whose turn it is, as many as there is room for. `usedUp`: keys of which they take the last room. */
+  /** Chooses the next runs, as many as the limits allow. `usedUp`: keys whose last capacity these runs take. */
   #choose(
-    queue: LeadQueue,
+    queue: LeaderQueue,
     view: QueueView,
     limits: QueueLimits,
   ): { readonly runs: ActiveRun[]; readonly usedUp: string[] } {
@@ -214,7 +215,7 @@ export class StartQueues {
     const now = this.#options.machineTimeNow();
     const { room, dueAt } = queueCapacity(view, limits, now);
     queue.dueAt = dueAt;
-    // One that was paused may stand in the line twice.
+    // A run that was paused may be queued twice.
     const runs = new Set<ActiveRun>();
     const usedUp: string[] = [];
     const ofKeys = new Map<string, number>();
@@ -245,7 +246,7 @@ export class StartQueues {
   }
 
   #propose(
-    queue: LeadQueue,
+    queue: LeaderQueue,
     given: {
       readonly runs: readonly ActiveRun[];
       readonly usedUp: readonly string[];
@@ -261,18 +262,18 @@ export class StartQueues {
     const proposalSettled = ({ type }: ProposalOutcome): void => {
       if (this.#queues.get(queue.name) !== queue) return;
       queue.isUnderWay = false;
-      // What the state says of these keys is what it says now.
+      // The state's counts for these keys are up to date again.
       for (const key of usedUp) queue.line.release(key);
-      if (type !== "committed") for (const run of runs) this.#wait(run);
+      if (type !== "committed") for (const run of runs) this.#enqueue(run);
       this.#changed.add(queue.name);
-      // A log that takes nothing would be asked again and again; what comes next has it asked.
+      // After a failure, wait for the next event: a log that refuses proposals would be retried in a loop.
       if (type === "committed") this.look();
     };
     const owner = { proposalSettled };
     this.#options.proposals.propose({ command, term, source: "engine", owner });
   }
 
-  /** Sets the timer for whatever is due first. */
+  /** Sets the timer for the earliest deadline. */
   #arm(): void {
     let first = this.#delayed.lowest ?? Infinity;
     for (const { dueAt, dueKeys } of this.#queues.values()) {
@@ -284,10 +285,10 @@ export class StartQueues {
     const { scheduler, machineTimeNow } = this.#options;
     const leftMs = Math.max(1, first - machineTimeNow());
     this.#timerAt = first;
-    // The timers of a process stand still while its machine is suspended.
+    // Process timers do not advance while the host is suspended.
     this.#timer = scheduler.setTimeout(
       () => {
-        this.#rang();
+        this.#onTimer();
       },
       Math.min(leftMs, scheduler.clockCheckMs ?? leftMs),
     );
@@ -299,7 +300,7 @@ export class StartQueues {
     this.#timerAt = Infinity;
   }
 
-  #rang(): void {
+  #onTimer(): void {
     this.#disarm();
     const now = this.#options.machineTimeNow();
     for (let at = this.#delayed.lowest ?? Infinity; at <= now; ) {
@@ -321,23 +322,23 @@ export class StartQueues {
   }
 }
 
-// Start room: how many runs of a queue may begin now under its limits, and when there is room again for those that have none by a rate.
+// ---- capacity
 
-/** Room for starts. */
+/** How many runs may start now, and when a rate limit allows more. */
 interface StartCapacity {
-  /** 0 or less: there is none. */
+  /** Number of runs that may start; 0 or less for none. */
   readonly room: number;
-  /** Machine time at which a rate has room again; Infinity when there is no need to wait for that. */
+  /** Machine time at which the rate limit allows a start again; Infinity if there is no need to wait for that. */
   readonly dueAt: number;
 }
 
-/** Room for runs of a queue, whatever their keys. */
+/** Returns the capacity of a queue across all keys. */
 function queueCapacity(view: QueueView, limits: QueueLimits, now: number): StartCapacity {
   const { concurrency = Infinity, rate } = limits;
   return capacityFor(concurrency - view.running, { rate, now, starts: view.startsOf(null) });
 }
 
-/** Room for runs of one key. */
+/** Returns the capacity for one key. */
 function keyCapacity(
   { running }: PlaceCounts,
   given: {
@@ -360,66 +361,68 @@ function capacityFor(
   },
 ): StartCapacity {
   const { rate, now, starts } = given;
-  // The end of a run tells of itself.
+  // No timer is needed: the end of a run triggers a check.
   if (rate === undefined || places <= 0) return { room: places, dueAt: Infinity };
   const room = Math.min(places, starts.capacityAt(now, rate));
   return { room, dueAt: room > 0 ? Infinity : starts.nextAt(rate) };
 }
 
-/** For how long starts have to be remembered, in ms; 0 for not at all. */
+/** Returns how long start times must be retained, in ms; 0 if not at all. */
 function windowOf({ rate, keyRate }: QueueLimits): number {
   return Math.max(rate?.perMs ?? 0, keyRate?.perMs ?? 0);
 }
 
-// WaitingRuns is where the runs of one queue stand that may begin as soon as there is room.
-//
-// The highest priority goes first; within one, keys take turns, so that a tenant with thousands of runs delays nobody; within a key, who was
-// started first. Whoever asks for the oldest gets the run that waits longest, whatever its priority.
-//
-// A key without room is held: its runs stand aside until it is released. There may be a million runs, so one costs no more here than a place
-// in an array; those that do not wait any more are passed over when their turn comes.
+// ---- order of waiting runs
 
-/** A run whose turn it is. */
+/** The next run to start. */
 interface NextStart {
   readonly run: ActiveRun;
   readonly key: string;
 }
 
-/** The runs of one queue that wait for nothing but room. */
+/**
+ * The runs of one queue that wait only for capacity.
+ *
+ * The highest priority goes first. Within a priority, keys are served round-robin, so that a tenant with thousands of runs does not delay
+ * the others. Within a key, the oldest run goes first. A request for the oldest run ignores priorities.
+ *
+ * A key without capacity is held: its runs are skipped until it is released. There may be a million runs, so each costs only an array
+ * element. Runs that no longer wait are dropped when they reach the front.
+ */
 export class WaitingRuns {
   readonly #waits: (run: ActiveRun) => boolean;
   readonly #byPriority = new Map<number, Level>();
   /** The highest priority first. */
   readonly #levels = new MinHeap<Level>();
   readonly #ages = new MinHeap<KeyQueue>();
-  /** Lines of keys that are held. */
+  /** The queues of held keys. */
   readonly #held = new ChurnMap<string, KeyQueue[]>();
 
-  /** `waits`: false for a run that has begun, has ended, or waits for something else now. */
+  /** `waits` returns false for a run that has started, has ended, or now waits for something else. */
   constructor(waits: (run: ActiveRun) => boolean) {
     this.#waits = waits;
   }
 
-  /** Adds a run. One that comes back stands where it would if it had never left. */
+  /** Adds a run. A run that is added again gets its original position. */
   add(
     run: ActiveRun,
     { key, priority }: { readonly key: string; readonly priority: number },
   ): void {
-    const line = this.#lineOf(key, priority);
+    const line = this.#keyQueueOf(key, priority);
     line.add(run);
     const held = this.#held.get(key);
     if (held === undefined) this.#enter(line);
     else if (!held.includes(line)) held.push(line);
   }
 
-  /** The run whose turn it is, or the oldest; undefined when there is none. It stays until it is taken. */
+  /** Returns the next run in order, or the oldest, without removing it; undefined if there is none. */
   next(isOldest: boolean): NextStart | undefined {
     const line = isOldest ? this.#oldest() : this.#inTurn();
     const run = line?.first;
     return line === undefined || run === undefined ? undefined : { run, key: line.key };
   }
 
-  /** Takes the run away that `next` has given. Its key goes behind the others. */
+  /** Removes the run that `next` returned. Unless it was taken as the oldest, its key moves to the back. */
   take(isOldest: boolean): void {
     const line = isOldest ? this.#oldest() : this.#inTurn();
     if (line === undefined) return;
@@ -431,12 +434,12 @@ export class WaitingRuns {
     else this.#maybeForget(line);
   }
 
-  /** There is no room for runs of a key. */
+  /** Skips the runs of a key that has no capacity. */
   hold(key: string): void {
     if (!this.#held.has(key)) this.#held.set(key, []);
   }
 
-  /** There may be room again for runs of a key. */
+  /** Stops skipping the runs of a key. */
   release(key: string): void {
     const lines = this.#held.get(key);
     if (lines === undefined) return;
@@ -444,12 +447,12 @@ export class WaitingRuns {
     for (const line of lines) this.#enter(line);
   }
 
-  /** The same for all keys. */
+  /** Releases all keys. */
   releaseAll(): void {
     for (const key of this.#held.keys()) this.release(key);
   }
 
-  #lineOf(key: string, priority: number): KeyQueue {
+  #keyQueueOf(key: string, priority: number): KeyQueue {
     const level = this.#byPriority.get(priority) ?? {
       priority,
       byKey: new ChurnMap(),
@@ -464,7 +467,7 @@ export class WaitingRuns {
     return line;
   }
 
-  /** Puts a line where its runs can be found. */
+  /** Adds a key's queue to the round-robin order and the heaps. */
   #enter(line: KeyQueue): void {
     const { level, first } = line;
     if (first === undefined) {
@@ -500,7 +503,7 @@ export class WaitingRuns {
       const { startedAt } = line.first ?? {};
       if (isReady && startedAt === this.#ages.lowest) return line;
       this.#ages.take();
-      // Its oldest run has gone since.
+      // Its oldest run has been removed since.
       if (isReady && startedAt !== undefined) this.#ages.add(startedAt, line);
       else line.isInAges = false;
       this.#maybeForget(line);
@@ -508,7 +511,10 @@ export class WaitingRuns {
     return undefined;
   }
 
-  /** True when a run of the line can begin. Those that wait no more are passed over, and a line that is held stands aside. */
+  /**
+   * Returns true if the first run of the key's queue can start. Drops runs that no longer wait, and sets the queue aside if its key is
+   * held.
+   */
   #isReady(line: KeyQueue): boolean {
     const { key } = line;
     while (line.first !== undefined && !this.#waits(line.first)) line.take();
@@ -530,28 +536,26 @@ export class WaitingRuns {
   }
 }
 
-// The runs of one key and priority that wait in a queue, and the level of that priority.
-
 /** Runs of one priority. */
 interface Level {
   readonly priority: number;
   readonly byKey: ChurnMap<string, KeyQueue>;
-  /** Whose turn it is. */
+  /** Round-robin order of the keys. */
   readonly turns: Fifo<KeyQueue>;
-  /** It stands among the levels that have runs. */
+  /** True while it is in the heap of levels. */
   isInLevels: boolean;
 }
 
-/** Runs of one key and priority, the oldest first. There may be a million keys with a run each, so that one costs no line. */
+/** Runs of one key and priority, oldest first. There may be a million keys with one run each, so a single run allocates no FIFO. */
 class KeyQueue {
   readonly key: string;
   readonly level: Level;
-  /** It stands among those that take turns. */
+  /** True while it is in its level's round-robin order. */
   isInTurn = false;
-  /** It stands among those that are ordered by their oldest run. */
+  /** True while it is in the heap ordered by oldest run. */
   isInAges = false;
   #first: ActiveRun | undefined = undefined;
-  /** Those behind the first; null for none. */
+  /** The runs after the first; null if there are none. */
   #others: Fifo<ActiveRun> | null = null;
 
   constructor(key: string, level: Level) {
@@ -564,7 +568,7 @@ class KeyQueue {
     return this.#first;
   }
 
-  /** Adds a run where it would stand if it had never left. */
+  /** Inserts a run in order of start time. */
   add(run: ActiveRun): void {
     const first = this.#first;
     if (first === undefined) {
@@ -578,7 +582,7 @@ class KeyQueue {
     this.#others.add(later, (other) => isBefore || other.startedAt > later.startedAt);
   }
 
-  /** Takes the oldest run away. */
+  /** Removes the oldest run. */
   take(): void {
     this.#first = this.#others?.take();
     if (this.#others?.size === 0) this.#others = null;

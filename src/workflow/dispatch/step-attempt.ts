@@ -1,7 +1,7 @@
 /**
- * StepAttempt calls the function of a step once, and watches how long it takes.
+ * One attempt of a step on this node: calls the step's function once and enforces its timeouts.
  *
- * Invariant: it ends once; what its function does after that has no effect.
+ * Invariant: an attempt ends once; whatever its function does afterwards has no effect.
  */
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
@@ -9,20 +9,19 @@ import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
 import { StepRun, type StepRunOptions } from "./step-run.ts";
 
-/** How an attempt ended. `outOfTime`: the time of the step as a whole is over. */
+/** How an attempt ended. `outOfTime`: the step's total timeout has expired. */
 export type AttemptEnd =
   | { readonly type: "returned"; readonly value: unknown }
   | { readonly type: "threw"; readonly error: unknown }
   | { readonly type: "outOfTime"; readonly error: Error };
 
-/** What an attempt is made of. */
 interface StepAttemptOptions extends StepRunOptions {
   readonly stepName: string;
   readonly work: StepWork;
   readonly scheduler: Scheduler;
-  /** What is left of the time of the step as a whole; null when that is not bounded. */
+  /** Time left of the step's total timeout; null if it has none. */
   readonly totalLeftMs: number | null;
-  /** Counts functions that have not really ended, aborted or not: until then they may call what they must not. */
+  /** Counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
   readonly closures: { closures: number };
   ended: (attempt: StepAttempt, end: AttemptEnd) => void;
 }
@@ -30,11 +29,11 @@ interface StepAttemptOptions extends StepRunOptions {
 /** One attempt of a step on this node. */
 export class StepAttempt {
   readonly number: number;
-  /** What its function is given. */
+  /** The context passed to the function. */
   readonly step: StepRun;
   readonly #options: StepAttemptOptions;
   #clock: AttemptClock | null = null;
-  #begunAt = 0;
+  #startedAt = 0;
   #hasEnded = false;
 
   constructor(options: StepAttemptOptions) {
@@ -43,22 +42,22 @@ export class StepAttempt {
     this.step = new StepRun(options);
   }
 
-  /** Since its function was called, in whole ms. */
+  /** Time since the function was called, in whole ms. */
   get tookMs(): number {
-    return Math.floor(this.#options.scheduler.now() - this.#begunAt);
+    return Math.floor(this.#options.scheduler.now() - this.#startedAt);
   }
 
   /** Calls the function. */
   begin(): void {
     const { work, closures, scheduler } = this.#options;
-    this.#begunAt = scheduler.now();
-    this.#watch();
+    this.#startedAt = scheduler.now();
+    this.#startClock();
     let result: unknown;
     let pending: Promise<unknown> | null = null;
     closures.closures += 1;
     try {
       result = work.fn(this.step);
-      // Looking at what it returned may throw as well.
+      // Inspecting the returned value may throw as well.
       if (isThenable(result)) pending = Promise.resolve(result);
     } catch (error) {
       this.#functionEnded({ type: "threw", error });
@@ -71,7 +70,7 @@ export class StepAttempt {
       return;
     }
     closures.closures += 1;
-    // The native one, as `await` takes it: a promise that was given a `then` of its own may throw, or answer twice.
+    // Use the native `then`, as `await` does: an overridden one may throw or call back twice.
     void Reflect.apply(promiseThen, pending, [
       (value: unknown) => {
         closures.closures -= 1;
@@ -84,24 +83,24 @@ export class StepAttempt {
     ]);
   }
 
-  /** Somebody else carries it out from now on, and hears how it ends. */
+  /** Transfers the attempt to another host, which is notified when it ends. */
   handTo({ host, ended }: Pick<StepAttemptOptions, "host" | "ended">): void {
     this.#options.host = host;
     this.#options.ended = ended;
   }
 
-  /** The function has said that it is alive. */
+  /** Records a heartbeat. */
   beat(): void {
     this.#clock?.beat();
   }
 
-  /** Whatever comes of it is of no use any more. */
+  /** Aborts the attempt and discards its result. */
   abandon(reason: Error): void {
-    this.#over();
+    this.#markEnded();
     this.step.abort(reason);
   }
 
-  #watch(): void {
+  #startClock(): void {
     const { work, totalLeftMs: totalMs, scheduler } = this.#options;
     const { timeoutMs, totalTimeoutMs, heartbeatTimeoutMs: heartbeatMs } = work;
     if (timeoutMs === null && totalTimeoutMs === null && heartbeatMs === null) return;
@@ -128,7 +127,7 @@ export class StepAttempt {
     this.step.abort(error);
   }
 
-  /** What it has written to streams is committed before what comes of it. */
+  /** Waits until the attempt's stream chunks are committed, then reports its result. */
   #functionEnded(end: Exclude<AttemptEnd, { readonly type: "outOfTime" }>): void {
     const { streams } = this.step;
     if (streams === null || this.#hasEnded) {
@@ -142,23 +141,23 @@ export class StepAttempt {
 
   #end(end: AttemptEnd): void {
     if (this.#hasEnded) return;
-    this.#over();
+    this.#markEnded();
     this.#options.ended(this, end);
   }
 
-  #over(): void {
+  #markEnded(): void {
     this.#hasEnded = true;
     this.#clock?.stop();
     this.#clock = null;
   }
 }
 
-/** What is left of the time of a step as a whole, in ms; null when that is not bounded. `elapsedMs`: since its call. */
+/** Returns the time left of a step's total timeout, in ms; null if it has none. `elapsedMs` is the time since the step was called. */
 export function totalLeftMs({ totalTimeoutMs }: StepWork, elapsedMs: number): number | null {
   return totalTimeoutMs === null ? null : Math.max(0, totalTimeoutMs - elapsedMs);
 }
 
-/** The time of a step as a whole is over. */
+/** Returns the error for an expired total timeout. */
 export function totalTimeout(
   stepName: string,
   { totalTimeoutMs }: Pick<StepWork, "totalTimeoutMs">,
@@ -171,21 +170,21 @@ export function totalTimeout(
 // oxlint-disable-next-line typescript/unbound-method -- called with the promise as its `this`
 const promiseThen: Promise<unknown>["then"] = Promise.prototype.then;
 
-// AttemptClock watches one attempt of a step: how long it takes, how long the step takes with it, how long it is silent.
+// ---- timeouts of an attempt
 
-/** Which bound was reached. */
+/** The timeout that expired. */
 export type ClockBound = "timeout" | "total" | "heartbeat";
 
-/** What is bounded, in ms from now; null for no bound. */
+/** Timeouts in ms from now; null for none. */
 interface ClockBounds {
   readonly timeoutMs: number | null;
-  /** What is left of the time that the step has as a whole. */
+  /** Time left of the step's total timeout. */
   readonly totalMs: number | null;
-  /** Longest silence. */
+  /** Maximum time between heartbeats. */
   readonly heartbeatMs: number | null;
 }
 
-/** One timer for all bounds, the earliest of them. */
+/** Enforces the attempt, total and heartbeat timeouts with a single timer for the earliest of them. */
 export class AttemptClock {
   readonly #scheduler: Scheduler;
   readonly #onReached: (bound: ClockBound) => void;
@@ -210,9 +209,9 @@ export class AttemptClock {
     this.#arm(now);
   }
 
-  /** The attempt is alive. */
+  /** Records a heartbeat. */
   beat(): void {
-    // The timer is left as it is: it looks again when it rings.
+    // The timer is not reset: it checks the deadline again when it fires.
     this.#heartbeatAt = this.#scheduler.now() + this.#heartbeatMs;
   }
 
@@ -223,10 +222,10 @@ export class AttemptClock {
 
   #arm(now: number): void {
     const next = Math.min(this.#timeoutAt, this.#totalAt, this.#heartbeatAt);
-    this.#timer = this.#scheduler.setTimeout(this.#rang, Math.max(0, next - now));
+    this.#timer = this.#scheduler.setTimeout(this.#onTimer, Math.max(0, next - now));
   }
 
-  readonly #rang = (): void => {
+  readonly #onTimer = (): void => {
     this.#timer = null;
     const now = this.#scheduler.now();
     if (now >= this.#totalAt) this.#onReached("total");

@@ -1,49 +1,52 @@
-/** StepLink carries what leaders and the nodes that run steps for them tell each other. */
+/** The channel between a leader and the workers that run steps for it. */
 import type { Members } from "../../model/members.ts";
 
-/** What is told: `steps` goes from a leader to a node, `stepReports` back. */
+/** Request types: `steps` goes from a leader to a worker, `stepReports` the other way. */
 export type StepMethod = "steps" | "stepReports";
 
-/** What became of a message. */
+/** The outcome of a request. */
 export type StepLinkAnswer =
   | { readonly type: "answered"; readonly payload: Uint8Array }
-  /** Nobody there has seen it. */
+  /** The request was not delivered. */
   | { readonly type: "unreached" }
-  /** The node there is of a version that runs no steps for others. */
+  /** The node's version cannot run steps for other nodes. */
   | { readonly type: "tooOld" }
-  /** It may have been taken, or may yet be. */
+  /** The request may have been handled, or may still be. */
   | { readonly type: "unclear" };
 
 /** Carries messages about steps. */
 export interface StepLink {
-  /** Gives a message to the node of a replica and resolves with its answer, after 2 s at the latest; never rejects. */
+  /** Sends a request to a replica's node and resolves with the outcome within 2 s. Never rejects. */
   ask(replicaId: number, method: StepMethod, payload: Uint8Array): Promise<StepLinkAnswer>;
 }
 
-/** Takes what comes from other nodes. */
+/** Handles step requests from other nodes. */
 export interface StepDoor {
-  /** Takes assignments and answers them. @throws {MalformedBytesError} */
+  /** Handles assignments and returns the response. @throws {MalformedBytesError} */
   assigned(payload: Uint8Array): Promise<Uint8Array>;
-  /** Takes reports and answers them. @throws {MalformedBytesError} */
+  /** Handles reports and returns the response. @throws {MalformedBytesError} */
   reported(payload: Uint8Array): Promise<Uint8Array>;
-  /** The node of a replica is gone, or nothing has been heard of it for too long. */
+  /** Called when a replica's node is gone or has been unresponsive for too long. */
   nodeLost(replicaId: number): void;
 }
 
-/** What a group needs so that steps run on any node. */
+/** Dependencies that a group needs to run steps on any node. */
 export interface StepDependencies {
   readonly link: StepLink;
-  /** Random bytes of this process. */
+  /** The boot id: random bytes that identify this process. */
   readonly life: Uint8Array;
   readonly members: () => Members;
-  /** The replica of this node, while it leads. */
+  /** This node's replica id, while it leads. */
   readonly replicaId: () => number;
   readonly appliedIndex: () => number;
-  /** Resolves when everything through an index is applied here. */
+  /** Resolves when all entries through an index are applied here. */
   readonly appliedThrough: (index: number) => Promise<void>;
 }
 
-/** A link by which a node reaches itself, too, without the network: as a leader it may wait for what it does for the one before. */
+/**
+ * Wraps a link so that a node can also reach itself, without the network. A new leader may have to wait for an attempt that it runs for
+ * the previous leader.
+ */
 export function linkWithItself(
   link: StepLink,
   isItself: (replicaId: number) => boolean,

@@ -1,8 +1,8 @@
 /**
- * StepQueues counts the steps of each queue that are under way, wherever they run, and when they have begun.
+ * Counts the in-flight steps of each step queue across all workers, and records their start times.
  *
- * All of it is the memory of one leader: the next one begins to count anew. A program may have a queue for each of its customers, so what
- * is not needed any more is forgotten.
+ * The counts are in the leader's memory only; the next leader starts again. A program may have one queue per customer, so idle queues are
+ * removed.
  */
 import type { StepQueue } from "../../api/queue.ts";
 import { StartTimes } from "../../machine/queues.ts";
@@ -12,22 +12,22 @@ import { ChurnMap } from "../../util/churn-map.ts";
 interface CountedQueue {
   underWay: number;
   readonly starts: StartTimes;
-  /** For how long starts have to be known, in ms. */
+  /** How long start times must be retained, in ms. */
   windowMs: number;
 }
 
-/** The queues of one group's steps. Times are those of the monotonic clock, in ms. */
+/** The step queues of one group. Times are monotonic, in ms. */
 export class StepQueues {
   readonly #byName = new ChurnMap<string, CountedQueue>();
-  /** Those that are still to be looked at, whether anything has to be known of them. */
+  /** The queues that are still to be checked for removal. */
   #names: IterableIterator<string> = [].values();
 
-  /** How many there are of which something is known. */
+  /** Number of tracked queues. */
   get size(): number {
     return this.#byName.size;
   }
 
-  /** Whether a step may begin that names these queues. */
+  /** Whether a step that names these queues may start. */
   hasCapacity(queues: readonly StepQueue[], now: number): boolean {
     return queues.every(({ name, concurrency, rate }) => {
       const queue = this.#byName.get(name);
@@ -37,7 +37,7 @@ export class StepQueues {
     });
   }
 
-  /** A step begins. */
+  /** Counts a step that starts. */
   enter(queues: readonly StepQueue[], now: number): void {
     for (const { name, rate } of queues) {
       this.#forgetOne(now);
@@ -54,7 +54,7 @@ export class StepQueues {
     }
   }
 
-  /** A step is not under way any more. */
+  /** Counts a step that is no longer in flight. */
   leave(queues: readonly StepQueue[]): void {
     for (const { name } of queues) {
       const queue = this.#byName.get(name);
@@ -64,12 +64,12 @@ export class StepQueues {
     }
   }
 
-  /** Forgets all. */
+  /** Removes all queues. */
   clear(): void {
     this.#byName.clear();
   }
 
-  /** Looks at one queue after the other, so that each step pays for the one that it may leave behind. */
+  /** Checks the next queue for removal. Each step checks one queue for each that it may add, which amortizes the cleanup. */
   #forgetOne(now: number): void {
     let next = this.#names.next();
     if (next.done === true) {

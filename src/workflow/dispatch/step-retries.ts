@@ -1,4 +1,4 @@
-/** StepRetries decides what follows a failed attempt of one step, and keeps count of the attempts that do not count. */
+/** Decides what follows an attempt of a step that failed or was interrupted: a retry, a pause of the run, or the failure of the step. */
 import { ContextMisuseError } from "../../errors/index.ts";
 import type { PendingOperation } from "../../machine/effects.ts";
 import type { Failure } from "../../model/command.ts";
@@ -15,20 +15,20 @@ interface FailedAttempt {
   readonly run: RunName;
   /** Counted from 1. */
   readonly attempt: number;
-  /** What its function threw… */
+  /** The value that the step's function threw. */
   readonly error: unknown;
-  /** …and as the log keeps it. */
+  /** The same error as stored in the log. */
   readonly failure: Failure;
-  /** Since the step was called, or its run went on last, in ms. */
+  /** Time since the step was called or its run last resumed, in ms. */
   readonly elapsedMs: number;
 }
 
-/** What follows a failed attempt. `pause`: another one, when somebody has resumed the run, which is paused until then. */
+/** What follows a failed attempt. `pause`: the run is paused, and the step is retried when an operator resumes it. */
 type StepDecision = (RetryDecision | { readonly type: "pause" }) & {
   readonly isExcused: boolean;
 };
 
-/** A failed attempt that another one follows. */
+/** A failed attempt that will be retried. */
 export interface Retry {
   readonly attempt: number;
   readonly error: unknown;
@@ -47,7 +47,7 @@ export class StepRetries {
   readonly #key: string;
   /** Attempts up to this one do not count. */
   readonly #attemptsBefore: number;
-  /** Failed attempts behind it that do not count either. */
+  /** Number of later failed attempts that do not count either. */
   #excused: number;
 
   constructor(
@@ -61,10 +61,10 @@ export class StepRetries {
     this.#excused = counted.excusedAttempts;
   }
 
-  /** Whether the step is tried again, and when. `isExcused`: the attempt is none of `maximumAttempts`. */
+  /** Decides whether and when the step is retried. `isExcused`: the attempt does not count towards `maximumAttempts`. */
   decide(work: StepWork, { run, attempt, error, failure, elapsedMs }: FailedAttempt): StepDecision {
     const { policy, isAtMostOnce } = work;
-    // A call on the context inside a step is a mistake in the code: it would be there at every attempt.
+    // Using the workflow context inside a step is a bug that every attempt would repeat.
     if (isInstance(error, ContextMisuseError)) return { ...MISUSED, isExcused: false };
     const isExcused = !isAtMostOnce && isEngineFailure(failure);
     if (isExcused) this.#excused += 1;
@@ -93,44 +93,44 @@ export class StepRetries {
   }
 }
 
-// What follows when nobody can say of an attempt whether it was carried out: another one, or the end of the step.
+// ---- attempts whose outcome is unknown
 
-/** So often in a row an attempt may be interrupted by the end of the node that carries it out; then the step fails. */
+/** A step fails after this many consecutive attempts were interrupted by the loss of their node. */
 export const MAXIMUM_INTERRUPTIONS = 10;
 
-/** What a drive does next. */
+/** The next action of a step's task. */
 export type NextAttempt =
-  /** The first attempt begins, and nothing has to be committed for that. */
+  /** Start the first attempt; nothing has to be committed first. */
   | { readonly type: "run" }
-  /** An attempt begins when the log says so. `interrupted`: the one before may have been carried out. */
+  /** Record the start, then run the attempt. `interrupted`: the previous one may have run. */
   | { readonly type: "announce"; readonly attempt: number; readonly interrupted: boolean }
-  /** The step fails: so many attempts were interrupted. */
+  /** Fail the step because of this many interruptions. */
   | { readonly type: "interrupted"; readonly interruptions: number };
 
-/** What a drive knows of a step when it begins. */
+/** What a task knows about its step when it starts. */
 export interface StepBefore {
-  /** What the state has of it; undefined for nothing. */
+  /** The step's record in the state, if any. */
   readonly known: PendingOperation | undefined;
   readonly isAtMostOnce: boolean;
-  /** An earlier leader, or an earlier life of this node, may have begun an attempt. */
+  /** True if an earlier leader, or an earlier process on this node, may have started an attempt. */
   readonly mayHaveBegun: boolean;
-  /** What the state has only says that nothing has begun. */
+  /** True if the record only marks the step as not started. */
   readonly isNotedNotStarted: boolean;
 }
 
-/** An attempt that lasts, and the node that carries it out. */
+/** A long-running attempt and its worker. */
 interface LongRunningAttempt {
   readonly attempt: number;
   readonly replicaId: number;
 }
 
-/** The attempt that an earlier leader has given to a node, if the log says so: it goes on. */
+/** Returns the attempt that the log records as running on a worker, or null. Such an attempt continues under a new leader. */
 export function longRunningAttempt(known: PendingOperation | undefined): LongRunningAttempt | null {
   const { startedAttempt: attempt = 0, replicaId = 0 } = known?.progress ?? {};
   return attempt === 0 || replicaId === 0 ? null : { attempt, replicaId };
 }
 
-/** The first attempt of a drive: others may have been begun by those who drove the step before. */
+/** Decides a task's first attempt. Earlier tasks of the step may have started others. */
 export function firstAttempt(step: StepBefore): NextAttempt {
   const { known, isAtMostOnce, mayHaveBegun, isNotedNotStarted } = step;
   const failed = known?.attempt ?? 0;
@@ -144,7 +144,10 @@ export function firstAttempt(step: StepBefore): NextAttempt {
   return { type: "announce", attempt: failed + 1, interrupted: false };
 }
 
-/** An attempt elsewhere is lost. `isGivenBack`: in order, which is no sign of a step that ends its process. */
+/**
+ * Decides what follows a lost remote attempt. `isGivenBack`: the worker released it cleanly, so it is no sign that the step crashes its
+ * process.
+ */
 export function attemptAfterLoss(
   { known, isAtMostOnce }: Pick<StepBefore, "known" | "isAtMostOnce">,
   { attempt, isGivenBack }: { readonly attempt: number; readonly isGivenBack: boolean },

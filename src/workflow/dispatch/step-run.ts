@@ -1,4 +1,4 @@
-/** StepRun is one attempt of a step: the context its function is given, its abort signal, its timeout. */
+/** The context that a step's function receives for one attempt: abort signal, heartbeats, streams, idempotency key and fencing token. */
 import { hash } from "node:crypto";
 import type { WorkflowClient } from "../../api/client.ts";
 import type { FencingToken, StepContext } from "../../api/context.ts";
@@ -12,19 +12,19 @@ import type { Logger } from "../../util/logger.ts";
 import { guardedController } from "../execution/guarded-abort.ts";
 import { StepStreams, type StreamSink } from "./step-streams.ts";
 
-/** What an attempt tells its drive, and asks it. */
+/** The task or worker that runs an attempt. */
 export interface StepRunHost {
-  /** @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be kept. */
+  /** @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored. */
   beat(attempt: StepRun, details: unknown): void;
-  /** Details of the last heartbeat so far, as a payload; null without one. */
+  /** Returns the details of the latest heartbeat as a payload, or null. */
   heartbeatBefore(): Uint8Array | null;
 }
 
-/** What steps can reach. */
+/** The services available to steps. */
 export interface StepCalls {
-  /** Calls on runs. */
+  /** Returns the client for calls on runs. */
   readonly client: () => InnerClient;
-  /** Takes what they write to streams. */
+  /** Returns the sink for stream writes. */
   readonly streams: () => StreamSink;
 }
 
@@ -32,34 +32,32 @@ export interface StepCalls {
 export interface StepNode {
   readonly group: number;
   readonly nodeId: string;
-  /** Takes what steps write. */
+  /** Logger given to steps. */
   readonly userLogger: Logger;
   readonly calls: StepCalls;
 }
 
-/** What an attempt is made of. */
+/** The identity and dependencies of an attempt. */
 export interface StepRunOptions {
   readonly run: ActiveRun;
   readonly key: string;
   readonly attempt: number;
   readonly term: number;
   readonly node: StepNode;
-  /** Whoever carries the attempt out. It may be another one when the attempt lasts. */
+  /** The attempt's current host. It changes when the attempt becomes long-running. */
   host: StepRunHost;
 }
 
 /**
- * The idempotency key of an operation: `rw-` and 43 characters, base64url of SHA-256 over run id and operation key. The
- * same for all attempts and leaders, and never used again.
+ * Returns the idempotency key of an operation: `rw-` and 43 characters, base64url of SHA-256 over run id and operation key. It is the same
+ * for all attempts and leaders, and never reused.
  */
 export function idempotencyKeyOf(runId: Uint8Array, key: string): string {
   const bytes = Buffer.concat([runId, Buffer.from(key, "utf8")]);
   return `rw-${Buffer.from(hash("sha256", bytes, "buffer")).toString("base64url")}`;
 }
 
-/**
- * The context of one attempt. Most functions use little of it, so each part is made when it is asked for.
- */
+/** The context of one attempt. Most functions use little of it, so each part is created lazily. */
 export class StepRun implements StepContext {
   readonly attempt: number;
   readonly nodeId: string;
@@ -71,7 +69,7 @@ export class StepRun implements StepContext {
   #heartbeat: ((details?: unknown) => void) | null = null;
   #lastHeartbeat: { readonly payload: Uint8Array | null } | null = null;
   #stream: (<T>(name: string) => StreamWriter<T>) | null = null;
-  /** What it has written to; null when it has not. */
+  /** The streams that the attempt has opened; null if none. */
   streams: StepStreams | null = null;
 
   constructor(options: StepRunOptions) {
@@ -120,17 +118,17 @@ export class StepRun implements StepContext {
     return payload === null ? undefined : decodePayload(payload, "lastHeartbeat");
   }
 
-  /** Bound, because steps take their context apart. */
+  /** Bound, because steps destructure their context. */
   get heartbeat(): (details?: unknown) => void {
     this.#heartbeat ??= (details) => {
-      // What is known from before is looked up before this attempt overwrites it.
+      // Read the previous heartbeat before this attempt overwrites it.
       this.#heartbeatBefore();
       this.#options.host.beat(this, details);
     };
     return this.#heartbeat;
   }
 
-  /** Bound, too. */
+  /** Bound, like `heartbeat`. */
   get stream(): <T>(name: string) => StreamWriter<T> {
     this.#stream ??= (name) => {
       this.streams ??= this.#newStreams();

@@ -1,8 +1,8 @@
 /**
- * StepStreams gathers what one attempt of a step writes to streams, and has it committed, some chunks at a time.
+ * Buffers the chunks that one attempt writes to streams, and commits them in batches.
  *
- * Invariants: one commit is under way at a time, so chunks come in their order; each says how many went before, so none comes twice. The attempt
- * does not end before all of its chunks are committed, unless it is given up.
+ * Invariants: one commit is in flight at a time, so chunks stay in order. Each commit carries the number of earlier chunks, so none is
+ * duplicated. The attempt does not end before all its chunks are committed, unless it is abandoned.
  */
 import type { StreamWriter } from "../../api/streams.ts";
 import { InvalidArgumentError, StreamLimitError } from "../../errors/index.ts";
@@ -15,40 +15,40 @@ import { invariant } from "../../util/assert.ts";
 import { HeardPromise } from "../../util/heard-promise.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 
-/** Takes what steps of this node write. */
+/** Receives the stream writes of this node's steps. */
 export interface StreamSink {
   readonly scheduler: Scheduler;
-  /** Of one chunk. */
+  /** Size limit of one chunk. */
   readonly payloadBytesMax: number;
   /**
-   * Has it committed, whoever leads, however long that takes, and tells what has become of it. Rejects when the signal is aborted, or the node
-   * closes.
+   * Commits the write, across leader changes and without a deadline, and resolves with its result. Rejects if the signal is aborted or the
+   * node closes.
    */
   write(command: StreamWrite, abortSignal: AbortSignal): Promise<StreamedResult>;
 }
 
-/** Whose streams they are. */
+/** Identifies the attempt that writes. */
 export interface StepStreamsOptions extends RunRef, Pick<StreamWrite, "key" | "term" | "attempt"> {
   readonly sink: StreamSink;
 }
 
-/** A chunk waits so long for others, in ms… */
-const GATHER_MS = 20;
-/** …unless there are as many bytes. */
-const GATHER_BYTES = 16 * 1024;
-/** Bytes of one commit, unless a single chunk needs more; and that wait before a writer has to. */
+/** How long a chunk waits for others to join its batch, in ms. */
+const BATCH_MS = 20;
+/** A batch of this size is committed without waiting. */
+const BATCH_BYTES = 16 * 1024;
+/** Size limit of one commit, unless a single chunk needs more. Writers are blocked while this much is buffered. */
 const COMMIT_BYTES = 64 * 1024;
-/** Bytes that a chunk takes beside its own, about. */
+/** Approximate overhead per chunk. */
 const CHUNK_BYTES = 16;
-/** Refused chunks that are looked at when the attempt ends. */
+/** Maximum number of refused writes that are checked when the attempt ends. */
 const REFUSED_MAX = 100;
 
-interface Waiting {
+interface BufferedChunk {
   readonly stream: string;
   readonly payload: Uint8Array;
 }
 
-/** A writer that waits for room. */
+/** A writer that waits for capacity. */
 interface Writer {
   readonly told: HeardPromise<void>;
   readonly resolve: () => void;
@@ -58,59 +58,59 @@ interface Writer {
 /** The streams that an attempt writes to. */
 export class StepStreams {
   readonly #options: StepStreamsOptions;
-  readonly #given = new AbortController();
-  #waiting: Waiting[] = [];
+  readonly #abortController = new AbortController();
+  #buffer: BufferedChunk[] = [];
   #bytes = 0;
-  /** When the first of those was written. */
+  /** Time at which the first buffered chunk was written. */
   #since = 0;
   #committed = 0;
   #isCommitting = false;
   #timer: TimerHandle | null = null;
   #writers: Writer[] = [];
-  /** Called when nothing waits any more. */
+  /** Called when the buffer is empty and no commit is in flight. */
   #onIdle: (() => void) | null = null;
-  /** Why no chunk is taken any more; null while they are. */
+  /** The reason why writes are refused; null while they are accepted. */
   #closed: Error | null = null;
   #hasEnded = false;
-  /** Nobody waits for what the attempt does: its chunks are let go. */
-  #isVoid = false;
+  /** True if the attempt is obsolete; its chunks are discarded. */
+  #isObsolete = false;
   readonly #refused: { readonly error: Error; readonly told: HeardPromise<void> }[] = [];
 
   constructor(options: StepStreamsOptions) {
     this.#options = options;
   }
 
-  /** A writer to one stream. @throws {InvalidArgumentError} for a name that is none. */
+  /** Returns a writer for one stream. @throws {InvalidArgumentError} for an invalid name. */
   writer(name: string): StreamWriter {
     assertWellFormed(name, "stream: name");
     return { write: (chunk) => this.#write(name, chunk) };
   }
 
-  /** The function has ended: resolves when all is committed, with the error that nobody has heard, or null. */
+  /** Called when the function has ended. Resolves when all chunks are committed, with an error that the step has not handled, or null. */
   async end(): Promise<Error | null> {
     this.#hasEnded = true;
-    if (this.#waiting.length > 0 || this.#isCommitting) {
+    if (this.#buffer.length > 0 || this.#isCommitting) {
       const idle = new Promise<void>((resolve) => {
         this.#onIdle = resolve;
       });
       this.#commitSoon();
       await idle;
     }
-    const unheard = this.#refused.find(({ told }) => !told.isHeard);
-    return unheard?.error ?? (this.#refused.length === 0 ? this.#closed : null);
+    const unhandled = this.#refused.find(({ told }) => !told.isHeard);
+    return unhandled?.error ?? (this.#refused.length === 0 ? this.#closed : null);
   }
 
-  /** The attempt is given up, or has ended: what is not committed is let go. */
+  /** Called when the attempt is abandoned or has ended. Discards uncommitted chunks. */
   close(reason: Error): void {
-    this.#isVoid = true;
-    this.#letGo(reason);
-    this.#given.abort(reason);
+    this.#isObsolete = true;
+    this.#fail(reason);
+    this.#abortController.abort(reason);
   }
 
-  // ---- inside
+  // ---- private
 
   #write(stream: string, chunk: unknown): Promise<void> {
-    const refusal = this.#closed ?? (this.#hasEnded ? late() : null);
+    const refusal = this.#closed ?? (this.#hasEnded ? lateWriteError() : null);
     if (refusal !== null) return this.#refuse(refusal);
     const { sink } = this.#options;
     let payload: Uint8Array;
@@ -120,16 +120,16 @@ export class StepStreams {
     } catch (error) {
       return this.#refuse(error as Error);
     }
-    if (this.#isVoid) return Promise.resolve();
-    if (this.#waiting.length === 0) this.#since = sink.scheduler.now();
+    if (this.#isObsolete) return Promise.resolve();
+    if (this.#buffer.length === 0) this.#since = sink.scheduler.now();
     const waiting = { stream, payload };
-    this.#waiting.push(waiting);
+    this.#buffer.push(waiting);
     this.#bytes += sizeOf(waiting);
     this.#commitSoon();
-    return this.#bytes < COMMIT_BYTES ? Promise.resolve() : this.#room();
+    return this.#bytes < COMMIT_BYTES ? Promise.resolve() : this.#waitForCapacity();
   }
 
-  #room(): Promise<void> {
+  #waitForCapacity(): Promise<void> {
     let settle: Omit<Writer, "told"> | null = null;
     const told = new HeardPromise<void>((resolve, reject) => {
       settle = { resolve, reject };
@@ -151,12 +151,12 @@ export class StepStreams {
     if (this.#refused.length < REFUSED_MAX) this.#refused.push({ error, told });
   }
 
-  /** Begins the next commit, or sees to it that it begins in time. */
+  /** Starts the next commit, or schedules it. */
   #commitSoon(): void {
-    if (this.#isCommitting || this.#waiting.length === 0) return;
+    if (this.#isCommitting || this.#buffer.length === 0) return;
     const { scheduler } = this.#options.sink;
-    const leftMs = this.#since + GATHER_MS - scheduler.now();
-    if (leftMs <= 0 || this.#bytes >= GATHER_BYTES || this.#onIdle !== null) {
+    const leftMs = this.#since + BATCH_MS - scheduler.now();
+    if (leftMs <= 0 || this.#bytes >= BATCH_BYTES || this.#onIdle !== null) {
       this.#stopTimer();
       void this.#commit();
     } else {
@@ -180,48 +180,48 @@ export class StepStreams {
     };
     let result: StreamedResult;
     try {
-      result = await sink.write(command, this.#given.signal);
+      result = await sink.write(command, this.#abortController.signal);
     } catch (error) {
-      this.#letGo(error as Error);
+      this.#fail(error as Error);
       return;
     }
     this.#isCommitting = false;
     this.#committed += taken.length;
-    if (result === "written") this.#goOn();
+    if (result === "written") this.#resume();
     else if (result === "over") {
-      this.#isVoid = true;
+      this.#isObsolete = true;
       this.#drop();
-      this.#goOn();
+      this.#resume();
     } else {
       const { workflowId } = attempt;
-      this.#letGo(new StreamLimitError({ workflowId, limitBytes: STREAM_BYTES_MAX }));
+      this.#fail(new StreamLimitError({ workflowId, limitBytes: STREAM_BYTES_MAX }));
     }
   }
 
-  #goOn(): void {
+  #resume(): void {
     const writers = this.#bytes < COMMIT_BYTES ? this.#writers : [];
     if (writers.length > 0) this.#writers = [];
     for (const { resolve } of writers) resolve();
-    if (this.#waiting.length > 0) this.#commitSoon();
+    if (this.#buffer.length > 0) this.#commitSoon();
     else this.#idle();
   }
 
-  /** What fits into one commit. */
-  #take(): Waiting[] {
+  /** Takes the chunks that fit into one commit. */
+  #take(): BufferedChunk[] {
     let bytes = 0;
-    const end = this.#waiting.findIndex((waiting, at) => {
+    const end = this.#buffer.findIndex((waiting, at) => {
       bytes += sizeOf(waiting);
       return at > 0 && bytes > COMMIT_BYTES;
     });
-    const taken = end < 0 ? this.#waiting : this.#waiting.slice(0, end);
-    this.#waiting = this.#waiting.slice(taken.length);
+    const taken = end < 0 ? this.#buffer : this.#buffer.slice(0, end);
+    this.#buffer = this.#buffer.slice(taken.length);
     for (const waiting of taken) this.#bytes -= sizeOf(waiting);
     this.#since = this.#options.sink.scheduler.now();
     return taken;
   }
 
-  /** No chunk is taken any more, and none that waits is committed. */
-  #letGo(reason: Error): void {
+  /** Refuses further writes and discards the buffered chunks. */
+  #fail(reason: Error): void {
     this.#closed ??= reason;
     this.#isCommitting = false;
     this.#drop();
@@ -236,7 +236,7 @@ export class StepStreams {
 
   #drop(): void {
     this.#stopTimer();
-    this.#waiting = [];
+    this.#buffer = [];
     this.#bytes = 0;
   }
 
@@ -252,12 +252,12 @@ export class StepStreams {
   }
 }
 
-/** About; the name of a stream may stand before each of its chunks. */
-function sizeOf({ stream, payload }: Waiting): number {
+/** Returns the approximate encoded size. The stream's name may be repeated for each chunk. */
+function sizeOf({ stream, payload }: BufferedChunk): number {
   return payload.length + stream.length + CHUNK_BYTES;
 }
 
-function late(): Error {
+function lateWriteError(): Error {
   return new InvalidArgumentError({
     field: "stream.write",
     expected: "a call before the step's function has ended",
@@ -265,8 +265,8 @@ function late(): Error {
   });
 }
 
-/** Chunks that follow each other in a stream, together. */
-function inStreams(waiting: readonly Waiting[]): StreamChunks[] {
+/** Groups consecutive chunks of the same stream. */
+function inStreams(waiting: readonly BufferedChunk[]): StreamChunks[] {
   const written: { readonly stream: string; readonly chunks: Uint8Array[] }[] = [];
   for (const { stream, payload } of waiting) {
     const last = written.at(-1);

@@ -1,16 +1,15 @@
 /**
- * StepTask runs the function of one pending step: it begins attempts, proposes what came out, waits for the retry delay when
- * one failed, and keeps what an attempt said of itself.
+ * The leader's task for one pending step: starts attempts, proposes their results, waits out retry delays, and stores heartbeats.
  *
  * ```
  * ready -> announcing -> ready -> running -> retryDelay -> ready ...      over: from everywhere
  *      \-----------------------> running -> proposed
  * ```
  *
- * Invariants: at most one attempt runs at a time; what an attempt does after it was aborted has no effect. An attempt is announced, that
- * is, its beginning is applied before the function is called, unless it is the first of a step that the state does not know yet. So the
- * next leader knows of every later attempt whether it has begun, and counts none that was never made. An attempt that begins has a place:
- * this node, or another one that carries it out. Where one runs that lasts is written down, and the next leader waits for it there.
+ * Invariants: at most one attempt runs at a time, and an aborted attempt has no effect. An attempt's start is recorded ("announcing")
+ * before its function is called, except for the first attempt of a step that is not in the state yet. So the next leader knows whether
+ * each later attempt has started, and counts none that never ran. Every attempt runs on a worker: this node or another. The worker of a
+ * long-running attempt is recorded in the log, and the next leader waits for it there.
  */
 
 import { createHash } from "node:crypto";
@@ -54,7 +53,7 @@ import {
 import { timedOperation } from "./timers.ts";
 import type { StepPlacement } from "./workers.ts";
 
-/** Where a drive stands; see the picture above. */
+/** The state of a task; see the diagram above. */
 type TaskState = "ready" | "announcing" | "running" | "retryDelay" | "proposed" | "over";
 
 /** The leader's work on one step. */
@@ -66,26 +65,26 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   #operation: Operation;
   #work: StepWork;
   #state: TaskState = "ready";
-  /** The attempt under way; null unless the drive is running. */
+  /** The attempt in flight; null unless the task is running. */
   #attempt: StepAttempt | RemoteAttempt | null = null;
-  /** Where it runs; null when that can only be here. */
+  /** The step's placement; null if it can only run here. */
   readonly #placement: StepPlacement | null;
-  /** Newest attempt that this drive has begun or announced; null before the first one. */
+  /** Latest attempt that this task has started or recorded; null before the first. */
   #newest: number | null = null;
-  /** Whether an earlier leader may have begun an attempt. Asked once: when this drive has had to wait, the answer would be false. */
-  #mayHaveBegun: boolean | null = null;
-  /** The attempt whose beginning is applied and whose function is to be called; null when there is none. */
-  #announced: number | null = null;
-  /** It would have begun if its run were not paused. */
+  /** Whether an earlier leader may have started an attempt. Cached, because the answer would be false after this task has had to wait. */
+  #mayHaveStarted: boolean | null = null;
+  /** The attempt whose start is recorded but whose function has not been called yet; otherwise null. */
+  #recordedAttempt: number | null = null;
+  /** True if only the run's pause keeps the step from starting. */
   #isHeldByPause = false;
-  /** It is in the log that no attempt has begun. */
+  /** True if the step has been marked as not started in the log. */
   #isNotedNotStarted = false;
   #hasRows = false;
-  /** How long the newest attempt took; 0 when that is not known. */
+  /** Duration of the latest attempt; 0 if unknown. */
   #tookMs = 0;
-  /** Made for the first one: most steps have none. */
+  /** Created on the first heartbeat; most steps have none. */
   #beats: StepBeats | null = null;
-  /** Made at the first failure. */
+  /** Created on the first failure. */
   #retries: StepRetries | null = null;
 
   constructor({ slot, operation, term, host }: TaskOptions, work: StepWork) {
@@ -110,7 +109,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   }
 
   get isStartRecorded(): boolean {
-    return this.#announced !== null;
+    return this.#recordedAttempt !== null;
   }
 
   get hasEnded(): boolean {
@@ -126,17 +125,16 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
 
   begin(): void {
     if (this.#state !== "ready") return;
-    this.#mayHaveBegun ??= this.#host.mayHaveBegun(this);
-    const longRunning =
-      this.#newest === null ? goOnAtPlace(this, this.#host, this.#placement) : null;
+    this.#mayHaveStarted ??= this.#host.mayHaveBegun(this);
+    const longRunning = this.#newest === null ? reattach(this, this.#host, this.#placement) : null;
     if (longRunning !== null) {
       this.#hasRows = true;
-      this.#announced = longRunning;
+      this.#recordedAttempt = longRunning;
       this.#run(longRunning, true);
       return;
     }
-    // What is announced has begun as far as the log tells.
-    if (this.slot.isPaused && this.#announced === null) return this.#hold();
+    // An attempt whose start is recorded counts as started, so a pause does not hold it.
+    if (this.slot.isPaused && this.#recordedAttempt === null) return this.#hold();
     const leftMs = totalLeftMs(this.#work, this.#elapsedMs());
     if (leftMs === 0) {
       this.#propose(
@@ -151,8 +149,8 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     }
     if (!this.#host.mayStart(this)) return;
     if (this.#placement !== null && !this.#host.places.take(this.#placement, leftMs)) return;
-    if (this.#announced !== null) this.#run(this.#announced);
-    else if (this.#newest !== null) this.#announce(this.#newest + 1, false);
+    if (this.#recordedAttempt !== null) this.#run(this.#recordedAttempt);
+    else if (this.#newest !== null) this.#recordStart(this.#newest + 1, false);
     else this.#follow(firstAttempt(this.#before()));
   }
 
@@ -171,7 +169,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
 
   noteNotStarted(): void {
     const { slot, operation } = this;
-    if (this.#state !== "ready" || this.#newest !== null || this.#mayHaveBegun !== false) return;
+    if (this.#state !== "ready" || this.#newest !== null || this.#mayHaveStarted !== false) return;
     if (this.#work.isAtMostOnce || this.#isNotedNotStarted) return;
     if (slot.run.pending(operation.key) !== undefined) return;
     this.#isNotedNotStarted = true;
@@ -206,19 +204,19 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   }
 
   proposalSettled(outcome: ProposalOutcome): void {
-    // Committed, it comes back as an effect; otherwise the term is over, and the driver with it.
+    // If committed, the command comes back as an effect. Otherwise the term is over, and so is this task.
     if (outcome.type !== "committed") this.#state = "over";
     if (this.#attempt === null) this.#host.attemptSettled(this);
   }
 
-  // ---- for the attempt
+  // ---- attempt callbacks
 
   beat(step: StepRun, details: unknown): void {
-    // What a zombie says of itself is of no interest.
-    const under = this.#attempt;
-    if (!(under instanceof StepAttempt) || under.step !== step) return;
+    // Ignore heartbeats of an aborted attempt.
+    const current = this.#attempt;
+    if (!(current instanceof StepAttempt) || current.step !== step) return;
     if (this.#beatsOf().take(step.attempt, details, this.#operation)) this.#hasRows = true;
-    under.beat();
+    current.beat();
   }
 
   heartbeatBefore(): Uint8Array | null {
@@ -243,7 +241,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     const { number, isPlaced } = attempt;
     this.#attempt = null;
     if (end.type === "notBegun" && !isPlaced) {
-      this.#notBegun(attempt, end.why);
+      this.#notStarted(attempt, end.why);
       return;
     }
     this.#host.places.leave(this.#placement);
@@ -257,9 +255,9 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     }
   }
 
-  // ---- inside
+  // ---- private
 
-  /** Waits until the run goes on; whoever leads then is to know that nothing has begun. */
+  /** Holds the step until the run resumes, and marks it as not started for a later leader. */
   #hold(): void {
     this.#state = "ready";
     this.#isHeldByPause = true;
@@ -267,13 +265,13 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     this.noteNotStarted();
   }
 
-  /** Nothing has happened: the same attempt begins somewhere else. */
-  #notBegun({ number, isStartRecorded }: RemoteAttempt, why: NotBegun): void {
+  /** The worker did not start the attempt: offer the same attempt again. */
+  #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotBegun): void {
     const { places } = this.#host;
     if (this.#placement !== null) places.refused(this.#placement, why);
     this.#state = "ready";
     this.#newest = isStartRecorded ? number : null;
-    this.#announced = isStartRecorded ? number : null;
+    this.#recordedAttempt = isStartRecorded ? number : null;
     this.#host.attemptSettled(this);
     this.#host.inTurn(this, () => {
       this.begin();
@@ -293,12 +291,12 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     return (this.#beats ??= new StepBeats(this, this.#host));
   }
 
-  /** What is known of the step. */
+  /** Returns what is known about earlier attempts. */
   #before(): StepBefore {
     return {
       known: this.slot.run.pending(this.#operation.key),
       isAtMostOnce: this.#work.isAtMostOnce,
-      mayHaveBegun: this.#mayHaveBegun === true,
+      mayHaveBegun: this.#mayHaveStarted === true,
       isNotedNotStarted: this.#isNotedNotStarted,
     };
   }
@@ -306,24 +304,24 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   #follow(next: NextAttempt): void {
     if (next.type === "interrupted")
       this.#propose(interruption(this.#operation, next.interruptions));
-    else if (next.type === "announce") this.#announce(next.attempt, next.interrupted);
+    else if (next.type === "announce") this.#recordStart(next.attempt, next.interrupted);
     else {
       if (this.#isNotedNotStarted) clearNotStartedNote(this, this.#host);
       this.#run(1);
     }
   }
 
-  #announce(attempt: number, interrupted: boolean): void {
+  #recordStart(attempt: number, interrupted: boolean): void {
     this.#state = "announcing";
     this.#hasRows = true;
     this.#host.attemptStartRecorded(this);
-    const settled = (announced: Announced): void => {
+    const settled = (announced: StartResult): void => {
       if (announced === "over") this.#state = "over";
       if (this.#state === "over" || announced === "paused") this.#host.attemptSettled(this);
       if (this.#state === "over") return;
       if (announced === "paused") return this.#hold();
       this.#newest = attempt;
-      this.#announced = attempt;
+      this.#recordedAttempt = attempt;
       this.#host.inTurn(this, () => {
         if (this.#state !== "announcing") return;
         this.#state = "ready";
@@ -334,13 +332,13 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   }
 
   #run(number: number, isPlaced = false): void {
-    const isStartRecorded = this.#announced !== null;
+    const isStartRecorded = this.#recordedAttempt !== null;
     this.#state = "running";
     this.#newest = number;
-    this.#announced = null;
+    this.#recordedAttempt = null;
     this.#tookMs = 0;
     const elapsedMs = this.#elapsedMs;
-    const made = {
+    const options = {
       host: this.#host,
       work: this.#work,
       number,
@@ -351,10 +349,10 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     this.#host.attemptStarted(this);
     const place = this.#placement?.elsewhere ?? null;
     if (place !== null) {
-      this.#attempt = remoteAttempt(this, made, place);
+      this.#attempt = remoteAttempt(this, options, place);
       return;
     }
-    const attempt = attemptHere(this, made, this.#ended);
+    const attempt = localAttempt(this, options, this.#ended);
     this.#attempt = attempt;
     attempt.begin();
   }
@@ -380,7 +378,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     else this.#retry({ ...failed, ...decision });
   }
 
-  /** The attempts are used up: the next one begins when somebody has resumed the run. */
+  /** Pauses the run because the attempts are exhausted. The next one starts when an operator resumes it. */
   #pause(retry: Retry): void {
     this.#state = "announcing";
     const paused = (): void => {
@@ -405,7 +403,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     this.#propose(failedOutcome(this.#operation, { attempts, cause }));
   }
 
-  /** Since the step was called, or its run went on last, in ms. */
+  /** Returns the time since the step was called or its run last resumed, in ms. */
   readonly #elapsedMs = (): number =>
     Math.max(0, this.#host.machineTimeNow() - this.#operation.counted.since);
 
@@ -420,41 +418,43 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   }
 }
 
-// Announcements: the log is told that an attempt begins, before it does.
+// ---- recording the start of an attempt
 
-/** What has become of an announcement. `paused`: the run was paused before it. `over`: the term is. */
-type Announced = "begins" | "paused" | "over";
+/** The result of recording a start. `paused`: the run was paused first. `over`: the term has ended. */
+type StartResult = "begins" | "paused" | "over";
 
-/** Has the log say that an attempt begins. */
+/** Proposes StepAttemptStarted. The attempt runs only after that is applied. */
 function recordAttemptStart(
   task: Task,
   host: TaskHost,
   {
     settled,
     ...attempt
-  }: { attempt: number; interrupted: boolean; settled: (announced: Announced) => void },
+  }: { attempt: number; interrupted: boolean; settled: (announced: StartResult) => void },
 ): void {
   const command = { ...refOf(task.slot), key: task.operation.key, ...attempt };
   host.propose({ type: "StepAttemptStarted", ...command }, task, {
     proposalSettled: (outcome) => {
-      settled(announcedBy(outcome));
+      settled(startResultOf(outcome));
     },
   });
 }
 
-function announcedBy(outcome: ProposalOutcome): Announced {
+function startResultOf(outcome: ProposalOutcome): StartResult {
   if (outcome.type !== "committed") return "over";
   const { result } = outcome;
   return result.type === "ignored" && result.reason === "paused" ? "paused" : "begins";
 }
 
-// A step whose policy says so has its run paused when its attempts are used up. The pause is committed before the failed attempt is, so
-// that no further attempt ever begins between the two.
+// ---- pausing a run
 
-/** Longest text of an error in the reason of a pause. */
+/** Maximum length of the error text in a pause reason. */
 const TEXT_MAX = 500;
 
-/** Pauses the run of a step; `paused` is called when that is committed. */
+/**
+ * Pauses the run of a step whose attempts are exhausted, and calls `paused` once that is committed. The pause is committed before the
+ * failed attempt, so no further attempt can start between the two.
+ */
 function pauseRunOf(
   task: Task,
   host: TaskHost,
@@ -464,7 +464,7 @@ function pauseRunOf(
   const { workflowId, runId } = refOf(slot);
   const { key, name } = operation;
   const error = `${failure.name}: ${failure.message}`.slice(0, TEXT_MAX);
-  // The same for whoever leads next: the run is paused once for this attempt.
+  // Every leader derives the same request id, so the run is paused once for this attempt.
   const hash = createHash("sha256").update(runId).update(`${key} ${attempt}`).digest();
   const requestId = new Uint8Array(hash.subarray(0, ID_BYTES));
   const reason = `step ${JSON.stringify(name)} failed after ${attempt} attempts: ${error}`;
@@ -476,32 +476,32 @@ function pauseRunOf(
   });
 }
 
-// StepBeats keeps what attempts of one step have said of themselves, here or on another node, and writes down what has to be known.
+// ---- heartbeats
 
-/** The heartbeats of a step, as its leader has them. */
+/** Stores the heartbeats of a step's local and remote attempts on the leader, and proposes those that must be durable. */
 class StepBeats {
   readonly #task: Task;
   readonly #host: TaskHost;
-  /** Made for the first one: most steps have none. */
-  #heard: Heartbeats | null = null;
+  /** Created on the first heartbeat; most steps have none. */
+  #heartbeats: Heartbeats | null = null;
 
   constructor(task: Task, host: TaskHost) {
     this.#task = task;
     this.#host = host;
   }
 
-  /** Details of the last one, as a payload; null when there is none. */
+  /** Details of the latest heartbeat, as a payload; null if there is none. */
   get last(): Uint8Array | null {
-    return this.#heard?.last ?? this.#host.recordOf(this.#task)?.lastHeartbeat ?? null;
+    return this.#heartbeats?.last ?? this.#host.recordOf(this.#task)?.lastHeartbeat ?? null;
   }
 
-  /** Takes one of an attempt on this node. True when it is written down. */
+  /** Records a heartbeat of a local attempt. Returns true if it is written to the log. */
   take(attempt: number, details: unknown, { name, work }: Operation): boolean {
     const { payloadBytesMax: limitBytes, scheduler } = this.#host;
     const timeoutMs = work.type === "step" ? work.heartbeatTimeoutMs : null;
     const field = `the heartbeat of step ${JSON.stringify(name)}`;
-    this.#heard ??= new Heartbeats();
-    const written = this.#heard.take({
+    this.#heartbeats ??= new Heartbeats();
+    const written = this.#heartbeats.take({
       details,
       field,
       limitBytes,
@@ -512,22 +512,22 @@ class StepBeats {
     return written !== null;
   }
 
-  /** Takes one that another node has sent, because it is to be written down. */
+  /** Records a heartbeat that a worker has sent, and writes it to the log. */
   takeSent(attempt: number, details: Uint8Array): void {
-    this.#heard ??= new Heartbeats();
-    this.#heard.heard(details, true);
+    this.#heartbeats ??= new Heartbeats();
+    this.#heartbeats.heard(details, true);
     this.#write(attempt, details);
   }
 
-  /** The last one of an attempt on another node, which goes with what is written next. */
+  /** Records the last heartbeat of a remote attempt, to send with the next command. */
   keep(details: Uint8Array): void {
-    this.#heard ??= new Heartbeats();
-    this.#heard.heard(details, false);
+    this.#heartbeats ??= new Heartbeats();
+    this.#heartbeats.heard(details, false);
   }
 
-  /** Those that the state does not have yet, to go with what is written next; null when it has them. */
+  /** Returns the details that are not in the state yet, to send with the next command; null if there are none. */
   takeUnwritten(): Uint8Array | null {
-    return this.#heard?.takeUnwritten() ?? null;
+    return this.#heartbeats?.takeUnwritten() ?? null;
   }
 
   #write(attempt: number, details: Uint8Array): void {
@@ -539,46 +539,46 @@ class StepBeats {
 
 const NO_OWNER: ProposalOwner = { proposalSettled: () => {} };
 
-// What the log is told of a step that may not begin because its node drains: an empty heartbeat of the first attempt. Whoever drives the
-// step next knows by it that no attempt was made.
+// The not-started note is an empty heartbeat of the first attempt, written for a step that is held by a drain or a pause.
+// It shows the next leader that no attempt was made.
 
-/** Of the heartbeat that says that nothing has begun. */
+/** Details of the heartbeat that marks a step as not started. */
 const NO_DETAILS = new Uint8Array(0);
 
-/** Writes it; `settled` is called when that is done, or of no consequence any more. */
+/** Writes the note. Calls `settled` when it is committed or no longer matters. */
 function writeNotStartedNote(task: Task, host: TaskHost, settled: () => void): void {
   const { key } = task.operation;
   const command = { key, attempt: 1, details: NO_DETAILS, ...refOf(task.slot) };
   host.propose({ type: "StepHeartbeat", ...command }, task, { proposalSettled: settled });
 }
 
-/** The node goes on after a drain. Nobody waits for this: a step that has waited begins before those that came later. */
+/** Removes the note when the step starts after all. The caller does not wait for the commit, so that a held step starts before later ones. */
 function clearNotStartedNote(task: Task, host: TaskHost): void {
   const command = { ...refOf(task.slot), key: task.operation.key };
   host.propose({ type: "TimerCancelled", ...command }, task, { proposalSettled: () => {} });
 }
 
-// Attempts of a step as its leader makes them: on this node, or on the one that has its place.
+// ---- creating local and remote attempts
 
-/** Who makes an attempt. */
-type AttemptMaker = Task & StepRunHost & RemoteAttemptOwner;
+/** The task that owns an attempt. */
+type AttemptOwner = Task & StepRunHost & RemoteAttemptOwner;
 
-/** What is known of an attempt before it begins. */
+/** The parameters of a new attempt. */
 interface NewAttempt {
   readonly host: TaskHost;
   readonly work: StepWork;
   readonly number: number;
-  /** The log says that it begins. */
+  /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
-  /** The log says that it runs at its place: it goes on there. */
+  /** True if the log records its worker, where it continues. */
   readonly isPlaced: boolean;
-  /** Since the step was called, or its run went on last, in ms. */
+  /** Returns the time since the step was called or its run last resumed, in ms. */
   readonly elapsedMs: () => number;
 }
 
-/** Makes an attempt on this node; it does not begin yet. */
-function attemptHere(
-  task: AttemptMaker,
+/** Creates an attempt on this node without starting it. */
+function localAttempt(
+  task: AttemptOwner,
   { host, work, number, elapsedMs }: NewAttempt,
   ended: (attempt: StepAttempt, end: AttemptEnd) => void,
 ): StepAttempt {
@@ -599,9 +599,9 @@ function attemptHere(
   });
 }
 
-/** Has another node carry out an attempt. */
+/** Assigns an attempt to a worker. */
 function remoteAttempt(
-  task: AttemptMaker,
+  task: AttemptOwner,
   { host, ...attempt }: NewAttempt,
   place: RemoteWorker,
 ): RemoteAttempt {
@@ -616,9 +616,9 @@ function remoteAttempt(
   });
 }
 
-// What the log is told of an attempt that lasts: where it runs. Whoever leads next waits for it there.
+// ---- long-running attempts
 
-/** Writes it. */
+/** Records the worker of a long-running attempt in the log, so that the next leader waits for it there. */
 function recordWorker(
   task: Task,
   host: TaskHost,
@@ -628,42 +628,48 @@ function recordWorker(
   host.propose({ type: "StepPlaced", ...command }, task, NOBODY);
 }
 
-/** Takes the place where an attempt has run since an earlier term, and gives its number; null when there is none, or no such node. */
-function goOnAtPlace(task: Task, host: TaskHost, placement: StepPlacement | null): number | null {
+/**
+ * Reattaches to an attempt that has been running on a worker since an earlier term. Returns its number, or null if there is no such
+ * attempt or worker.
+ */
+function reattach(task: Task, host: TaskHost, placement: StepPlacement | null): number | null {
   const longRunning = longRunningAttempt(task.slot.run.pending(task.operation.key));
   if (longRunning === null || placement === null) return null;
   return host.places.goOnAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
 }
 
-// An attempt that the leader has begun itself, and that lasts, is handed to the part of its node that carries out attempts for whoever leads
-// (workflow/steps/). From then on it is as those on other nodes are: the log says where it runs, and it outlives the leader's term.
+// A long-running attempt that the leader started itself is handed to its node's worker side (workflow/worker/). From then on it is like a
+// remote attempt: the log records its worker, and it outlives the term.
 
-/** An attempt that is under way for so long is written down with its place, in ms: by the time it is a second old everybody knows. */
+/** An attempt is long-running after this time, in ms. Its worker is then in the log by the time it is a second old. */
 export const LASTS_MS = 700;
 
-/** An attempt of this node as its leader has begun it. */
+/** An attempt that this node started as the leader. */
 export interface OwnAttempt {
   readonly attempt: StepAttempt;
   readonly slot: RunSlot;
   readonly operation: Operation;
   readonly work: StepWork;
-  /** As another leader would have asked for it. */
+  /** The assignment that a remote leader would have sent for it. */
   readonly assignment: StepAssignment;
   readonly term: number;
 }
 
-/** What is known of an attempt that may last. */
+/** The context of an attempt that may be long-running. */
 interface MaybeLongRunning {
   readonly host: TaskHost;
   readonly work: StepWork;
   readonly placement: StepPlacement | null;
-  /** Since the step was called, or its run went on last, in ms. */
+  /** Returns the time since the step was called or its run last resumed, in ms. */
   readonly elapsedMs: () => number;
 }
 
-/** Lets an attempt outlive this term; null when it has not lasted, or when nobody else could lead and know of it. */
+/**
+ * Lets an attempt outlive this term. Returns null if it is not long-running, if no other node can lead, or if some member does not support
+ * recorded workers.
+ */
 function outliveTerm(
-  task: AttemptMaker,
+  task: AttemptOwner,
   attempt: StepAttempt,
   { placement, ...known }: MaybeLongRunning,
 ): RemoteAttempt | null {
@@ -675,7 +681,7 @@ function outliveTerm(
     ...refOf(slot),
     key: operation.key,
     attempt: number,
-    // What it is asked for next counts from 1.
+    // Real offers count from 1.
     offer: 0,
     elapsedMs: Math.floor(elapsedMs()),
     lastHeartbeat: task.heartbeatBefore(),

@@ -1,18 +1,17 @@
-/** StepTurn is a turn of a run in which nothing is delivered: in its second half functions of steps are called. */
+/** A turn of a run that delivers no event and only calls step functions, in its second half. */
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import type { TurnTaker } from "../execution/turn-queue.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import type { RunSlot } from "./run-slot.ts";
 
-/** What a step turn is made of. */
 export interface StepTurnOptions {
   readonly dispatcher: Dispatcher;
   readonly guard: RunGuard;
   readonly work: () => void;
 }
 
-/** A turn for the leader's work on one run: not inside the log's delivery, and with the run to its name. */
+/** Runs the leader's work on one run outside the log's delivery, attributed to that run. */
 export class StepTurn implements TurnTaker {
   readonly run: ActiveRun;
   watchId = 0;
@@ -27,7 +26,7 @@ export class StepTurn implements TurnTaker {
 
   drained(): void {
     const { dispatcher, guard, work } = this.#options;
-    // The functions of steps may take their time.
+    // Step functions may take long, so they are not subject to the turn's time limit.
     guard.turnEnded();
     dispatcher.calledKeys.length = 0;
     work();

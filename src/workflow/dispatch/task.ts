@@ -1,9 +1,9 @@
 /**
- * Drive brings one pending operation to its outcome, as leader and in one term. There is one for steps (workflow/step-drive.ts) and
- * one for what needs nothing but a proposal (workflow/proposal-drive.ts).
+ * A task brings one pending operation to its result, on the leader and within one term. See step-task.ts for steps and proposal-tasks.ts
+ * for the other operations. This file has the interfaces, and helpers that build results.
  *
- * Invariants: an outcome is proposed once per term; what a drive does after it was abandoned has no effect. A drive outlives the
- * executor whose operation it was made for: the operation that a replay makes under the same key takes that one's place.
+ * Invariants: a result is proposed once per term, and an abandoned task has no effect. A task outlives the executor that created its
+ * operation: after a replay it adopts the operation with the same key.
  */
 import { StepFailedError, StepInterruptedError } from "../../errors/index.ts";
 import type { Command, Outcome } from "../../model/command.ts";
@@ -21,7 +21,6 @@ import { totalTimeout } from "./step-attempt.ts";
 import type { StepNode } from "./step-run.ts";
 import type { StepPlacement, Workers } from "./workers.ts";
 
-/** What a drive is made of. */
 export interface TaskOptions {
   readonly slot: RunSlot;
   readonly operation: Operation;
@@ -34,70 +33,70 @@ export interface Task {
   readonly slot: RunSlot;
   readonly operation: Operation;
   readonly term: number;
-  /** It may have left rows in the state that only TimerCancelled takes away. */
+  /** True if it may have left rows in the state that only TimerCancelled removes. */
   readonly hasRows: boolean;
-  /** Attempts that this drive has begun. */
+  /** Number of the latest attempt that this task has started; 0 for none. */
   readonly attempts: number;
-  /** It is committed that an attempt begins, and its function has not been called yet. */
+  /** True if an attempt's start is committed and its function has not been called yet. */
   readonly isStartRecorded: boolean;
-  /** Nothing of it is under way: the state has all that the next drive needs. Asked of a run that is paused. */
+  /** True if nothing is in flight and the state has all that the next task needs. Checked for paused runs. */
   readonly isAtRest: boolean;
   /** The outcome has been proposed, or the task was abandoned. Only steps have it. */
   readonly hasEnded?: boolean;
-  /** A human has been told that it takes long. */
+  /** True once the slow-step warning has been logged. */
   isKnownSlow: boolean;
-  /** Begins, or goes on where the state says that an earlier leader stopped. */
+  /** Starts the task, or continues from where an earlier leader stopped. */
   begin(): void;
-  /** The delay before the next attempt is over. */
+  /** Called when the retry delay has expired. */
   retryDue(): void;
-  /** The run was paused and goes on, or its steps are to be tried at once. */
+  /** Called when the run resumes after a pause, or its steps are to be retried at once. */
   resumed(): void;
   /**
-   * It may not begin because the node drains. Whoever drives it next is told by the log that it has not, if nothing else says so: else
-   * an attempt would be counted that was never made.
+   * Called when a drain keeps the task from starting. Marks it as not started in the log if needed; otherwise the next leader would count
+   * an attempt that never ran.
    */
   noteNotStarted(): void;
-  /** Time has passed: an attempt that lasts is to outlive this term. Only steps have any. */
+  /** Called periodically, so that a long-running attempt can outlive this term. Only steps have it. */
   maybeLasts?(): void;
-  /** Another executor has made the same operation again. */
+  /** Adopts the same operation as recreated by another executor. */
   adopt(operation: Operation): void;
-  /** Nothing more is done; a running attempt is aborted and its outcome has no effect. */
+  /** Stops the task. A running attempt is aborted and its result is discarded. */
   abandon(reason: Error): void;
 }
 
-/** What a drive needs of the driver. */
+/** The part of the dispatcher that tasks use. */
 export interface TaskHost extends StepNode {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
   readonly payloadBytesMax: number;
-  /** Where steps run. */
+  /** Chooses the workers for steps. */
   readonly places: Workers;
-  /** What makes calls to other runs. */
+  /** Used to build calls to other runs. */
   readonly sends: SendHost;
-  /** Where failures are told. */
+  /** Logs failed attempts and steps. */
   readonly failures: FailureLog;
-  /** All members know commands that say how long an attempt took, and where one runs that lasts. */
+  /** True if all members support attempt durations and recorded workers in commands. */
   readonly tellsMore: boolean;
   machineTimeNow(): number;
   propose(command: Command, task: Task, owner: ProposalOwner): void;
-  /** What the state has of an operation; undefined when it has nothing. */
+  /** Returns the operation's record in the state, if any. */
   recordOf(task: Task): OperationRecord | undefined;
-  /** Whether an attempt of this step may have begun, and not ended, under an earlier leader or in an earlier life of this process. */
+  /** Whether an attempt of this step may have started, and not ended, under an earlier leader or in an earlier process on this node. */
   mayHaveBegun(task: Task): boolean;
-  /** False while no function may start; the driver calls `begin` again later. */
+  /** Returns false while no function may start; the dispatcher calls `begin` again later. */
   mayStart(task: Task): boolean;
   /** Calls back in a macrotask that belongs to the run: steps are not run inside the log's delivery. */
   inTurn(task: Task, work: () => void): void;
-  /** Something is proposed without which the node does not close. */
+  /** Called when the task proposes a command that a drain must wait for. */
   attemptStartRecorded(task: Task): void;
-  /** An attempt of a step is under way… */
+  /** Called when an attempt starts. */
   attemptStarted(task: Task): void;
-  /** …and what came of it is committed, or of no consequence. */
+  /** Called when the attempt's result is committed or no longer matters. */
   attemptSettled(task: Task): void;
 }
 
-/** Nothing that cannot be decoded reaches the log; the decoded copy is what the function gets. */
+/** Turns an undecodable value into a failure, so that it never reaches the log. The workflow function gets the decoded copy. */
 export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome {
   if (outcome.type === "failure") return outcome;
   try {
@@ -108,7 +107,7 @@ export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome 
   }
 }
 
-/** The outcome of what a step's function returned: a value that cannot be kept is a failure, and never retried. */
+/** Returns the outcome for a step's return value. A value that cannot be stored is a failure and is never retried. */
 export function stepOutcome(operation: Operation, value: unknown, limitBytes: number): Outcome {
   try {
     const field = `the result of step ${JSON.stringify(operation.name)}`;
@@ -120,7 +119,7 @@ export function stepOutcome(operation: Operation, value: unknown, limitBytes: nu
   }
 }
 
-/** The outcome of a step that is not tried again. */
+/** Returns the outcome of a step that failed and is not retried. */
 export function failedOutcome(
   { name: stepName }: Operation,
   { attempts, cause }: { readonly attempts: number; readonly cause: unknown },
@@ -131,13 +130,13 @@ export function failedOutcome(
   };
 }
 
-/** The outcome of a step that was interrupted too often: it may or may not have been carried out. */
+/** Returns the outcome of a step that was interrupted too often: it may or may not have run. */
 export function interruption({ name: stepName }: Operation, interruptions: number): Outcome {
   const error = new StepInterruptedError({ stepName, interruptions });
   return { type: "failure", failure: failureOf(error) };
 }
 
-/** The outcome of a step whose time as a whole is over before another attempt has begun. */
+/** Returns the outcome of a step whose total timeout expired before the next attempt started. */
 export function lateOutcome(
   task: Task,
   host: TaskHost,
@@ -147,38 +146,38 @@ export function lateOutcome(
   }: { readonly work: StepWork; readonly placement: Pick<StepPlacement, "waitsFor"> | null },
 ): Outcome {
   const { operation } = task;
-  const attempts = begunAttempts(task, host);
-  // Found begun it may have been carried out: that is what has to be known of it, however late it is.
+  const attempts = startedAttempts(task, host);
+  // An at-most-once step that was already started may have run. The workflow must learn that rather than the timeout.
   const isInterrupted = work.isAtMostOnce && task.attempts === 0 && attempts > 0;
   if (isInterrupted) return interruption(operation, 1);
   const cause = totalTimeout(operation.name, work, placement?.waitsFor);
   return failedOutcome(operation, { attempts, cause });
 }
 
-/** A step has failed for good. */
+/** Logs the permanent failure of a step. */
 export function tellFailure(
   task: Task,
   host: TaskHost,
   { failure }: Extract<Outcome, { readonly type: "failure" }>,
 ): void {
-  host.failures.stepFailed(task, { attempts: begunAttempts(task, host), failure });
+  host.failures.stepFailed(task, { attempts: startedAttempts(task, host), failure });
 }
 
-/** Attempts of a step that have begun, those of earlier leaders with them. */
-function begunAttempts(task: Task, host: TaskHost): number {
+/** Returns the number of attempts started, including those of earlier leaders. */
+function startedAttempts(task: Task, host: TaskHost): number {
   if (task.attempts > 0) return task.attempts;
   const { attempt = 0, startedAttempt = 0 } = host.recordOf(task) ?? {};
   return Math.max(attempt, startedAttempt);
 }
 
-/** How long an attempt took, as commands say it: nothing for less than a millisecond, and while some member does not know the field. */
+/** Returns the duration field for a command. It is omitted below one millisecond, and while some member does not support it. */
 export function tookOf(tookMs: number, { tellsMore }: TaskHost): { tookMs?: number } {
-  return tookMs > 0 && tellsMore ? { tookMs } : NOT_SAID;
+  return tookMs > 0 && tellsMore ? { tookMs } : NO_DURATION;
 }
 
-const NOT_SAID = {};
+const NO_DURATION = {};
 
-/** Whether an attempt of a step may have begun, and not ended, before `term` of this node. */
+/** Whether an attempt of a step may have started, and not ended, before this node's `term`. */
 export function mayHaveBegun(
   { slot, operation }: Pick<Task, "slot" | "operation">,
   term: number | null,
@@ -188,11 +187,11 @@ export function mayHaveBegun(
     return slot.dispatchedIn !== term && operation.calledBehind <= slot.oldThrough;
   }
   const { startedAttempt = 0, hasHeartbeat = false } = known.progress ?? {};
-  // All attempts are announced but the first, which may have given a sign of life.
+  // The start of every attempt is recorded except the first, which may have sent a heartbeat.
   return startedAttempt > 0 || (known.attempt === 0 && hasHeartbeat);
 }
 
-/** The run of a slot, as commands name it. */
+/** Returns the ids by which commands refer to a slot's run. */
 export function refOf({ run, runId }: RunSlot): { workflowId: string; runId: Uint8Array } {
   return { workflowId: run.workflowId, runId };
 }

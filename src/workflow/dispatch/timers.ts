@@ -1,34 +1,34 @@
 /**
- * DueTimers wakes the leader when the earliest of a group's timers is due by the log clock. Disarmed, it only forgets.
+ * The timers of one group: a heap ordered by deadline, and an alarm that wakes the leader when the earliest is due by the log clock. While
+ * disarmed, no timers are kept.
  *
- * The timers of a process stand still while the machine is suspended, and the log clock jumps ahead when it goes on. So it is read again
- * before a timer far ahead is due: as often as the scheduler says, and where it says nothing such a timer is late by {@link LOOK_SHARE}
- * of its time at most.
+ * Process timers do not advance while the host is suspended, but the log clock jumps ahead when it resumes. So the log clock is checked
+ * again before a distant timer is due, at the scheduler's `clockCheckMs`. Without that setting, such a timer is late by at most {@link
+ * CHECK_SHARE} of its duration.
  */
 
 import type { ActiveRun, PendingOperation } from "../../machine/effects.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 
-/** What it stands on. */
 interface DueTimersOptions {
   readonly scheduler: Scheduler;
   /** The log clock in ms. */
   readonly machineTimeNow: () => number;
-  /** False once a timer is fired, replaced or its operation settled, or its run has ended. */
+  /** Returns false once the timer has fired or been replaced, its operation has settled, or its run has ended. */
   readonly isLive: (timer: Timer) => boolean;
-  /** A timer is due; it is forgotten until it is added again. */
+  /** Called when a timer is due. It is removed until it is added again. */
   readonly due: (timer: Timer) => void;
-  /** @defaultValue nothing is counted */
+  /** @defaultValue no timings are recorded */
   readonly times?: GroupTimes | undefined;
 }
 
-/** A timer that came up too early by the log clock, or could not be proposed, is looked at again after this long. */
-const AGAIN_MS = 1;
+/** Delay before retrying a timer that fired too early by the log clock or could not be proposed, in ms. */
+const RETRY_MS = 1;
 
-/** The log clock is read again after this share of the time that is left… */
-const LOOK_SHARE = 1 / 16;
-/** …but not sooner than this, in ms. */
+/** The log clock is checked again after this share of the remaining time. */
+const CHECK_SHARE = 1 / 16;
+/** Minimum interval between those checks, in ms. */
 const CHECK_INTERVAL_MIN_MS = 10_000;
 
 /** The timers of one group, while this node leads. */
@@ -44,7 +44,7 @@ export class DueTimers {
     this.#timers = new TimerHeap(options.isLive);
   }
 
-  /** Begins with these timers. */
+  /** Starts with these timers. */
   arm(timers: Iterable<Timer>): void {
     this.#isArmed = true;
     this.#timers.clear();
@@ -52,7 +52,7 @@ export class DueTimers {
     this.#armFirst();
   }
 
-  /** Nothing is due any more. */
+  /** Drops all timers and stops the alarm. */
   disarm(): void {
     this.#isArmed = false;
     this.#timers.clear();
@@ -65,7 +65,7 @@ export class DueTimers {
     this.#armFirst();
   }
 
-  /** Adds a timer that was due and is not to be lost: it is looked at again soon. */
+  /** Adds back a timer that was due but did not take effect. It is retried shortly. */
   addAgain(timer: Timer): void {
     if (!this.#isArmed || !this.#options.isLive(timer)) return;
     this.#timers.add(timer);
@@ -74,10 +74,10 @@ export class DueTimers {
       if (this.#alarmDeadline <= deadline) return;
       this.#clearAlarm();
     }
-    this.#armFor(deadline, AGAIN_MS);
+    this.#armFor(deadline, RETRY_MS);
   }
 
-  /** A timer is not live any more. */
+  /** Called when a timer is no longer live. */
   removed(): void {
     if (this.#isArmed) this.#timers.removed();
   }
@@ -95,13 +95,13 @@ export class DueTimers {
     const leftMs = Math.max(0, first - this.#options.machineTimeNow());
     const { clockCheckMs } = this.#options.scheduler;
     const checkIntervalMs =
-      clockCheckMs ?? Math.max(CHECK_INTERVAL_MIN_MS, Math.ceil(leftMs * LOOK_SHARE));
+      clockCheckMs ?? Math.max(CHECK_INTERVAL_MIN_MS, Math.ceil(leftMs * CHECK_SHARE));
     this.#armFor(first, Math.min(leftMs, checkIntervalMs));
   }
 
   #armFor(deadline: number, delayMs: number): void {
     this.#alarmDeadline = deadline;
-    this.#alarm = this.#options.scheduler.setTimeout(this.#rang, delayMs);
+    this.#alarm = this.#options.scheduler.setTimeout(this.#onAlarm, delayMs);
   }
 
   #clearAlarm(): void {
@@ -109,7 +109,7 @@ export class DueTimers {
     this.#alarm = null;
   }
 
-  readonly #rang = (): void => {
+  readonly #onAlarm = (): void => {
     this.#alarm = null;
     if (!this.#isArmed) return;
     const now = this.#options.machineTimeNow();
@@ -126,11 +126,7 @@ export class DueTimers {
   };
 }
 
-// TimerHeap orders timers by deadline, and those of one deadline as they were added. Removal is lazy: a removed timer stays until it
-// comes up.
-//
-// There may be a million of them, so a timer has no object of its own: the heap is an array of deadlines, and beside it,
-// place by place, its number, the run and the operation as the machine has them. Whether a timer is live is asked, not kept.
+// ---- the heap
 
 /** An operation that waits for a time. */
 interface TimedOperation extends PendingOperation {
@@ -138,15 +134,15 @@ interface TimedOperation extends PendingOperation {
   readonly deadline: number;
 }
 
-/** A timer or a retry delay, as the state has it. */
+/** A timer or a retry delay in the state. */
 export interface Timer {
   readonly run: ActiveRun;
   readonly operation: TimedOperation;
-  /** Its place among those that are due together, of one that was taken from a heap. @defaultValue the last one */
+  /** Tie-breaker for equal deadlines, set on timers taken from a heap. @defaultValue after all others */
   readonly order?: number | undefined;
 }
 
-/** The operation of a key when it waits for a time. */
+/** Returns the operation with this key if it has a deadline. */
 export function timedOperation(
   run: Pick<ActiveRun, "pending">,
   key: string,
@@ -155,27 +151,32 @@ export function timedOperation(
   return operation !== undefined && isTimed(operation) ? operation : undefined;
 }
 
-/** True for an operation that waits for a time. */
+/** Returns true if the operation has a deadline. */
 export function isTimed(operation: PendingOperation): operation is TimedOperation {
   return operation.deadline !== null;
 }
 
-const PLACES_MIN = 64;
+const CAPACITY_MIN = 64;
 const DEAD_MIN = 64;
 
-/** A binary heap by deadline. */
+/**
+ * A binary heap of timers, by deadline and then by insertion order. Removal is lazy: a removed timer stays until it reaches the top.
+ *
+ * There may be a million timers, so they have no objects of their own. Parallel arrays hold the deadline, the order, and the state
+ * machine's run and operation. Liveness is queried, not stored.
+ */
 export class TimerHeap {
   readonly #isLive: (timer: Timer) => boolean;
-  #deadlines = new Float64Array(PLACES_MIN);
-  #orders = new Float64Array(PLACES_MIN);
-  /** Timers that were ever added. */
+  #deadlines = new Float64Array(CAPACITY_MIN);
+  #orders = new Float64Array(CAPACITY_MIN);
+  /** Number of timers ever added. */
   #added = 0;
   readonly #runs: ActiveRun[] = [];
   readonly #operations: TimedOperation[] = [];
-  /** Removed timers that are still in the heap, about. */
+  /** Approximate number of removed timers still in the heap. */
   #dead = 0;
 
-  /** `isLive`: false once it is fired, replaced or its operation settled. */
+  /** `isLive` returns false once a timer has fired or been replaced, or its operation has settled. */
   constructor(isLive: (timer: Timer) => boolean) {
     this.#isLive = isLive;
   }
@@ -189,14 +190,14 @@ export class TimerHeap {
     if (at === this.#deadlines.length) this.#grow();
     while (at > 0) {
       const parent = (at - 1) >> 1;
-      if (!this.#isBehind(parent, deadline, order)) break;
+      if (!this.#isAfter(parent, deadline, order)) break;
       this.#move(parent, at);
       at = parent;
     }
     this.#put(at, { run, operation, order });
   }
 
-  /** Says that a timer of this heap is not live any more. */
+  /** Notes that a timer of this heap is no longer live. */
   removed(): void {
     this.#dead += 1;
     if (this.#dead > DEAD_MIN && this.#dead > this.#runs.length / 2) this.#rebuild();
@@ -220,10 +221,10 @@ export class TimerHeap {
     return first;
   }
 
-  /** Forgets all. */
+  /** Removes all timers. */
   clear(): void {
-    this.#deadlines = new Float64Array(PLACES_MIN);
-    this.#orders = new Float64Array(PLACES_MIN);
+    this.#deadlines = new Float64Array(CAPACITY_MIN);
+    this.#orders = new Float64Array(CAPACITY_MIN);
     this.#runs.length = 0;
     this.#operations.length = 0;
     this.#dead = 0;
@@ -247,17 +248,17 @@ export class TimerHeap {
       if (child >= this.#runs.length) break;
       const right = child + 1;
       if (right < this.#runs.length) {
-        if (this.#isBehind(child, this.#deadline(right), this.#order(right))) child = right;
+        if (this.#isAfter(child, this.#deadline(right), this.#order(right))) child = right;
       }
-      if (this.#isBehind(child, deadline, order)) break;
+      if (this.#isAfter(child, deadline, order)) break;
       this.#move(child, at);
       at = child;
     }
     this.#put(at, { run, operation, order });
   }
 
-  /** True when the timer at a place comes up behind one of that deadline and number. */
-  #isBehind(at: number, deadline: number, order: number): boolean {
+  /** Returns true if the timer at index `at` comes after one with this deadline and order. */
+  #isAfter(at: number, deadline: number, order: number): boolean {
     const own = this.#deadline(at);
     return own === deadline ? this.#order(at) > order : own > deadline;
   }
@@ -301,7 +302,7 @@ function doubled(values: Float64Array<ArrayBuffer>): Float64Array<ArrayBuffer> {
   return larger;
 }
 
-/** Timers and retry delays of runs. */
+/** Returns the timers and retry delays of these runs. */
 export function* timersOf(runs: Iterable<ActiveRun>): Iterable<Timer> {
   for (const run of runs) {
     for (const operation of run.pendingOperations()) {

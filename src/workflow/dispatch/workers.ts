@@ -1,9 +1,9 @@
 /**
- * Workers finds a node for each attempt of a step: this one, which leads, while it has little to do, then whoever has least. It also
- * counts those of each queue, wherever they run.
+ * Chooses a worker for each attempt of a step: the leader itself while its load is low, otherwise the least loaded node. Also enforces the
+ * limits of step queues across all workers, and orders the steps that wait.
  *
- * Invariants: all of it follows from what the leader has begun in its term and what the nodes say of themselves: nothing is state. A step
- * that finds no place, or no room in one of its queues, waits in a line (step-lines.ts).
+ * Invariants: everything here is derived from the attempts that the leader started in its term and from what the workers report; none of
+ * it is replicated state. A step without a worker, or without capacity in one of its queues, waits in `WaitingSteps`.
  */
 
 import type { StepQueue } from "../../api/queue.ts";
@@ -21,17 +21,17 @@ import { longRunningAttempt } from "./step-retries.ts";
 import type { OwnAttempt } from "./step-task.ts";
 import type { Task } from "./task.ts";
 
-/** What a node says of itself as a place for steps. */
+/** A node's settings as a worker. */
 export interface WorkerSettings {
   readonly nodeId: string;
-  /** Attempts at a time; Infinity for no bound. */
+  /** Maximum number of concurrent attempts; Infinity for no limit. */
   readonly stepConcurrency: number;
   readonly labels: readonly string[];
-  /** Where steps run that may run anywhere. */
+  /** Where to run steps that may run anywhere. */
   readonly placeSteps: "any" | "others";
 }
 
-/** What it stands on. */
+/** The dispatcher's options that are used here. */
 type WorkersOptions = Pick<
   DispatcherOptions,
   | "log"
@@ -45,107 +45,107 @@ type WorkersOptions = Pick<
   | "inTurn"
 >;
 
-/** While there are nodes to ask, or steps that wait, it is looked at them this often, in ms. */
+/** Interval between checks while workers need polling or steps are waiting, in ms. */
 const CHECK_INTERVAL_MS = 100;
-/** A step that all its places have refused is offered to them again after this long. */
-const REFUSED_MS = 100;
-/** A step that waits for a label that no node has is warned of after this long. */
+/** Delay before a step that all its workers refused is offered again, in ms. */
+const REOFFER_MS = 100;
+/** Delay before warning about a step that waits for a label that no node has, in ms. */
 const WARN_MS = 5000;
 
-/** The places of one group's steps. */
+/** The workers of one group. */
 export class Workers {
   readonly #options: WorkersOptions;
-  readonly #home: StepWorker;
-  /** By replica. */
+  readonly #local: StepWorker;
+  /** The other nodes, by replica id. */
   readonly #others = new Map<number, RemoteWorker>();
-  /** This node as one that carries out steps whoever leads: it is told as the others are. Null when there are none. */
+  /** This node's worker side, for attempts that outlive the term. It is addressed like a remote worker. Null until needed. */
   #own: RemoteWorker | null = null;
-  readonly #lines = new WaitingSteps();
-  /** Those that all their places have refused; they are offered to them again in a moment. */
-  readonly #aside = new Set<StepPlacement>();
+  readonly #queued = new WaitingSteps();
+  /** Steps that all their workers have refused. They are offered again shortly. */
+  readonly #deferred = new Set<StepPlacement>();
   readonly #queues = new StepQueues();
-  readonly #unmet: UnmetSteps;
+  readonly #inherited: InheritedSteps;
   readonly #isUnbounded: boolean;
   #term: number | null = null;
-  #looking: TimerHandle | null = null;
-  #refused: TimerHandle | null = null;
+  #checkTimer: TimerHandle | null = null;
+  #reofferTimer: TimerHandle | null = null;
   #placements = 0;
 
   constructor(options: WorkersOptions) {
     this.#options = options;
     const { self, steps } = options;
     const names = new Set([...self.labels, `node:${self.nodeId}`]);
-    this.#home = {
+    this.#local = {
       isHere: true,
       count: 0,
       get load(): number {
-        return this.count + options.assignedHere() - HOME_STEPS;
+        return this.count + options.assignedHere() - LOCAL_STEPS;
       },
       get hasCapacity(): boolean {
         return this.count + options.assignedHere() < self.stepConcurrency;
       },
       hasLabel: (label) => names.has(label),
     };
-    this.#unmet = new UnmetSteps(options.scheduler, () => {
-      this.#room();
+    this.#inherited = new InheritedSteps(options.scheduler, () => {
+      this.#assignWaiting();
     });
     this.#isUnbounded = steps === null && self.stepConcurrency === Infinity;
   }
 
-  /** This node leads in `term`, which begins with these runs. */
+  /** Called when this node starts to lead in `term`, with the active runs. */
   begin(term: number, runs: Iterable<ActiveRun>): void {
     this.#term = term;
-    if (this.#options.steps !== null) this.#unmet.begin(runs);
-    this.#home.count = 0;
+    if (this.#options.steps !== null) this.#inherited.begin(runs);
+    this.#local.count = 0;
     this.membersChanged();
   }
 
-  /** It leads no more; nobody waits for a place. */
+  /** Called when this node stops leading. Drops all waiting steps. */
   end(): void {
     this.#term = null;
-    this.#unmet.end();
+    this.#inherited.end();
     for (const place of this.#others.values()) place.end();
     this.#others.clear();
     this.#own?.end();
     this.#own = null;
-    this.#lines.clear();
-    this.#aside.clear();
+    this.#queued.clear();
+    this.#deferred.clear();
     this.#queues.clear();
     const { scheduler, housekeeping } = this.#options;
-    if (this.#looking !== null) housekeeping.clearTimeout(this.#looking);
-    if (this.#refused !== null) scheduler.clearTimeout(this.#refused);
-    this.#looking = null;
-    this.#refused = null;
+    if (this.#checkTimer !== null) housekeeping.clearTimeout(this.#checkTimer);
+    if (this.#reofferTimer !== null) scheduler.clearTimeout(this.#reofferTimer);
+    this.#checkTimer = null;
+    this.#reofferTimer = null;
   }
 
-  /** The members may be others now. */
+  /** Called when the membership may have changed. */
   membersChanged(): void {
     const { steps, self } = this.#options;
     if (this.#term === null || steps === null) return;
     const { members } = steps.members();
     const others = members.filter(({ nodeId }) => nodeId !== self.nodeId);
-    const there = new Set(others.map(({ replicaId }) => replicaId));
+    const memberIds = new Set(others.map(({ replicaId }) => replicaId));
     for (const [replicaId, place] of this.#others) {
-      if (there.has(replicaId)) continue;
+      if (memberIds.has(replicaId)) continue;
       this.#others.delete(replicaId);
       place.lose();
       place.end();
     }
     for (const { nodeId, replicaId } of others) {
       if (this.#others.has(replicaId)) continue;
-      const place = this.#place(steps, { nodeId, replicaId, term: this.#term });
+      const place = this.#createWorker(steps, { nodeId, replicaId, term: this.#term });
       this.#others.set(replicaId, place);
     }
-    this.#look();
+    this.#check();
   }
 
-  /** The node of a replica is gone. */
+  /** Called when a replica's node is gone. */
   lost(replicaId: number): void {
     this.#others.get(replicaId)?.lose();
-    this.#watch();
+    this.#scheduleCheck();
   }
 
-  /** Takes what a node says of its attempts. */
+  /** Handles a worker's reports on its attempts. */
   reported({ replicaId, reports }: StepReports): void {
     const place = this.#others.get(replicaId) ?? this.#own;
     for (const report of reports) {
@@ -153,7 +153,7 @@ export class Workers {
     }
   }
 
-  /** The seat of a step; null when it needs none: it can only run here, and there is always room. */
+  /** Creates a step's placement. Returns null if it needs none because it can only run here and no limit applies. */
   placementOf(
     task: Task,
     work: Pick<StepWork, "runOn" | "queues" | "priority">,
@@ -164,49 +164,50 @@ export class Workers {
     if (task.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
     const { placeSteps } = this.#options.self;
     this.#placements += 1;
-    this.#unmet.met({ runId: task.slot.runId, key: task.operation.key });
-    const wanted = { runOn: runOn === "any" ? placeSteps : runOn, queues, priority };
-    return new StepPlacement(task, wanted, this.#placements);
+    this.#inherited.met({ runId: task.slot.runId, key: task.operation.key });
+    const requirements = { runOn: runOn === "any" ? placeSteps : runOn, queues, priority };
+    return new StepPlacement(task, requirements, this.#placements);
   }
 
-  /** True when the step has a place. Otherwise its drive begins again when there is one, or when `leftMs` are over. */
+  /** Returns true if the step has a worker. Otherwise its task's `begin` is called again when one is available, or after `leftMs`. */
   take(placement: StepPlacement, leftMs: number | null): boolean {
     if (placement.place !== null) return true;
     if (placement.isWaiting) {
-      // Its time was not quite over by the clock of the log.
-      this.#endIn(placement, leftMs);
+      // The timeout had not quite expired by the log clock.
+      this.#setWaitTimeout(placement, leftMs);
       return false;
     }
     const isRefused = placement.refusedBy !== null;
-    if ((isRefused || !this.#lines.hasOthers(placement)) && this.#assigned(placement)) return true;
+    if ((isRefused || !this.#queued.hasOthers(placement)) && this.#tryAssign(placement))
+      return true;
     placement.isWaiting = true;
-    this.#endIn(placement, leftMs);
+    this.#setWaitTimeout(placement, leftMs);
     if (isRefused) {
-      this.#aside.add(placement);
+      this.#deferred.add(placement);
       this.#offerAgain();
     } else {
-      this.#lines.add(placement);
-      this.#watch();
+      this.#queued.add(placement);
+      this.#scheduleCheck();
     }
     return false;
   }
 
-  /** Takes the place where the log says that an attempt runs, whatever else is there; false when there is no such node. */
+  /** Assigns the step to the worker that the log records, regardless of capacity. Returns false if there is no such node. */
   goOnAt(placement: StepPlacement, replicaId: number): boolean {
     const { steps } = this.#options;
     if (this.#term === null || steps === null) return false;
     const isHere = replicaId === steps.replicaId();
-    const place = isHere ? this.#ownPlace(steps, this.#term) : this.#others.get(replicaId);
+    const place = isHere ? this.#ownWorker(steps, this.#term) : this.#others.get(replicaId);
     if (place?.replicaId !== replicaId) return false;
     this.#sit(placement, place);
     return true;
   }
 
-  /** An attempt on this node goes on whoever leads. Gives its place; null when nobody else can lead. */
+  /** Lets an attempt on this node outlive the term. Returns its worker, or null if no other node can lead. */
   carryOn(placement: StepPlacement, own: OwnAttempt): RemoteWorker | null {
     const { steps, carryOn } = this.#options;
     if (this.#term === null || steps === null || this.#others.size === 0) return null;
-    const place = this.#ownPlace(steps, this.#term);
+    const place = this.#ownWorker(steps, this.#term);
     if (placement.place !== null) placement.place.count -= 1;
     placement.place = place;
     place.count += 1;
@@ -214,44 +215,48 @@ export class Workers {
     return place;
   }
 
-  /** The attempt has ended, or the step is over. */
+  /** Releases the placement when the attempt or the step has ended. */
   leave(placement: StepPlacement | null): void {
     if (placement === null) return;
     if (placement.isWaiting) {
-      this.#waitsNoMore(placement);
-      if (!this.#aside.delete(placement)) this.#lines.remove(placement);
+      this.#stopWaiting(placement);
+      if (!this.#deferred.delete(placement)) this.#queued.remove(placement);
     }
     placement.refusedBy = null;
-    this.#vacate(placement);
+    this.#release(placement);
   }
 
-  /** The place has not begun the step: it is offered to another one. */
+  /** Called when the worker did not start the step, which is then offered to another. */
   refused(placement: StepPlacement, why: NotBegun): void {
     const { place } = placement;
     if (place === null) return;
-    // One that only has too much to do may well be the next again, if there are no others that can take the step.
+    // A worker that was only too busy stays eligible, because there may be no other that can run the step.
     if (why !== "late" || placement.runOn === "any") {
       placement.refusedBy ??= new Map();
       placement.refusedBy.set(place, why);
     }
-    this.#vacate(placement);
+    this.#release(placement);
   }
 
-  /** No step begins any more: whoever leads next is told of those that wait. */
+  /** Called on a drain: marks the waiting steps as not started for the next leader. */
   noteNotStarted(): void {
-    for (const line of this.#lines) for (const { task } of line) task.noteNotStarted();
-    for (const { task } of this.#aside) task.noteNotStarted();
+    for (const line of this.#queued) for (const { task } of line) task.noteNotStarted();
+    for (const { task } of this.#deferred) task.noteNotStarted();
   }
 
-  // ---- inside
+  // ---- private
 
-  /** This node as one that carries out attempts for whoever leads. */
-  #ownPlace(steps: StepDependencies, term: number): RemoteWorker {
+  /** Returns this node's worker side, which runs attempts for any leader. */
+  #ownWorker(steps: StepDependencies, term: number): RemoteWorker {
     const { nodeId } = this.#options.self;
-    return (this.#own ??= this.#place(steps, { nodeId, replicaId: steps.replicaId(), term }));
+    return (this.#own ??= this.#createWorker(steps, {
+      nodeId,
+      replicaId: steps.replicaId(),
+      term,
+    }));
   }
 
-  #place(
+  #createWorker(
     { link, appliedIndex, replicaId: leaderId }: StepDependencies,
     node: Pick<RemoteWorkerOptions, "nodeId" | "replicaId" | "term">,
   ): RemoteWorker {
@@ -266,37 +271,37 @@ export class Workers {
       group: log.group,
       contactLeftMs: () => log.contactLeftMs,
       onNews: () => {
-        this.#room();
+        this.#assignWaiting();
       },
     });
   }
 
   #offerAgain(): void {
-    if (this.#refused !== null) return;
-    this.#refused = this.#options.scheduler.setTimeout(() => {
-      this.#refused = null;
-      for (const placement of this.#aside) {
+    if (this.#reofferTimer !== null) return;
+    this.#reofferTimer = this.#options.scheduler.setTimeout(() => {
+      this.#reofferTimer = null;
+      for (const placement of this.#deferred) {
         placement.refusedBy = null;
-        this.#lines.add(placement);
+        this.#queued.add(placement);
       }
-      this.#aside.clear();
-      this.#room();
-      this.#watch();
-    }, REFUSED_MS);
+      this.#deferred.clear();
+      this.#assignWaiting();
+      this.#scheduleCheck();
+    }, REOFFER_MS);
   }
 
-  #vacate(placement: StepPlacement): void {
+  #release(placement: StepPlacement): void {
     const { place } = placement;
     if (place === null) return;
     placement.place = null;
     place.count -= 1;
     this.#queues.leave(placement.queues);
-    if (!this.#lines.isEmpty) this.#room();
+    if (!this.#queued.isEmpty) this.#assignWaiting();
   }
 
-  #assigned(placement: StepPlacement): boolean {
+  #tryAssign(placement: StepPlacement): boolean {
     const { queues } = placement;
-    if (queues.length > 0 && !this.#unmet.isEmpty) return false;
+    if (queues.length > 0 && !this.#inherited.isEmpty) return false;
     if (queues.length > 0 && !this.#queues.hasCapacity(queues, this.#options.scheduler.now()))
       return false;
     const place = this.#choose(placement);
@@ -310,27 +315,27 @@ export class Workers {
     placement.place = place;
     if (placement.queues.length > 0)
       this.#queues.enter(placement.queues, this.#options.scheduler.now());
-    if (!place.isHere) this.#watch();
+    if (!place.isHere) this.#scheduleCheck();
   }
 
   #choose({ runOn, refusedBy }: StepPlacement): StepWorker | null {
-    const home = this.#home;
+    const local = this.#local;
     const mayTake = (place: StepWorker): boolean => refusedBy?.has(place) !== true;
-    if (runOn === "leader") return home.hasCapacity ? home : null;
+    if (runOn === "leader") return local.hasCapacity ? local : null;
     const others = [...this.#others.values()];
-    if (runOn === "any") return leastBusy([home, ...others].filter(mayTake));
+    if (runOn === "any") return leastBusy([local, ...others].filter(mayTake));
     if (runOn !== "others") {
-      const labelled = [home, ...others].filter((place) => place.hasLabel(runOn.label));
+      const labelled = [local, ...others].filter((place) => place.hasLabel(runOn.label));
       return leastBusy(labelled.filter(mayTake));
     }
-    // Who has not answered yet may be able to, and who is busy will be.
+    // A worker that has not answered yet may be able to run the step, and a busy one will be.
     const isAble = (place: RemoteWorker): boolean =>
       place.isUnknown || (place.isOpen && !place.isPaused && refusedBy?.get(place) !== "unable");
     if (others.some(isAble)) return leastBusy(others.filter(mayTake));
-    return home.hasCapacity ? home : null;
+    return local.hasCapacity ? local : null;
   }
 
-  #endIn(placement: StepPlacement, leftMs: number | null): void {
+  #setWaitTimeout(placement: StepPlacement, leftMs: number | null): void {
     const { scheduler, inTurn } = this.#options;
     if (placement.timer !== null) scheduler.clearTimeout(placement.timer);
     placement.timer = null;
@@ -343,36 +348,36 @@ export class Workers {
     }, leftMs);
   }
 
-  #waitsNoMore(placement: StepPlacement): void {
+  #stopWaiting(placement: StepPlacement): void {
     placement.isWaiting = false;
-    this.#endIn(placement, null);
+    this.#setWaitTimeout(placement, null);
   }
 
-  /** Those who wait take what there is. */
-  #room(): void {
-    for (const placement of this.#lines.go((one) => this.#assigned(one))) {
-      this.#waitsNoMore(placement);
+  /** Assigns free capacity to waiting steps. */
+  #assignWaiting(): void {
+    for (const placement of this.#queued.go((one) => this.#tryAssign(one))) {
+      this.#stopWaiting(placement);
       this.#options.inTurn(placement.task.slot, () => {
         placement.task.begin();
       });
     }
   }
 
-  /** Looks after the other nodes and those who wait for one. */
-  #look(): void {
-    const asked = [...this.#others.values()].filter((place) => place.look());
+  /** Polls the workers and checks the waiting steps. */
+  #check(): void {
+    const polled = [...this.#others.values()].filter((place) => place.look());
     const now = this.#options.scheduler.now();
-    for (const line of this.#lines) this.#maybeWarn(line, now);
-    // Some places have room again because time has passed.
-    this.#room();
-    if (asked.length > 0 || !this.#lines.isEmpty) this.#watch();
+    for (const line of this.#queued) this.#maybeWarn(line, now);
+    // Some capacity returns just because time has passed.
+    this.#assignWaiting();
+    if (polled.length > 0 || !this.#queued.isEmpty) this.#scheduleCheck();
   }
 
-  #watch(): void {
-    if (this.#looking !== null || this.#term === null) return;
-    this.#looking = this.#options.housekeeping.setTimeout(() => {
-      this.#looking = null;
-      this.#look();
+  #scheduleCheck(): void {
+    if (this.#checkTimer !== null || this.#term === null) return;
+    this.#checkTimer = this.#options.housekeeping.setTimeout(() => {
+      this.#checkTimer = null;
+      this.#check();
     }, CHECK_INTERVAL_MS);
   }
 
@@ -380,7 +385,7 @@ export class Workers {
     const { oldest } = line;
     if (oldest === undefined || typeof oldest.runOn === "string") return;
     const { runOn, task } = oldest;
-    const places = [this.#home, ...this.#others.values()];
+    const places = [this.#local, ...this.#others.values()];
     if (places.some((place) => place.hasLabel(runOn.label))) {
       line.hopelessSince = null;
       return;
@@ -396,25 +401,25 @@ export class Workers {
   }
 }
 
-// StepWorker is where attempts of steps can run, as their leader sees it: the node itself, or another one.
+// ---- workers
 
-/** One node. */
+/** A node that can run attempts, as the leader sees it: the leader itself or another node. */
 export interface StepWorker {
-  /** This node, which leads. */
+  /** True for the leader itself. */
   readonly isHere: boolean;
-  /** Attempts that the leader has given it and that have not ended. */
+  /** Number of attempts assigned to it that have not ended. */
   count: number;
-  /** What it has to do, compared with other places. */
+  /** Its load, for comparison with other workers. */
   readonly load: number;
-  /** Whether it takes one more. */
+  /** Whether it can take one more attempt. */
   readonly hasCapacity: boolean;
   hasLabel(label: string): boolean;
 }
 
-/** So many attempts the leader has under way before others are given any: up to there a step costs no message. */
-const HOME_STEPS = 16;
+/** The leader runs this many attempts itself before it assigns any to other nodes. Up to here a step costs no message. */
+const LOCAL_STEPS = 16;
 
-/** The place with the least to do that has room; null when none has. */
+/** Returns the least loaded worker that has capacity, or null. */
 function leastBusy<P extends StepWorker>(places: Iterable<P>): P | null {
   let best: P | null = null;
   let least = Infinity;
@@ -427,23 +432,23 @@ function leastBusy<P extends StepWorker>(places: Iterable<P>): P | null {
   return best;
 }
 
-// StepPlacement is the place of one step: where its next attempt runs, or that it waits for one.
+// ---- placement
 
-/** The seat of one step. */
+/** The placement of one step: the worker of its next attempt, or its wait for one. */
 export class StepPlacement {
   readonly task: Task;
   readonly runOn: RunOn;
   readonly queues: readonly StepQueue[];
   readonly priority: number;
-  /** Who has the lower one was called first. */
+  /** Sequence number in call order. */
   readonly number: number;
-  /** Null while it has none. */
+  /** The assigned worker, or null. */
   place: StepWorker | null = null;
-  /** It is in line for one. */
+  /** True while it waits for a worker or for queue capacity. */
   isWaiting = false;
-  /** Ends its waiting when the time of the step is over; null when that has none, or does not wait. */
+  /** Ends the wait at the step's total timeout; null if it has none or is not waiting. */
   timer: TimerHandle | null = null;
-  /** Places that have not begun it when they were asked, and why. */
+  /** Workers that refused the step, with their reasons. */
   refusedBy: Map<StepWorker, NotBegun> | null = null;
 
   constructor(
@@ -458,22 +463,22 @@ export class StepPlacement {
     this.number = number;
   }
 
-  /** The other node that it is to run on; null when that is this one. */
+  /** The assigned remote worker; null if the step is local or unassigned. */
   get elsewhere(): RemoteWorker | null {
     return this.place === null || this.place.isHere ? null : (this.place as RemoteWorker);
   }
 
-  /** What it waits for, in words; null when it does not. */
+  /** Describes what the step waits for; null if it is not waiting. */
   get waitsFor(): string | null {
     if (!this.isWaiting) return null;
     const { runOn, queues } = this;
     const node = typeof runOn === "string" ? "" : ` with the label ${JSON.stringify(runOn.label)}`;
-    const rooms = queues.map(({ name }) => `room in queue ${JSON.stringify(name)}`);
-    if (node !== "" || rooms.length === 0) rooms.unshift(`a node${node} that has room`);
-    return rooms.join(" and ");
+    const needs = queues.map(({ name }) => `room in queue ${JSON.stringify(name)}`);
+    if (node !== "" || needs.length === 0) needs.unshift(`a node${node} that has room`);
+    return needs.join(" and ");
   }
 
-  /** What it waits for, as a name: steps with the same one stand in one line. */
+  /** Key of its wait queue. Steps with the same requirements share a queue. */
   get line(): string {
     const { runOn, queues } = this;
     const place = typeof runOn === "string" ? runOn : `label:${runOn.label}`;
@@ -481,23 +486,22 @@ export class StepPlacement {
   }
 }
 
-// WaitingSteps has the steps that wait for a place or for room in a queue. Those that wait for the same stand in one line.
-//
-// The highest priority goes first; within one, runs take turns, so that a run with thousands of steps delays nobody; within a run, who
-// was called first. Every tenth is the one that waits longest, whatever its priority: nobody waits for ever.
+// Order of the steps that wait for a worker or for capacity in a step queue: the highest priority goes first. Within a priority, runs are
+// served round-robin, so that a run with thousands of steps does not delay the others. Within a run, steps go in call order. Every tenth
+// start goes to the longest-waiting step regardless of priority, so none starves.
 
 const OLDEST_EVERY = 10;
 
 /** Steps of one priority, by run. */
 type Level = Map<RunSlot, StepPlacement[]>;
 
-/** Steps that wait for the same. */
+/** Waiting steps with the same requirements. */
 class WaitingStepQueue {
   /** By priority. */
   readonly #levels = new Map<number, Level>();
-  /** In the order in which they came. */
+  /** In arrival order. */
   readonly #all = new Set<StepPlacement>();
-  /** Since when no node has been there that could ever take them, by the monotonic clock; null when there is one. */
+  /** Monotonic time since which no node has had the required label; null if one has it. */
   hopelessSince: number | null = null;
   isWarned = false;
 
@@ -505,12 +509,12 @@ class WaitingStepQueue {
     return this.#all.size;
   }
 
-  /** The one that waits longest. */
+  /** The step that has waited longest. */
   get oldest(): StepPlacement | undefined {
     return this.#all.values().next().value;
   }
 
-  /** The one whose turn it is. */
+  /** The next step by priority and round-robin order. */
   get next(): StepPlacement | undefined {
     let highest = -Infinity;
     for (const priority of this.#levels.keys()) if (priority > highest) highest = priority;
@@ -531,7 +535,7 @@ class WaitingStepQueue {
     this.#all.add(placement);
   }
 
-  /** It waits no more. Its run goes behind the others. */
+  /** Removes a step and moves its run to the back. */
   remove(placement: StepPlacement): void {
     const level = this.#levels.get(placement.priority);
     const { slot } = placement.task;
@@ -544,48 +548,48 @@ class WaitingStepQueue {
   }
 }
 
-/** All lines of one group. */
+/** All waiting steps of one group. */
 export class WaitingSteps implements Iterable<WaitingStepQueue> {
-  readonly #lines = new Map<string, WaitingStepQueue>();
+  readonly #queued = new Map<string, WaitingStepQueue>();
   #starts = 0;
 
   get isEmpty(): boolean {
-    return this.#lines.size === 0;
+    return this.#queued.size === 0;
   }
 
   [Symbol.iterator](): Iterator<WaitingStepQueue> {
-    return this.#lines.values();
+    return this.#queued.values();
   }
 
-  /** Whether others wait for the same. */
+  /** Whether other steps with the same requirements are waiting. */
   hasOthers({ line }: StepPlacement): boolean {
-    return this.#lines.has(line);
+    return this.#queued.has(line);
   }
 
   add(placement: StepPlacement): void {
-    const line = this.#lines.get(placement.line) ?? new WaitingStepQueue();
-    this.#lines.set(placement.line, line);
+    const line = this.#queued.get(placement.line) ?? new WaitingStepQueue();
+    this.#queued.set(placement.line, line);
     line.add(placement);
   }
 
   remove(placement: StepPlacement): void {
-    const line = this.#lines.get(placement.line);
+    const line = this.#queued.get(placement.line);
     line?.remove(placement);
-    if (line?.size === 0) this.#lines.delete(placement.line);
+    if (line?.size === 0) this.#queued.delete(placement.line);
   }
 
   clear(): void {
-    this.#lines.clear();
+    this.#queued.clear();
   }
 
-  /** Lets them go, one after the other, as long as there is anything for them. `seated`: whether one has got what it waits for. */
+  /** Removes and yields steps in order while they can be assigned. `assigned` tries to assign one and returns whether it did. */
   *go(assigned: (placement: StepPlacement) => boolean): Iterable<StepPlacement> {
     const blocked = new Set<string>();
     for (;;) {
       const isOldest = this.#starts % OLDEST_EVERY === OLDEST_EVERY - 1;
       const placement = this.#first(blocked, isOldest);
       if (placement === null) return;
-      // Whoever stands behind it in its line waits for the same.
+      // The steps after it in its queue have the same requirements.
       if (!assigned(placement)) blocked.add(placement.line);
       else {
         this.#starts += 1;
@@ -597,7 +601,7 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
 
   #first(blocked: ReadonlySet<string>, isOldest: boolean): StepPlacement | null {
     let first: StepPlacement | null = null;
-    for (const [name, line] of this.#lines) {
+    for (const [name, line] of this.#queued) {
       const placement = blocked.has(name) ? undefined : isOldest ? line.oldest : line.next;
       if (placement === undefined) continue;
       const isBefore =
@@ -611,16 +615,18 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
   }
 }
 
-// UnmetSteps are those that nodes carry out since an earlier term, and whose functions this leader has not come to yet. Until it has, nobody
-// knows how many steps of a queue are under way: what a queue is for stands in the function.
+// ---- steps inherited from an earlier term
 
-/** A run that is blocked, or whose definition is gone, holds no queue up for longer than this, in ms. */
+/** Maximum time for which a run that is blocked, or whose definition is missing, holds up the step queues, in ms. */
 const WAIT_MS = 1000;
 
-/** Steps of one term. */
-class UnmetSteps {
+/**
+ * Steps that have been running on workers since an earlier term, and that this leader's replay has not reached yet. Until it has, the
+ * number of in-flight steps per queue is unknown, because only the workflow function names a step's queues.
+ */
+class InheritedSteps {
   readonly #scheduler: Scheduler;
-  /** Called when there are none any more. */
+  /** Called when none are left. */
   readonly #onAllMet: () => void;
   readonly #ids = new Set<string>();
   #timer: TimerHandle | null = null;
@@ -634,7 +640,7 @@ class UnmetSteps {
     return this.#ids.size === 0;
   }
 
-  /** A term begins with these runs. */
+  /** Called when a term starts, with the active runs. */
   begin(runs: Iterable<ActiveRun>): void {
     for (const run of runs) {
       const { runId } = run;
@@ -646,14 +652,17 @@ class UnmetSteps {
     if (!this.isEmpty) this.#after(WAIT_MS);
   }
 
-  /** Somebody drives a step of this term. Who waits for a queue is told later: the step is about to take its room. */
+  /**
+   * Called when a step is dispatched in this term. Waiting steps are notified asynchronously, because this step is about to take its queue
+   * capacity.
+   */
   met(step: { readonly runId: Uint8Array; readonly key: string }): void {
     if (this.isEmpty) return;
     this.#ids.delete(attemptId(step));
     if (this.isEmpty) this.#after(0);
   }
 
-  /** The term is over. */
+  /** Called when the term ends. */
   end(): void {
     this.#ids.clear();
     if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);

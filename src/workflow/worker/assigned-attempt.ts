@@ -1,9 +1,8 @@
 /**
- * AssignedAttempt is one attempt of a step that this node carries out for a leader elsewhere: its function is called here, its clocks are
- * kept here, and here it is decided whether another attempt follows, because that needs the error itself. What is proposed of it is the
- * leader's.
+ * One attempt of a step that this node runs as a worker. The worker calls the function, enforces the timeouts, and decides on a retry,
+ * because that needs the original error. The leader proposes the result.
  *
- * Invariant: it ends once; after that nothing of what its function does has an effect.
+ * Invariant: an attempt ends once; whatever its function does afterwards has no effect.
  */
 import { failureOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state-keys.ts";
@@ -20,7 +19,7 @@ import { LASTS_MS, type OwnAttempt } from "../dispatch/step-task.ts";
 import { failedOutcome, stepOutcome } from "../dispatch/task.ts";
 import type { Operation, StepWork } from "../execution/operation.ts";
 
-/** What attempts of all steps go by. */
+/** Dependencies shared by all attempts. */
 export interface AttemptDependencies extends StepNode {
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -28,55 +27,54 @@ export interface AttemptDependencies extends StepNode {
   readonly payloadBytesMax: number;
 }
 
-/** The leader that an attempt is carried out for. */
+/** The leader that assigned an attempt. */
 export interface AskingLeader {
   readonly term: number;
-  /** Its replica, which takes the reports. */
+  /** The leader's replica id, to which reports are sent. */
   readonly leaderId: number;
-  /** This node's, by which it is known there. */
+  /** This node's replica id, as the leader knows it. */
   readonly replicaId: number;
 }
 
-/** What an attempt is made of. */
 export interface AssignedAttemptOptions {
   readonly dependencies: AttemptDependencies;
   readonly assignment: StepAssignment;
   readonly leader: AskingLeader;
-  /** Until when it may begin, by the monotonic clock; Infinity for one that has. */
+  /** Deadline for starting, on the monotonic clock; Infinity if it has already started. */
   readonly untilMs: number;
-  /** Says something to the leader. */
+  /** Sends a report to the leader. */
   readonly tell: (attempt: AssignedAttempt, what: ReportedEnd, tookMs: number) => void;
-  /** It has ended, or never begins. */
+  /** Called when the attempt has ended or will never start. */
   readonly ended: () => void;
 }
 
-/** What its function was called for. */
-interface Begun {
+/** The run and step of a started attempt. */
+interface Started {
   readonly run: RunName;
   readonly work: StepWork;
 }
 
-/** An attempt for another node. */
+/** An attempt that this node runs for a leader. */
 export class AssignedAttempt implements StepRunHost {
   readonly #options: AssignedAttemptOptions;
-  /** As the leader that waits for it has put it last. */
+  /** The latest assignment from the leader that waits for it. */
   #assignment: StepAssignment;
   #leader: AskingLeader;
   readonly #arrivedAt: number;
-  #begunAt: number | null = null;
+  #startedAt: number | null = null;
   #attempt: StepAttempt | null = null;
   #operation: Operation | null = null;
   #heartbeats: Heartbeats | null = null;
-  /** What has been said of its end; null while it is waited for, or under way. */
+  /** How it ended; null while it waits to start or is running. */
   #end: ReportedEnd | null = null;
   #tookMs = 0;
-  /** Refuses it when it is too late to begin. */
-  #late: TimerHandle | null = null;
-  /** The leader was told that it lasts. */
+  /** Refuses the attempt when its start deadline passes. */
+  #startTimer: TimerHandle | null = null;
+  /** True once the leader has been notified that it is long-running. */
   #isLongRunning = false;
   /**
-   * Since when nobody can ask for it any more, by the monotonic clock; Infinity before. What has begun is over when the state says so: a
-   * leader that has heard of its end may lose its place before the log has it.
+   * Monotonic time since which no leader can request it; Infinity until then. A started attempt is over only when the state says so,
+   * because a leader that received its result may be deposed before that is committed.
    */
   overSince: number = Infinity;
 
@@ -89,8 +87,8 @@ export class AssignedAttempt implements StepRunHost {
     this.#arrivedAt = scheduler.now();
     if (untilMs === Infinity) return;
     const leftMs = Math.max(0, untilMs - this.#arrivedAt);
-    this.#late = scheduler.setTimeout(() => {
-      this.#late = null;
+    this.#startTimer = scheduler.setTimeout(() => {
+      this.#startTimer = null;
       this.refuse("late");
     }, leftMs);
   }
@@ -103,42 +101,42 @@ export class AssignedAttempt implements StepRunHost {
     return this.#leader;
   }
 
-  /** Its function has been called. */
+  /** True once its function has been called. */
   get hasBegun(): boolean {
-    return this.#begunAt !== null;
+    return this.#startedAt !== null;
   }
 
   get hasEnded(): boolean {
     return this.#end !== null;
   }
 
-  /** It is too late to begin. */
+  /** True if the start deadline has passed. */
   get isLate(): boolean {
     return this.#options.dependencies.scheduler.now() > this.#options.untilMs;
   }
 
-  /** Whether an assignment is the one that this attempt is of. */
+  /** Whether this attempt belongs to the given assignment. */
   isOf({ attempt, offer }: StepAssignment, term: number): boolean {
     const own = this.assignment;
     return this.leader.term === term && own.attempt === attempt && own.offer === offer;
   }
 
-  /** Whether an assignment was sent before the one that this attempt is of. */
+  /** Whether the given assignment was sent before this attempt's. */
   isNewerThan({ attempt, offer }: StepAssignment, term: number): boolean {
     const own = this.assignment;
     if (this.leader.term !== term) return this.leader.term > term;
     return own.attempt === attempt ? own.offer > offer : own.attempt > attempt;
   }
 
-  /** Calls the function of its step. */
+  /** Calls the step's function. */
   begin(slot: RunSlot, operation: Operation, work: StepWork): void {
     const { dependencies } = this.#options;
     const { scheduler } = dependencies;
     const { key, attempt } = this.assignment;
-    this.#begunAt = scheduler.now();
-    this.#inTime();
+    this.#startedAt = scheduler.now();
+    this.#clearStartTimer();
     this.#operation = operation;
-    const under = new StepAttempt({
+    const current = new StepAttempt({
       ...dependencies,
       node: dependencies,
       run: slot.run,
@@ -154,14 +152,14 @@ export class AssignedAttempt implements StepRunHost {
         this.#ended({ run: slot.run, work }, end);
       },
     });
-    this.#attempt = under;
-    under.begin();
+    this.#attempt = current;
+    current.begin();
   }
 
-  /** Goes on with an attempt that this node has begun as the leader. */
+  /** Takes over an attempt that this node started as the leader. */
   carryOn({ attempt, slot, operation, work, assignment }: OwnAttempt): void {
-    this.#begunAt = this.#options.dependencies.scheduler.now() - attempt.tookMs;
-    this.#inTime();
+    this.#startedAt = this.#options.dependencies.scheduler.now() - attempt.tookMs;
+    this.#clearStartTimer();
     this.#isLongRunning = true;
     this.#operation = operation;
     this.#attempt = attempt;
@@ -177,38 +175,38 @@ export class AssignedAttempt implements StepRunHost {
     });
   }
 
-  /** It does not begin here, now or later. */
+  /** Refuses the attempt: it never starts here. */
   refuse(why: Extract<ReportedEnd, { readonly type: "notBegun" }>["why"]): void {
-    if (!this.hasEnded && !this.hasBegun) this.#ends({ type: "notBegun", why });
+    if (!this.hasEnded && !this.hasBegun) this.#finish({ type: "notBegun", why });
   }
 
-  /** Nobody waits for it any more, and whoever did knows why. */
+  /** Aborts an obsolete attempt. No report is sent, because the leader already knows. */
   over(reason: Error): void {
     this.overSince = Math.min(this.overSince, this.#options.dependencies.scheduler.now());
     if (this.hasEnded) return;
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#close(GIVEN_BACK);
+    this.#close(RELEASED);
     attempt?.abandon(reason);
   }
 
-  /** Aborts it, and tells the leader that nobody will say how it ended. */
+  /** Aborts the attempt and reports to the leader that no result will come. */
   giveBack(reason: Error): void {
     if (this.hasEnded) return;
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#ends(this.hasBegun ? GIVEN_BACK : { type: "notBegun", why: "draining" });
+    this.#finish(this.hasBegun ? RELEASED : { type: "notBegun", why: "draining" });
     attempt?.abandon(reason);
   }
 
-  /** Says again how it ended: whoever asks has not heard it. */
+  /** Resends the result, which the leader has not received. */
   tellAgain(): void {
     if (this.#end === null) return;
     if (!this.hasBegun) this.overSince = Infinity;
     this.#options.tell(this, this.#end, this.#tookMs);
   }
 
-  /** Another leader waits for it now, and is told what the one before may have kept to itself. */
+  /** Switches to a new leader, and resends the result or last heartbeat, which the previous one may not have committed. */
   goOnFor(leader: AskingLeader, assignment: StepAssignment): void {
     this.#leader = leader;
     this.#assignment = assignment;
@@ -217,53 +215,53 @@ export class AssignedAttempt implements StepRunHost {
     else if (details !== null) this.#options.tell(this, { type: "heartbeat", details }, 0);
   }
 
-  /** Tells the leader once that it lasts. */
+  /** Notifies the leader, once, if the attempt has become long-running. */
   maybeLasts(): void {
     const now = this.#options.dependencies.scheduler.now();
-    if (this.#isLongRunning || this.hasEnded || now - (this.#begunAt ?? now) < LASTS_MS) return;
+    if (this.#isLongRunning || this.hasEnded || now - (this.#startedAt ?? now) < LASTS_MS) return;
     this.#isLongRunning = true;
     this.#options.tell(this, { type: "lasts" }, 0);
   }
 
-  // ---- for the function
+  // ---- StepRunHost
 
   beat(step: StepRun, details: unknown): void {
-    const under = this.#attempt;
+    const current = this.#attempt;
     const operation = this.#operation;
-    if (under?.step !== step || operation?.work.type !== "step") return;
+    if (current?.step !== step || operation?.work.type !== "step") return;
     const { payloadBytesMax, scheduler } = this.#options.dependencies;
     this.#heartbeats ??= new Heartbeats();
-    const told = this.#heartbeats.take({
+    const toReport = this.#heartbeats.take({
       details,
       field: `the heartbeat of step ${JSON.stringify(operation.name)}`,
       limitBytes: payloadBytesMax,
       now: scheduler.now(),
       timeoutMs: operation.work.heartbeatTimeoutMs,
     });
-    under.beat();
-    if (told !== null) this.#options.tell(this, { type: "heartbeat", details: told }, 0);
+    current.beat();
+    if (toReport !== null) this.#options.tell(this, { type: "heartbeat", details: toReport }, 0);
   }
 
   heartbeatBefore(): Uint8Array | null {
     return this.#heartbeats?.last ?? this.#options.assignment.lastHeartbeat;
   }
 
-  // ---- inside
+  // ---- private
 
-  #ended(begun: Begun, end: AttemptEnd): void {
+  #ended(started: Started, end: AttemptEnd): void {
     this.#attempt = null;
     const operation = this.#operation;
     if (this.hasEnded || operation === null) return;
     const { payloadBytesMax } = this.#options.dependencies;
     if (end.type === "returned") {
       const outcome = stepOutcome(operation, end.value, payloadBytesMax);
-      this.#ends({ type: "outcome", outcome });
-    } else if (end.type === "outOfTime") this.#ends(this.#failed(operation, end.error));
-    else this.#ends(this.#judged(operation, begun, end.error));
+      this.#finish({ type: "outcome", outcome });
+    } else if (end.type === "outOfTime") this.#finish(this.#failed(operation, end.error));
+    else this.#finish(this.#decide(operation, started, end.error));
   }
 
-  /** What follows from an error. */
-  #judged(operation: Operation, { run, work }: Begun, error: unknown): ReportedEnd {
+  /** Decides whether an error leads to a retry, a pause or a failure. */
+  #decide(operation: Operation, { run, work }: Started, error: unknown): ReportedEnd {
     const { attempt } = this.assignment;
     const failure = failureOf(error);
     const retries = new StepRetries(this.#options.dependencies, operation);
@@ -281,7 +279,7 @@ export class AssignedAttempt implements StepRunHost {
     return { type: "outcome", outcome };
   }
 
-  #ends(end: ReportedEnd): void {
+  #finish(end: ReportedEnd): void {
     this.#close(end);
     this.#options.tell(this, end, this.#tookMs);
   }
@@ -289,22 +287,23 @@ export class AssignedAttempt implements StepRunHost {
   #close(end: ReportedEnd): void {
     const now = this.#options.dependencies.scheduler.now();
     this.#end = end;
-    this.#tookMs = this.#begunAt === null ? 0 : Math.round(now - this.#begunAt);
-    this.#inTime();
+    this.#tookMs = this.#startedAt === null ? 0 : Math.round(now - this.#startedAt);
+    this.#clearStartTimer();
     this.#options.ended();
   }
 
-  /** Nobody has to look any more whether it is too late to begin. */
-  #inTime(): void {
-    if (this.#late !== null) this.#options.dependencies.scheduler.clearTimeout(this.#late);
-    this.#late = null;
+  /** Clears the timer of the start deadline. */
+  #clearStartTimer(): void {
+    if (this.#startTimer !== null)
+      this.#options.dependencies.scheduler.clearTimeout(this.#startTimer);
+    this.#startTimer = null;
   }
 
-  /** Since the step was called, in ms. */
+  /** Returns the time since the step was called, in ms. */
   #elapsedMs(): number {
     const { scheduler } = this.#options.dependencies;
     return this.#options.assignment.elapsedMs + Math.floor(scheduler.now() - this.#arrivedAt);
   }
 }
 
-const GIVEN_BACK: ReportedEnd = { type: "gone", why: "givenBack" };
+const RELEASED: ReportedEnd = { type: "gone", why: "givenBack" };

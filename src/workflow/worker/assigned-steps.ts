@@ -1,10 +1,10 @@
 /**
- * AssignedSteps carries out attempts of steps for a leader on another node. Every node has the functions of all pending steps, because
- * every node runs the functions of the runs; so there is nothing to register.
+ * The worker side of a node: runs step attempts for a leader, issues lease tokens, and reports results. Nothing is registered for that:
+ * every node executes every workflow function, so it has the closures of all pending steps.
  *
- * Invariants: the function of an attempt is called once at most; never after the leader's contact with a majority may have ended, nor
- * after a later term is known, nor when the state says that the attempt is over. What has begun outlives its leader: the next one waits for
- * it when the log says that it runs here, and else begins it again, which the log says too.
+ * Invariants: an attempt is called at most once, and never after the leader's lease, after a later term is known, or when the state says
+ * that it is over. A running attempt survives its leader: the next one waits for it if the log says that it runs here, and otherwise
+ * starts it again, which the log says too.
  */
 import { CancelledError, NotLeaderError, RunClosedError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
@@ -30,62 +30,61 @@ import {
   type AttemptDependencies,
 } from "./assigned-attempt.ts";
 
-/** What it stands on. */
 interface AssignedStepsOptions extends AttemptDependencies {
   readonly self: WorkerSettings;
   readonly link: StepLink;
-  /** Random bytes of this process. */
+  /** The boot id: random bytes that identify this process. */
   readonly life: Uint8Array;
-  /** For work that nobody waits for. */
+  /** Scheduler for background work that no caller waits for. */
   readonly housekeeping: Scheduler;
-  /** The replica of this node, while it leads. */
+  /** This node's replica id, while it leads. */
   readonly replicaId: () => number;
-  /** Resolves when everything through an index is applied here. */
+  /** Resolves when all entries through an index are applied here. */
   readonly appliedThrough: (index: number) => Promise<void>;
-  /** The slot of an active run, which is brought into memory; undefined when there is none. */
+  /** Returns the slot of an active run and loads the run into memory; undefined if there is none. */
   readonly slotOf: (workflowId: string) => RunSlot | undefined;
-  /** An active run as the state has it; undefined when there is none. */
+  /** Returns an active run from the state, if there is one. */
   readonly activeRun: (workflowId: string) => ActiveRun | undefined;
   /** Calls back in a macrotask that belongs to the run. */
   readonly inTurn: (slot: RunSlot, work: () => void) => void;
-  /** The function of a step is called in this turn. */
+  /** Notes that a step's function is called in this turn. */
   readonly called: (key: string) => void;
 }
 
-/** Attempts are looked at so often, in ms. */
+/** Interval between checks of the attempts, in ms. */
 const CHECK_INTERVAL_MS = 100;
-/** What is over is remembered for so long, in ms: no assignment of before can begin by then. */
+/** How long an attempt that is over is remembered, in ms. By then no earlier assignment can start. */
 const REMEMBERED_MS = 1000;
-/** A node that has heard of no leader for so long does nothing for the one before, in ms. */
+/** A worker without a leader for this long releases its attempts, in ms. */
 const LEADERLESS_MS = 1500;
-/** A node that closes waits so long for its leader to hear what it gives back, in ms. */
-const TELLING_MS = 500;
+/** How long a closing node waits for the leader to acknowledge the released attempts, in ms. */
+const FINAL_REPORT_MS = 500;
 const UNKNOWN: ReportedEnd = { type: "gone", why: "unknown" };
 const NOT_AWAITED = { what: "The operation", reason: "" };
 
-/** What a leader is told of an attempt. */
-interface Said {
+/** The content of a report on an attempt. */
+interface ReportContent {
   readonly what: ReportedEnd;
   readonly tookMs: number;
 }
 
-/** What this node does for leaders elsewhere. */
+/** The attempts that this node runs as a worker for one group. */
 export class AssignedSteps {
   readonly #options: AssignedStepsOptions;
   readonly #leaseTokens: LeaseTokens;
   readonly #attempts = new AttemptTable();
   #reporter: StepReporter | null = null;
-  /** Newest term that is known here, and who leads in it; 0 for nobody. */
+  /** The latest known term, and its leader's replica id; 0 for none. */
   #term = 0;
   #leaderId = 0;
-  /** How many want that nothing is taken. */
+  /** Number of active drains. */
   #drains = 0;
-  #looking: TimerHandle | null = null;
+  #checkTimer: TimerHandle | null = null;
   #leaderless: TimerHandle | null = null;
   #onDrained: (() => void)[] = [];
-  /** `telling`: what is given back is still told; `over`: nothing is taken, nor told. */
+  /** `telling`: released attempts are still being reported. `over`: nothing is accepted or reported. */
   #stopped: "no" | "telling" | "over" = "no";
-  /** Attempts that have not ended. */
+  /** Number of attempts that have not ended. */
   count = 0;
 
   constructor(options: AssignedStepsOptions) {
@@ -93,12 +92,12 @@ export class AssignedSteps {
     this.#leaseTokens = new LeaseTokens(options.life, options.scheduler);
   }
 
-  /** Attempts that it knows of, over or not. */
+  /** Number of tracked attempts, including ended ones. */
   get remembered(): number {
     return this.#attempts.size;
   }
 
-  /** Takes assignments and answers them. @throws {MalformedBytesError} */
+  /** Handles assignments and returns the response. @throws {MalformedBytesError} */
   assigned(payload: Uint8Array): Uint8Array {
     const assignments = decodeStepAssignments(payload);
     const untilMs = this.#leaseTokens.untilOf(assignments);
@@ -113,14 +112,14 @@ export class AssignedSteps {
     });
   }
 
-  /** Goes on with an attempt that this node has begun as the leader, whoever leads next. */
+  /** Takes over an attempt that this node started as the leader, so that it outlives the term. */
   carryOn(own: OwnAttempt): void {
     const replicaId = this.#options.replicaId();
     const leader = { term: own.term, leaderId: replicaId, replicaId };
     this.#attemptOf(own.assignment, { leader, untilMs: Infinity }).carryOn(own);
   }
 
-  /** Somebody leads, or nobody does that this node knows of. */
+  /** Called when the leader changes. `leaderReplicaId` is 0 if no leader is known. */
   ledBy({ term, leaderReplicaId }: { term: number; leaderReplicaId: number }): void {
     const { scheduler } = this.#options;
     if (this.#leaderless !== null) scheduler.clearTimeout(this.#leaderless);
@@ -128,7 +127,7 @@ export class AssignedSteps {
     if (leaderReplicaId === 0 && this.#attempts.size > 0 && this.#stopped === "no") {
       this.#leaderless = scheduler.setTimeout(() => {
         this.#leaderless = null;
-        this.#giveBackAll(this.#deposed());
+        this.#releaseAll(this.#deposed());
       }, LEADERLESS_MS);
     }
     if (leaderReplicaId === 0 && term === this.#term) this.#steppedDown();
@@ -147,7 +146,7 @@ export class AssignedSteps {
     }
   }
 
-  /** A turn of a run has drained: what its function does not wait for any more is of no use. */
+  /** Called when a turn of a run has drained. Aborts the attempts that its function no longer awaits. */
   turned(slot: RunSlot, { released }: TurnWork): void {
     if (this.#attempts.size === 0) return;
     for (const { key, scope } of released) {
@@ -156,21 +155,21 @@ export class AssignedSteps {
     }
   }
 
-  /** The state says that an attempt begins: an earlier one is over. */
+  /** Called when an attempt's start is applied. Aborts any earlier attempt of the step. */
   attemptStarted(run: ActiveRun, key: string, attempt: number): void {
     if (this.#attempts.size === 0) return;
     const known = this.#attempts.get(run.runId, key);
     if (known !== undefined && known.assignment.attempt < attempt) known.over(this.#deposed());
   }
 
-  /** The state has what became of an attempt: if that is still under way, its leader has given it up. */
+  /** Called when an attempt's result is applied. If it still runs here, its leader has given up on it, so it is aborted. */
   attemptOver(run: ActiveRun, key: string, attempt: number = Infinity): void {
     if (this.#attempts.size === 0) return;
     const known = this.#attempts.get(run.runId, key);
     if (known !== undefined && known.assignment.attempt <= attempt) known.over(this.#deposed());
   }
 
-  /** A run has ended. */
+  /** Aborts the attempts of an ended run. */
   runEnded(run: ActiveRun, status: string): void {
     if (this.#attempts.size === 0) return;
     for (const attempt of this.#attempts.ofRun(run.runId)) {
@@ -178,44 +177,47 @@ export class AssignedSteps {
     }
   }
 
-  /** The state is about to be another one: whatever was done for it is given back. */
+  /** Called before the state is replaced. Releases all attempts. */
   clear(): void {
-    this.#giveBackAll(this.#deposed());
+    this.#releaseAll(this.#deposed());
   }
 
-  /** The state is another one now. Of what was decided in between no event tells: what it does not wait for is over. */
+  /**
+   * Called after the state was replaced. No events report what happened in between, so attempts that are not pending in the new state are
+   * aborted.
+   */
   loaded(): void {
     for (const attempt of this.#attempts) {
       if (!this.#isAwaited(attempt)) attempt.over(this.#deposed());
     }
   }
 
-  /** Takes nothing more, until `goOn` was called as often, and calls back when nothing is under way. */
+  /** Refuses new attempts until `goOn` has been called as many times, and calls back when none is in flight. */
   drain(onDrained: () => void): void {
     this.#drains += 1;
     this.#onDrained.push(onDrained);
     this.#checkDrained();
   }
 
-  /** Takes one `drain` back. */
+  /** Undoes one `drain`. */
   goOn(): void {
     this.#drains -= 1;
   }
 
-  /** Gives back what is under way, and waits until the leader knows, or cannot be told. */
+  /** Releases the attempts in flight, and waits until the leader has acknowledged that or cannot be reached. */
   async stop(reason: Error): Promise<void> {
     this.#drains += 1;
     this.#stopped = "telling";
-    this.#giveBackAll(reason);
+    this.#releaseAll(reason);
     const { scheduler, housekeeping } = this.#options;
-    if (this.#looking !== null) housekeeping.clearTimeout(this.#looking);
+    if (this.#checkTimer !== null) housekeeping.clearTimeout(this.#checkTimer);
     if (this.#leaderless !== null) scheduler.clearTimeout(this.#leaderless);
-    this.#looking = null;
+    this.#checkTimer = null;
     this.#leaderless = null;
     if (this.#reporter !== null) {
       const timer = scheduler.setTimeout(() => {
         this.#reporter?.end();
-      }, TELLING_MS);
+      }, FINAL_REPORT_MS);
       await this.#reporter.told();
       scheduler.clearTimeout(timer);
     }
@@ -223,9 +225,9 @@ export class AssignedSteps {
     this.#reporter?.end();
   }
 
-  // ---- inside
+  // ---- private
 
-  /** Whether the state has the step of an attempt as one that is under way, so that a leader may still ask for it. */
+  /** Whether the attempt's step is pending in the state, so that a leader may still request its result. */
   #isAwaited({ assignment: { workflowId, runId, key, attempt } }: AssignedAttempt): boolean {
     const run = this.#options.activeRun(workflowId);
     if (run === undefined || Buffer.compare(run.runId, runId) !== 0) return false;
@@ -244,7 +246,7 @@ export class AssignedSteps {
       leader,
       untilMs,
       tell: (told, what, tookMs) => {
-        this.#tell(told, { what, tookMs });
+        this.#reportAttempt(told, { what, tookMs });
       },
       ended: () => {
         this.count -= 1;
@@ -253,12 +255,12 @@ export class AssignedSteps {
     });
     this.count += 1;
     this.#attempts.add(attempt);
-    this.#look();
+    this.#scheduleCheck();
     return attempt;
   }
 
   #take(step: StepAssignment, from: StepAssignments, untilMs: number): void {
-    // The leader hears that this node is gone.
+    // The leader will notice that this node is gone.
     if (this.#stopped === "over") return;
     const known = this.#attempts.get(step.runId, step.key);
     if (known?.isNewerThan(step, from.term) === true) return;
@@ -278,29 +280,29 @@ export class AssignedSteps {
     else void this.#prepare(attempt, from.appliedIndex);
   }
 
-  /** Waits until the run's function stands where it stands at the leader. */
+  /** Waits until the workflow function has reached the same point as on the leader. */
   async #prepare(attempt: AssignedAttempt, appliedIndex: number): Promise<void> {
     await this.#options.appliedThrough(appliedIndex);
     if (attempt.hasEnded) return;
     const { workflowId, runId } = attempt.assignment;
     const slot = this.#options.slotOf(workflowId);
     if (slot === undefined || Buffer.compare(slot.runId, runId) !== 0) attempt.refuse("unable");
-    else this.#beginSettled(attempt, slot);
+    else this.#startWhenSettled(attempt, slot);
   }
 
-  /** Begins an attempt when its function has consumed all that is applied: what the step was called for may be over. */
-  #beginSettled(attempt: AssignedAttempt, slot: RunSlot): void {
+  /** Starts an attempt once the workflow function has consumed all applied events, because those may make the step obsolete. */
+  #startWhenSettled(attempt: AssignedAttempt, slot: RunSlot): void {
     slot.whenSettled(() => {
       if (attempt.hasEnded) return;
       this.#options.inTurn(slot, () => {
         if (attempt.hasEnded) return;
-        if (slot.isSettled()) this.#begin(attempt, slot);
-        else this.#beginSettled(attempt, slot);
+        if (slot.isSettled()) this.#start(attempt, slot);
+        else this.#startWhenSettled(attempt, slot);
       });
     });
   }
 
-  #begin(attempt: AssignedAttempt, slot: RunSlot): void {
+  #start(attempt: AssignedAttempt, slot: RunSlot): void {
     const { key, workflowId, attempt: number } = attempt.assignment;
     const { executor, run } = slot;
     const operation = executor?.state === "idle" ? executor.operations.get(key) : undefined;
@@ -316,11 +318,11 @@ export class AssignedSteps {
     }
   }
 
-  #tell(attempt: AssignedAttempt, said: Said): void {
+  #reportAttempt(attempt: AssignedAttempt, said: ReportContent): void {
     const heard = (): void => {
       if (said.what.type === "notBegun") attempt.overSince = this.#options.scheduler.now();
     };
-    // Nobody waits for it now. If the log says that it runs here, the next leader asks.
+    // Its leader is deposed. If the log records this worker, the next leader requests the result.
     if (attempt.leader.term < this.#term) heard();
     else this.#report(attempt.leader, attempt.assignment, { ...said, heard });
   }
@@ -328,7 +330,7 @@ export class AssignedSteps {
   #report(
     { leaderId, replicaId, term }: AskingLeader,
     { workflowId, runId, key, attempt, offer }: StepAssignment,
-    { heard = () => {}, ...said }: Said & { readonly heard?: () => void },
+    { heard = () => {}, ...said }: ReportContent & { readonly heard?: () => void },
   ): void {
     if (this.#stopped === "over") return;
     const { group, link, scheduler } = this.#options;
@@ -340,19 +342,22 @@ export class AssignedSteps {
     this.#reporter.tell({ ...name, ...said }, heard);
   }
 
-  /** This node has led, and leads no more in its own term: no majority has answered it for so long that the others have given it up. */
+  /**
+   * Releases the attempts of this node's own term after it stepped down. It had no majority for so long that the other nodes have given up
+   * on it.
+   */
   #steppedDown(): void {
     const own = [...this.#attempts].filter(({ leader }) => {
       return leader.term === this.#term && leader.leaderId === leader.replicaId;
     });
     if (own.length === 0) return;
     for (const attempt of own) attempt.giveBack(this.#deposed());
-    // There is nobody to tell. Whoever leads next asks.
+    // There is no leader to report to. The next one requests the result.
     this.#reporter?.end();
     this.#reporter = null;
   }
 
-  #giveBackAll(reason: Error): void {
+  #releaseAll(reason: Error): void {
     for (const attempt of this.#attempts) attempt.giveBack(reason);
   }
 
@@ -360,18 +365,18 @@ export class AssignedSteps {
     return new NotLeaderError({ group: this.#options.group, term: this.#term });
   }
 
-  /** Tells of attempts that last, and forgets what is over when no assignment can be on its way any more that may begin. */
-  #look(): void {
-    if (this.#looking !== null || this.#stopped !== "no") return;
+  /** Periodically reports long-running attempts, and removes those that are over once no assignment in flight can start them. */
+  #scheduleCheck(): void {
+    if (this.#checkTimer !== null || this.#stopped !== "no") return;
     const { scheduler, housekeeping } = this.#options;
-    this.#looking = housekeeping.setTimeout(() => {
-      this.#looking = null;
+    this.#checkTimer = housekeeping.setTimeout(() => {
+      this.#checkTimer = null;
       const before = scheduler.now() - REMEMBERED_MS;
       for (const attempt of this.#attempts) {
         if (attempt.overSince < before) this.#attempts.forget(attempt);
         else attempt.maybeLasts();
       }
-      if (this.#attempts.size > 0) this.#look();
+      if (this.#attempts.size > 0) this.#scheduleCheck();
     }, CHECK_INTERVAL_MS);
   }
 
@@ -383,9 +388,7 @@ export class AssignedSteps {
   }
 }
 
-// AttemptTable has the attempts that a node carries out for others, by run and step: a step has one at a time.
-
-/** Attempts, those that have ended and are remembered among them. */
+/** A worker's attempts by run and step, including ended ones that are still remembered. A step has one at a time. */
 class AttemptTable implements Iterable<AssignedAttempt> {
   readonly #runs = new ChurnMap<string, Map<string, AssignedAttempt>>();
   #size = 0;
@@ -398,12 +401,12 @@ class AttemptTable implements Iterable<AssignedAttempt> {
     return this.#runs.get(nameOf(runId))?.get(key);
   }
 
-  /** Those of one run. */
+  /** Returns the attempts of one run. */
   ofRun(runId: Uint8Array): Iterable<AssignedAttempt> {
     return [...(this.#runs.get(nameOf(runId))?.values() ?? [])];
   }
 
-  /** Takes an attempt in the place of the one before. */
+  /** Adds an attempt, replacing the step's previous one. */
   add(attempt: AssignedAttempt): void {
     const { runId, key } = attempt.assignment;
     const name = nameOf(runId);
@@ -413,7 +416,7 @@ class AttemptTable implements Iterable<AssignedAttempt> {
     steps.set(key, attempt);
   }
 
-  /** Forgets an attempt, unless another one has taken its place. */
+  /** Removes an attempt, unless another has replaced it. */
   forget(attempt: AssignedAttempt): void {
     const { runId, key } = attempt.assignment;
     const name = nameOf(runId);
@@ -424,7 +427,7 @@ class AttemptTable implements Iterable<AssignedAttempt> {
     if (steps.size === 0) this.#runs.delete(name);
   }
 
-  /** A copy: what is done with them may add others. */
+  /** Iterates over a copy, because the caller may add attempts meanwhile. */
   *[Symbol.iterator](): Iterator<AssignedAttempt> {
     for (const steps of [...this.#runs].map(([, attempts]) => [...attempts.values()])) yield* steps;
   }
@@ -434,72 +437,76 @@ function nameOf(runId: Uint8Array): string {
   return Buffer.from(runId.buffer, runId.byteOffset, runId.length).toString("latin1");
 }
 
-// LeaseTokens makes and reads quotes: a node's own monotonic time, given to a leader and sent back with the time for which that may count on
-// a majority. So a node knows until when it may begin what comes with it, however long the message took, and no clock is shared.
+// ---- lease tokens
 
-/** Bytes of a time. */
+/** Size of an encoded time. */
 const TIME_BYTES = 8;
 
-/** The quotes of one process. */
+/**
+ * Creates and reads lease tokens. A token is the worker's own monotonic time. The leader returns it with the duration for which its lease
+ * is valid from that time. So the worker knows the deadline for starting an assignment however long the request took, without a shared
+ * clock.
+ */
 class LeaseTokens {
-  readonly #life: Uint8Array;
+  readonly #bootId: Uint8Array;
   readonly #scheduler: Scheduler;
 
-  /** `life`: random bytes of this process, so that no other one's quote is taken for its own. */
+  /** `life` is this process's boot id, so that another process's token is never accepted. */
   constructor(life: Uint8Array, scheduler: Scheduler) {
-    this.#life = life;
+    this.#bootId = life;
     this.#scheduler = scheduler;
   }
 
-  /** A quote of now. */
+  /** Returns a token for the current time. */
   next(): Uint8Array {
-    const quote = new Uint8Array(TIME_BYTES + this.#life.length);
+    const quote = new Uint8Array(TIME_BYTES + this.#bootId.length);
     new DataView(quote.buffer).setFloat64(0, this.#scheduler.now());
-    quote.set(this.#life, TIME_BYTES);
+    quote.set(this.#bootId, TIME_BYTES);
     return quote;
   }
 
-  /** Until when what came with a quote may begin, by the monotonic clock; -Infinity when that is not one of this process. */
+  /** Returns the monotonic deadline for starting the assignments that came with a token; -Infinity if another process issued it. */
   untilOf({ quote, contactLeftMs }: { quote: Uint8Array; contactLeftMs: number }): number {
-    if (quote.length !== TIME_BYTES + this.#life.length) return -Infinity;
-    if (Buffer.compare(quote.subarray(TIME_BYTES), this.#life) !== 0) return -Infinity;
+    if (quote.length !== TIME_BYTES + this.#bootId.length) return -Infinity;
+    if (Buffer.compare(quote.subarray(TIME_BYTES), this.#bootId) !== 0) return -Infinity;
     return new DataView(quote.buffer, quote.byteOffset).getFloat64(0) + contactLeftMs;
   }
 }
 
-// StepReporter tells leaders what has become of the attempts that they gave to this node. One message is under way to each at a time; what
-// comes meanwhile goes with the next one. What was not answered is said again, as long as somebody may wait for it.
+// ---- reports
 
-/** What it stands on. */
 interface StepReporterOptions {
   readonly group: number;
   readonly link: StepLink;
   readonly scheduler: Scheduler;
   /** The leader's replica. */
   readonly leaderId: number;
-  /** This node's, by which the leader knows it. */
+  /** This node's replica id, as the leader knows it. */
   readonly replicaId: number;
 }
 
-/** Something to say. */
-interface Waiting {
+/** A report that is not acknowledged yet. */
+interface PendingReport {
   readonly report: StepReport;
-  /** The leader has heard it. */
+  /** Called when the leader has acknowledged it. */
   readonly heard: () => void;
 }
 
-/** A message that failed is said again after this long. */
-const AGAIN_MS = 20;
-/** Bytes of one message, unless a single report needs more. */
+/** Delay before a failed request is resent, in ms. */
+const RETRY_MS = 20;
+/** Size limit of one request, unless a single report needs more. */
 const MESSAGE_BYTES = 1_048_576;
-/** Of a report without its values, about. */
+/** Approximate size of a report without its values. */
 const REPORT_BYTES = 256;
 
-/** Reports to one leader. */
+/**
+ * Sends reports on attempts to one leader. One request is in flight at a time; later reports go with the next. Unacknowledged reports are
+ * resent while the leader may need them.
+ */
 class StepReporter {
   readonly #options: StepReporterOptions;
-  #waiting: Waiting[] = [];
-  #isTalking = false;
+  #waiting: PendingReport[] = [];
+  #isSending = false;
   #timer: TimerHandle | null = null;
   #isOver = false;
   #onIdle: (() => void)[] = [];
@@ -508,27 +515,27 @@ class StepReporter {
     this.#options = options;
   }
 
-  /** Whom it tells. */
+  /** The leader's replica id. */
   get leaderId(): number {
     return this.#options.leaderId;
   }
 
-  /** Tells something, and calls back when the leader has heard it. */
+  /** Sends a report, and calls back when the leader has acknowledged it. */
   tell(report: StepReport, heard: () => void): void {
     if (this.#isOver) return;
     this.#waiting.push({ report, heard });
-    this.#talk();
+    this.#flush();
   }
 
-  /** Resolves when everything has been told, or nobody listens any more. */
+  /** Resolves when all reports are acknowledged or the reporter has ended. */
   async told(): Promise<void> {
-    if (this.#isOver || (this.#waiting.length === 0 && !this.#isTalking)) return;
+    if (this.#isOver || (this.#waiting.length === 0 && !this.#isSending)) return;
     await new Promise<void>((resolve) => {
       this.#onIdle.push(resolve);
     });
   }
 
-  /** Nobody waits for its reports any more. */
+  /** Drops the pending reports and stops sending. */
   end(): void {
     this.#isOver = true;
     this.#waiting = [];
@@ -537,15 +544,15 @@ class StepReporter {
     this.#idle();
   }
 
-  #talk(): void {
-    if (this.#isTalking || this.#timer !== null) return;
-    this.#isTalking = true;
-    void this.#say();
+  #flush(): void {
+    if (this.#isSending || this.#timer !== null) return;
+    this.#isSending = true;
+    void this.#send();
   }
 
-  async #say(): Promise<void> {
+  async #send(): Promise<void> {
     const { group, link, leaderId, replicaId, scheduler } = this.#options;
-    // What ends in the same turn goes along.
+    // Batch the attempts that end in the same turn.
     await Promise.resolve();
     while (this.#waiting.length > 0 && !this.#isOver) {
       const taken = this.#take();
@@ -555,19 +562,19 @@ class StepReporter {
       if (answer.type === "answered") for (const { heard } of taken) heard();
       if (answer.type === "answered" || this.#isOver) continue;
       this.#waiting = [...taken, ...this.#waiting];
-      this.#isTalking = false;
+      this.#isSending = false;
       this.#timer = scheduler.setTimeout(() => {
         this.#timer = null;
-        this.#talk();
-      }, AGAIN_MS);
+        this.#flush();
+      }, RETRY_MS);
       return;
     }
-    this.#isTalking = false;
+    this.#isSending = false;
     this.#idle();
   }
 
-  /** What fits into one message; a large report goes alone. */
-  #take(): Waiting[] {
+  /** Takes the reports that fit into one request; a large report goes alone. */
+  #take(): PendingReport[] {
     let bytes = 0;
     const end = this.#waiting.findIndex(({ report }, at) => {
       bytes += REPORT_BYTES + sizeOf(report);
@@ -585,7 +592,7 @@ class StepReporter {
   }
 }
 
-/** Failures are of 16 KiB at most. */
+/** Maximum size of a failure. */
 const FAILURE_BYTES = 16_384;
 
 function sizeOf({ what }: StepReport): number {
