@@ -1,4 +1,4 @@
-/** defineGraph makes a workflow definition of a graph: its function is the interpreter. */
+/** `defineGraph` turns a graph into a workflow definition whose function is the interpreter. */
 import { defineWorkflow, type WorkflowOptions } from "../api/definition.ts";
 import type { GraphDefinition, GraphInput, GraphOptions } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
@@ -12,27 +12,27 @@ import type { GraphRunContext } from "./node-context.ts";
 import { type NextItem, nextItems } from "./outcome.ts";
 import { refuse } from "./refuse.ts";
 
-/** A start as the log has it: checked, with the first nodes. */
+/** The validated input of a graph run, as stored in the log. */
 export interface CheckedInput {
-  /** Format of the interpreter for which the run was started. */
+  /** Version of the interpreter's format that the run was started with. */
   readonly format: 1;
   readonly state: unknown;
   readonly first: readonly NextItem[];
   readonly metadata: Readonly<Record<string, string>>;
   readonly keepsDeadLetters: boolean;
-  /** Of a run that goes on with a graph. */
+  /** Set if the run continues a graph after continue-as-new. */
   readonly renewal?: Renewal | undefined;
 }
 
 type AnyGraphInput = GraphInput<unknown, Record<string, unknown>>;
 
 /**
- * Defines a graph: nodes that name the next nodes, over a state that they share.
+ * Defines a graph: nodes that share a state and name the nodes to run next.
  *
- * The result is a workflow definition. Register it, start it, cancel it and wait for it as for any
- * other. A run ends when no node follows, with the last state.
+ * The result is a workflow definition. Register, start, cancel and await it like any other. A run ends when no node is left, and returns
+ * the final state.
+ * @throws {InvalidArgumentError} naming the invalid part.
  *
- * @throws {InvalidArgumentError} naming the part that is wrong.
  * @example
  * ```ts
  * const count = defineGraph<{ words?: number }, { read: void; count: { text: string } }>({
@@ -53,7 +53,7 @@ export function defineGraph<State, C>(options: GraphOptions<State, C>): GraphDef
   return graphWorkflow(rest, plan) as GraphDefinition<State, C>;
 }
 
-/** Makes a workflow definition that runs the nodes of a plan. */
+/** Returns a workflow definition that runs the nodes of a plan. */
 export function graphWorkflow(
   options: WorkflowOptions,
   plan: GraphPlan,
@@ -65,13 +65,13 @@ export function graphWorkflow(
   );
 }
 
-/** Checks a start where it enters, so that a wrong name is refused before there is a run. */
+/** Returns a schema that validates the input at the start, so that an unknown node name is rejected before a run exists. */
 function inputSchema(plan: GraphPlan): StandardSchemaV1<AnyGraphInput, CheckedInput> {
   return {
     "~standard": {
       version: 1,
       vendor: GRAPH_VENDOR,
-      // What the interpreter passes on is checked already.
+      // The input that the interpreter passes to its next run is already validated.
       validate: (value) => ({
         value: isRenewed(value) ? value : checkedInput(value as AnyGraphInput | undefined, plan),
       }),
@@ -89,8 +89,8 @@ function checkedInput(value: AnyGraphInput | undefined, plan: GraphPlan): Checke
   });
   const { initialState: state, initialNodes, metadata = {}, onNodeFailure } = input;
   if (state === undefined) refuse("initialState", "a state", state);
-  const given = initialNodes ?? (plan.start === null ? [] : [{ nodeName: plan.start }]);
-  const first = nextItems(given, { check: plan.check, isJoin: () => false }, "initialNodes");
+  const initial = initialNodes ?? (plan.start === null ? [] : [{ nodeName: plan.start }]);
+  const first = nextItems(initial, { check: plan.check, isJoin: () => false }, "initialNodes");
   if (first.length === 0) {
     refuse("initialNodes", "at least one node, or a graph with a start", initialNodes);
   }

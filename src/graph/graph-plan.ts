@@ -1,7 +1,4 @@
-/**
- * GraphPlan is a graph as its runs need it: nodes, joins and reducers, checked when the graph is
- * defined.
- */
+/** The validated form of a graph that its runs use: nodes, joins and reducers. It is built when the graph is defined. */
 import type { StepContext, StepOptions } from "../api/context.ts";
 import type { GraphOptions } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
@@ -21,7 +18,7 @@ export interface AnyGraphNode {
   readonly compensate?:
     | ((ctx: StepContext, done: { config: unknown; data: unknown }) => unknown)
     | undefined;
-  /** Waits for `canStart`, where that is not known to all nodes. Called within a step. */
+  /** Waits for `canStart` if not all cluster nodes have that function. Called inside a step. */
   readonly gate?:
     | ((state: GraphState, config: unknown, signal: AbortSignal) => Promise<void>)
     | undefined;
@@ -30,7 +27,7 @@ export interface AnyGraphNode {
   readonly stepOptions: StepOptions;
 }
 
-/** A function that puts what is written to a key together with what is there. */
+/** Combines a value written to a key with the key's current value. */
 export type Reducer = (current: unknown, written: unknown) => unknown;
 
 /** A graph without its types. */
@@ -64,20 +61,20 @@ const GRAPH_KEYS = [
 ];
 const NODE_FUNCTIONS = ["execute", "flow", "canStart", "onFailure", "compensate"] as const;
 const OWN_KEYS: ReadonlySet<string> = new Set([...NODE_FUNCTIONS, "name", "concurrency"]);
-/** Most executions of a run that sets no other limit. */
+/** Default limit of node executions per run. */
 export const EXECUTIONS_MAX = 1_000_000;
 
-/** Checks the options of a graph. @throws {InvalidArgumentError} naming the part that is wrong. */
+/** Validates the options of a graph and returns its plan. @throws {InvalidArgumentError} naming the invalid part. */
 export function planOf<State, C>(options: GraphOptions<State, C>): GraphPlan {
-  const given = optionsObject("defineGraph", options, { known: GRAPH_KEYS });
-  const nodes = nodesOf(given.nodes);
+  const input = optionsObject("defineGraph", options, { known: GRAPH_KEYS });
+  const nodes = nodesOf(input.nodes);
   const names = [...nodes.keys()];
   const assertNode = (name: unknown, field: string): void => {
     if (typeof name === "string" && nodes.has(name)) return;
     refuse(`defineGraph.${field}`, `one of the nodes ${names.join(", ")}`, name);
   };
-  if (given.start !== undefined) assertNode(given.start, "start");
-  const joins = new Map(Object.entries(objectOf(given.joins, "defineGraph.joins")));
+  if (input.start !== undefined) assertNode(input.start, "start");
+  const joins = new Map(Object.entries(objectOf(input.joins, "defineGraph.joins")));
   for (const [name, joined] of joins) {
     assertNode(name, "joins: a key");
     if (!Array.isArray(joined) || joined.length === 0) {
@@ -85,11 +82,11 @@ export function planOf<State, C>(options: GraphOptions<State, C>): GraphPlan {
     }
     for (const one of joined) assertNode(one, `joins.${name}`);
   }
-  const reducers = Object.entries(objectOf(given.reducers, "defineGraph.reducers"));
+  const reducers = Object.entries(objectOf(input.reducers, "defineGraph.reducers"));
   for (const [key, reducer] of reducers) {
     if (typeof reducer !== "function") refuse(`defineGraph.reducers.${key}`, "a function", reducer);
   }
-  const { start = null, concurrency, executionsMax = EXECUTIONS_MAX } = given;
+  const { start = null, concurrency, executionsMax = EXECUTIONS_MAX } = input;
   return {
     nodeOf: (name) => nodes.get(name),
     check: checkIn(nodes),
@@ -97,14 +94,14 @@ export function planOf<State, C>(options: GraphOptions<State, C>): GraphPlan {
     joins: joins as ReadonlyMap<string, readonly string[]>,
     reducers: new Map(reducers as ReadonlyArray<[string, Reducer]>),
     concurrency: limitOf(concurrency, "defineGraph.concurrency"),
-    onNodeFailure: oneOf("defineGraph.onNodeFailure", given.onNodeFailure, ["fail", "deadLetter"]),
+    onNodeFailure: oneOf("defineGraph.onNodeFailure", input.onNodeFailure, ["fail", "deadLetter"]),
     executionsMax: limitOf(executionsMax, "defineGraph.executionsMax"),
   };
 }
 
-function nodesOf(given: unknown): ReadonlyMap<string, AnyGraphNode> {
-  const nodes = Object.entries(objectOf(given, "defineGraph.nodes"));
-  if (nodes.length === 0) refuse("defineGraph.nodes", "an object with at least one node", given);
+function nodesOf(input: unknown): ReadonlyMap<string, AnyGraphNode> {
+  const nodes = Object.entries(objectOf(input, "defineGraph.nodes"));
+  if (nodes.length === 0) refuse("defineGraph.nodes", "an object with at least one node", input);
   return new Map(
     nodes.map(([name, node]) => {
       assertWellFormed(name, "defineGraph.nodes: a name");
@@ -114,12 +111,12 @@ function nodesOf(given: unknown): ReadonlyMap<string, AnyGraphNode> {
 }
 
 /** Checks one node, given as a function, an object or an instance of a class. */
-export function nodeOf(given: unknown, field: string): AnyGraphNode {
-  if (typeof given === "function") return nodeOf({ execute: given }, field);
-  if (typeof given !== "object" || given === null) {
-    refuse(field, "a function, or an object with execute or flow", given);
+export function nodeOf(input: unknown, field: string): AnyGraphNode {
+  if (typeof input === "function") return nodeOf({ execute: input }, field);
+  if (typeof input !== "object" || input === null) {
+    refuse(field, "a function, or an object with execute or flow", input);
   }
-  const node = given as Readonly<Record<string, unknown>>;
+  const node = input as Readonly<Record<string, unknown>>;
   const functions: Partial<Record<(typeof NODE_FUNCTIONS)[number], unknown>> = {};
   for (const name of NODE_FUNCTIONS) {
     const fn = node[name];
@@ -130,10 +127,10 @@ export function nodeOf(given: unknown, field: string): AnyGraphNode {
   }
   const { execute, flow, compensate } = functions;
   if ((execute === undefined) === (flow === undefined)) {
-    refuse(field, "an object with either execute or flow", given);
+    refuse(field, "an object with either execute or flow", input);
   }
   const isClass = Object.getPrototypeOf(node) !== Object.prototype;
-  // Other fields of a class are its own.
+  // Other fields of a class instance are not options, and are ignored.
   const keys = isClass ? STEP_OPTIONS : Object.keys(node).filter((key) => !OWN_KEYS.has(key));
   const options = keys.flatMap((key): Array<[string, unknown]> => {
     return node[key] === undefined ? [] : [[key, node[key]]];
@@ -142,22 +139,22 @@ export function nodeOf(given: unknown, field: string): AnyGraphNode {
   checkStepOptions(stepOptions, field);
   if (flow !== undefined && (options.length > 0 || compensate !== undefined)) {
     const name = options[0]?.[0] ?? "compensate";
-    refuse(`${field}.${name}`, "nothing beside flow, whose steps have their own", given);
+    refuse(`${field}.${name}`, "nothing beside flow, whose steps have their own", input);
   }
   const concurrency = limitOf(node["concurrency"], `${field}.concurrency`);
   return {
     ...functions,
     concurrency,
-    stepOptions: withoutVainRetries(stepOptions),
+    stepOptions: withNonRetryableErrors(stepOptions),
   } as AnyGraphNode;
 }
 
-/** Adds errors of the node's code that come again with each attempt. */
-function withoutVainRetries(options: StepOptions): StepOptions {
+/** Marks errors in the node's code that every attempt would repeat as non-retryable. */
+function withNonRetryableErrors(options: StepOptions): StepOptions {
   if (options.semantics === "atMostOnce") return options;
   const { retry } = options;
-  const given = retry?.nonRetryableErrors ?? [];
-  const nonRetryableErrors = [...given, UnknownGraphNodeError, InvalidArgumentError];
+  const input = retry?.nonRetryableErrors ?? [];
+  const nonRetryableErrors = [...input, UnknownGraphNodeError, InvalidArgumentError];
   return { ...options, retry: { ...retry, nonRetryableErrors } };
 }
 
@@ -169,11 +166,11 @@ function limitOf(limit: unknown, field: string): number {
   return Number(limit);
 }
 
-/** Returns the given parts by name, without those that are undefined. */
-function objectOf(given: unknown, field: string): Readonly<Record<string, unknown>> {
-  if (given === undefined) return {};
-  if (typeof given !== "object" || given === null || Array.isArray(given)) {
-    refuse(field, "an object", given);
+/** Validates an optional object and returns it without its undefined values. */
+function objectOf(input: unknown, field: string): Readonly<Record<string, unknown>> {
+  if (input === undefined) return {};
+  if (typeof input !== "object" || input === null || Array.isArray(input)) {
+    refuse(field, "an object", input);
   }
-  return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined));
+  return Object.fromEntries(Object.entries(input).filter(([, value]) => value !== undefined));
 }

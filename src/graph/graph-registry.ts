@@ -1,10 +1,9 @@
 /**
- * GraphNodeRegistry has the nodes that are registered one by one. A run names its first nodes, and
- * each names the next ones. One built-in workflow runs them all.
+ * The registry of individually registered graph nodes, and the handle of their runs. A run names its first nodes, and each node names the
+ * next. One built-in workflow runs them all.
  *
- * Nodes of a cluster may have registered different graph nodes. So that all of them read a history
- * alike, nothing that a run does follows from what is registered where it runs: a step begins in any
- * case, and waits within its function for the node, and for `canStart`.
+ * Cluster nodes may have registered different graph nodes. All must replay a history the same way, so a run never depends on what is
+ * registered locally. A step always starts, and waits inside its function for the graph node and for `canStart`.
  */
 import { EventEmitter, once } from "node:events";
 import type { StepContext } from "../api/context.ts";
@@ -31,7 +30,7 @@ import { refuse } from "./refuse.ts";
 
 type NodesGraph = GraphDefinition<unknown, Record<string, unknown>>;
 
-/** What the registry needs of its runtime. */
+/** The part of the runtime that the registry uses. */
 interface GraphHost {
   register(definition: AnyWorkflow): void;
   /** Highest version of a workflow that any node of the cluster has; 0 when none has it. */
@@ -46,12 +45,12 @@ interface GraphHost {
 
 /** Name of the workflow that runs registered nodes. */
 const GRAPH_NAME = "raftwork:graph";
-/** Each node is published as a workflow of this name, so that the cluster knows who has it. */
+/** Each graph node is advertised as a workflow with this prefix, so that the cluster knows which nodes have it. */
 const NODE_PREFIX = "raftwork:node/";
-/** Version under which a node is published that has `canStart`; others have 1. */
+/** Version advertised for a graph node that has `canStart`; others have version 1. */
 const GATED_VERSION = 2;
 
-/** The nodes of one runtime. */
+/** The graph nodes of one runtime. */
 export class GraphNodeRegistry implements GraphRegistry {
   readonly #host: GraphHost;
   readonly #nodes = new Map<string, AnyGraphNode>();
@@ -79,8 +78,8 @@ export class GraphNodeRegistry implements GraphRegistry {
   }
 
   async startWorkflow<State>(start: GraphStart<State>): Promise<GraphRun<State>> {
-    const given = optionsObject("runtime.graph.startWorkflow", start, { known: START_KEYS });
-    const { initialState, initialNodes, metadata, onNodeFailure, ...options } = given;
+    const parsed = optionsObject("runtime.graph.startWorkflow", start, { known: START_KEYS });
+    const { initialState, initialNodes, metadata, onNodeFailure, ...options } = parsed;
     const input = { initialState, initialNodes, metadata, onNodeFailure };
     const run = await this.#host.start(this.#define(), input, options);
     return graphRunOf(run as WorkflowRun<State>);
@@ -118,7 +117,7 @@ export class GraphNodeRegistry implements GraphRegistry {
     return [...this.#nodes.keys()];
   }
 
-  /** The same for every name, but for the options of its step, which only the leader reads. */
+  /** Returns a proxy node. It is the same for every name except for its step options, which only the leader reads. */
   #anyNode(name: string): AnyGraphNode {
     return {
       execute: async (ctx, state, config) => {
@@ -162,9 +161,9 @@ const START_KEYS = [
   "memo",
 ];
 
-// GraphRun is the handle on a run of a graph. What it tells of the graph it asks the run's function.
+// ---- the handle of a graph run
 
-/** Returns the handle of a graph run. */
+/** Returns the handle of a graph run. It reads the graph's status by querying the run. */
 function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {
   return {
     workflowId: run.workflowId,
@@ -185,7 +184,7 @@ function graphRunOf<State>(run: WorkflowRun<State>): GraphRun<State> {
   };
 }
 
-/** Also those of the runs that it continues as. */
+/** Follows the history of a run, and of the runs that it continues as. */
 async function* eventsOf(run: WorkflowRun): AsyncGenerator<HistoryEvent, void, undefined> {
   for (let isLast = false; !isLast; ) {
     isLast = true;
@@ -212,7 +211,7 @@ async function statusOf<State>(run: WorkflowRun<State>): Promise<GraphStatus<Sta
   };
 }
 
-/** Asks for the first `count` executions, some at a time: later ones are not in the answer about the status. */
+/** Queries the first `count` executions page by page. Later ones are not part of the status that was read. */
 async function executedOf(run: WorkflowRun, count: number): Promise<GraphExecution[]> {
   const executed: GraphExecution[] = [];
   while (executed.length < count) {

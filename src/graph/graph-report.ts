@@ -1,4 +1,4 @@
-/** What a graph run tells of itself when it is asked: its state, what runs and waits, and a drawing of what ran. */
+/** The queries of a graph run: its state, its running and waiting nodes, and a diagram of what ran. */
 import type { GraphConflict, GraphExecution, GraphItem, GraphStatus } from "../api/graph.ts";
 import type { GraphState } from "./graph-state.ts";
 import type { Item } from "./interpreter.ts";
@@ -13,10 +13,10 @@ export const QUERIES = {
   configs: "raftwork:configs",
 } as const;
 
-/** Most items in each list of an answer: ten thousand of them would not fit one. */
+/** Maximum length of each list in a report. Ten thousand items would not fit into one response. */
 const LISTED_MAX = 100;
 
-/** Executions in one answer. */
+/** Executions per response. */
 const PAGE = 1000;
 const CONFIG_CHARACTERS_MAX = 60;
 
@@ -25,10 +25,10 @@ type Group = "executing" | "waiting" | "failed" | "abandoned";
 /** Executions of one node by their outcome so far. */
 type NodeCounts = Record<Group | "done", number>;
 
-/** The answer to the query for the status. */
+/** The result of the status query. */
 export interface GraphReport {
   readonly state: unknown;
-  /** Executions that have ended well. */
+  /** Number of successful executions. */
   readonly executed: number;
   readonly counts: GraphStatus<unknown>["counts"];
   /** Counts by node name, for the dashboard. */
@@ -41,7 +41,7 @@ export interface GraphReport {
   readonly conflicts: readonly GraphConflict[];
 }
 
-/** What a report is made of. */
+/** The interpreter's data that reports are built from. */
 interface Reported {
   readonly state: GraphState;
   readonly items: ReadonlyMap<string, Item>;
@@ -50,7 +50,7 @@ interface Reported {
   readonly started: readonly NextItem[];
 }
 
-/** Lets a run answer the questions about its graph. */
+/** Registers the graph's query handlers. */
 export function answerFor(ctx: GraphRunContext, run: Reported): void {
   // The caller says whether the run has ended: a function never sees its termination or timeout.
   ctx.onQuery<string, boolean | undefined>(QUERIES.status, (hasEnded) =>
@@ -126,18 +126,18 @@ function listOf(items: readonly Item[]): GraphItem[] {
   }));
 }
 
-// A drawing of what ran: nodes and how often each followed which, as a Mermaid diagram.
+// ---- the Mermaid diagram
 
-/** How often a node followed another one; by the name of that, which is empty for the start, and its own. */
+/** Counts how often one node followed another. Keyed by the previous node's name (empty for the start), then by the next node's. */
 export type Edges = Map<string, Map<string, number>>;
 
-/** Counts one more execution of `to` that `from` led to. */
+/** Counts one execution of `to` that followed `from`. */
 export function countEdge(edges: Edges, from: string, to: string): void {
   const tos = edges.get(from) ?? new Map<string, number>();
   edges.set(from, tos.set(to, (tos.get(to) ?? 0) + 1));
 }
 
-/** Returns the diagram of executions. */
+/** Returns a Mermaid diagram of the nodes that ran, with the count of each edge. */
 function drawingOf(edges: Edges): string {
   const ids = new Map<string, string>();
   const idOf = (name: string): string => {
@@ -157,7 +157,7 @@ function drawingOf(edges: Edges): string {
   return ["flowchart TD", ...nodes, ...arrows, ""].join("\n");
 }
 
-/** Mermaid reads quotes, brackets and markup in labels: they are written as entities of theirs. */
+/** Escapes a label with Mermaid entities, because Mermaid interprets quotes, brackets and markup. */
 function labelOf(name: string): string {
   return name.replaceAll(/[^\p{L}\p{N} _.:/-]/gu, (found) => `#${found.codePointAt(0)};`);
 }

@@ -1,7 +1,4 @@
-/**
- * GraphState is the state of one graph run. It puts together the changes of nodes side by side, and
- * remembers conflicts.
- */
+/** The state of one graph run. Merges the changes of concurrent nodes and records their conflicts. */
 import { EventEmitter, once } from "node:events";
 import { isDeepStrictEqual } from "node:util";
 import type { GraphConflict } from "../api/graph.ts";
@@ -22,7 +19,7 @@ export class GraphState {
   #version = 0;
   #conflicts: readonly GraphConflict[] = [];
 
-  /** `conflicts` are those of the run before this one. */
+  /** `conflicts` are carried over from the previous run. */
   constructor(
     value: unknown,
     reducers: ReadonlyMap<string, Reducer>,
@@ -38,7 +35,7 @@ export class GraphState {
     return this.#value;
   }
 
-  /** Grows with each change. */
+  /** Incremented by each change. */
   get version(): number {
     return this.#version;
   }
@@ -53,12 +50,12 @@ export class GraphState {
     await once(this.#events, "changed", { signal });
   }
 
-  /** Forgets who wrote what: nobody works on an older state any more. */
+  /** Clears the write history. Called when no node works on an older version any more. */
   settled(): void {
     this.#writes.clear();
   }
 
-  /** Takes the changes of a node. */
+  /** Applies the changes of a node. */
   take(nodeName: string, { seen, changes = [], written = [] }: Outcome): void {
     if (changes.length === 0 && written.length === 0) return;
     const version = this.#version + 1;
@@ -97,9 +94,8 @@ interface Writing {
 }
 
 /**
- * Returns a copy that a node may change.
- *
- * @throws {UnserializableValueError} for a value that the log could not keep either.
+ * Returns a copy that a node may modify.
+ * @throws {UnserializableValueError} for a value that the log could not store either.
  */
 export function copyOf(value: unknown, field: string): unknown {
   const copy = plainCopy(value, NO_LIMIT);
@@ -107,13 +103,11 @@ export function copyOf(value: unknown, field: string): unknown {
   return decodePayload(encodePayload(value, { field, limitBytes: NO_LIMIT }), field);
 }
 
-// Patches are the parts of a state that a graph node changed, as keys and values, so that nodes side
-// by side do not undo each other's work.
+// A node's result is stored as the keys and values that it changed, so that concurrent nodes do not undo each other's work.
 //
-// Only plain objects are looked into; an array, a Date or a Map that differs is replaced as a whole.
-// No state is changed in place.
+// Only plain objects are compared key by key; an array, Date or Map that differs is replaced as a whole. No state is changed in place.
 
-/** One change: the keys that lead to it, and the new value; without a value the key is removed. */
+/** One change: a path of keys and the new value. Without a value the key is removed. */
 export type Change =
   | readonly [path: readonly string[]]
   | readonly [path: readonly string[], value: unknown];
@@ -141,14 +135,14 @@ export function difference(
   ];
 }
 
-/** Returns a state with a change. The objects on the way to it are copied, all else is shared. */
+/** Returns the state with a change applied. Objects along the path are copied; the rest is shared. */
 function changed(state: unknown, change: Change): unknown {
   const [path] = change;
   const [key, ...rest] = path;
   if (key === undefined) return change[1];
   const isRemoval = change.length === 1;
   const inner = isPlain(state) && Object.hasOwn(state, key) ? state[key] : undefined;
-  // A key that another node has removed meanwhile needs no removal within it.
+  // If another node has removed the parent key meanwhile, there is nothing left to remove.
   if (isRemoval && rest.length > 0 && !isPlain(inner)) return state;
   const copy: Record<string, unknown> = isPlain(state) ? { ...state } : {};
   if (isRemoval && rest.length === 0) {
@@ -156,22 +150,19 @@ function changed(state: unknown, change: Change): unknown {
     return copy;
   }
   const value = changed(inner, isRemoval ? [rest] : [rest, change[1]]);
-  // To assign to the key `__proto__` would change the prototype.
+  // Assigning to the key `__proto__` would change the prototype.
   const property = { value, enumerable: true, writable: true, configurable: true };
   return Object.defineProperty(copy, key, property);
 }
 
-/** Returns true for an object literal, and for one without prototype. */
+/** Returns true for an object literal or an object without a prototype. */
 export function isPlain(value: unknown): value is Plain {
   if (typeof value !== "object" || value === null) return false;
   const prototype: unknown = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null;
 }
 
-/**
- * Freezes objects and arrays, so that code which changes a state in place throws. What is frozen
- * already is not looked into.
- */
+/** Deep-freezes objects and arrays, so that code that changes a state in place throws. Skips values that are already frozen. */
 function frozen<T>(value: T): T {
   if (!(isPlain(value) || Array.isArray(value)) || Object.isFrozen(value)) return value;
   Object.freeze(value);
@@ -179,29 +170,26 @@ function frozen<T>(value: T): T {
   return value;
 }
 
-/**
- * Writes remembers when each key was written last, to find two nodes that changed the same one
- * without knowing of each other.
- */
+/** Tracks when each path was last written, to detect concurrent nodes that changed the same one. */
 class Writes {
   /** Version at which exactly this path was written. */
   readonly #at = new Map<string, number>();
-  /** Version at which something below this path was written last. */
+  /** Version at which a descendant of this path was last written. */
   readonly #below = new Map<string, number>();
 
-  /** Whether a path, an object around it or a part of it was written after version `seen`. */
+  /** Whether the path, an ancestor or a descendant was written after version `seen`. */
   isNewerThan(seen: number, path: readonly string[]): boolean {
     const inside = (this.#below.get(keyOf(path)) ?? 0) > seen;
     return inside || prefixes(path).some((key) => (this.#at.get(key) ?? 0) > seen);
   }
 
-  /** Notes that a path was written, which made this version of the state. */
+  /** Records that a path was written in this version of the state. */
   add(path: readonly string[], version: number): void {
     this.#at.set(keyOf(path), version);
     for (const key of prefixes(path).slice(0, -1)) this.#below.set(key, version);
   }
 
-  /** Forgets all, when nobody works on an older state any more. */
+  /** Clears all records. */
   clear(): void {
     this.#at.clear();
     this.#below.clear();
@@ -212,7 +200,7 @@ function keyOf(path: readonly string[]): string {
   return JSON.stringify(path);
 }
 
-/** Keys of the whole state, of each object on the way, and of the path itself. */
+/** Returns the keys of the root, of each ancestor, and of the path itself. */
 function prefixes(path: readonly string[]): string[] {
   return Array.from({ length: path.length + 1 }, (_, length) => keyOf(path.slice(0, length)));
 }

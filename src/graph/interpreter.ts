@@ -1,10 +1,10 @@
 /**
- * Interpreter runs a graph within the function of a workflow. Each execution of a node is one step,
- * and all that it led to (changes of the state, next nodes, data) is the checkpoint of that step.
- * Everything else is computed from the checkpoints, the same on every node.
+ * Runs a graph inside a workflow function, including its joins, concurrency limits, compensations and continue-as-new. Each execution of a
+ * node is one step, and its whole outcome (state changes, next nodes, data) is that step's checkpoint. Everything else is derived from the
+ * checkpoints, identically on every cluster node.
  *
- * Invariants: the state is never changed in place. The operations that are created depend on consumed
- * events, the graph and the start alone: recorded histories must fit later versions.
+ * Invariants: the state is never changed in place. The operations created depend only on the consumed events, the graph and the input:
+ * recorded histories must replay on later versions.
  */
 import type { GraphConflict, GraphExecution } from "../api/graph.ts";
 import { GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
@@ -22,12 +22,12 @@ import {
   outcomeOf,
 } from "./outcome.ts";
 
-/** What a run begins with, beside its first nodes. */
+/** The input of a run, apart from its first nodes. */
 interface GraphRunStart {
   readonly state: unknown;
   readonly metadata: Readonly<Record<string, string>>;
   readonly keepsDeadLetters: boolean;
-  /** Of a run that goes on with a graph. @defaultValue the graph begins */
+  /** Set if the run continues a graph after continue-as-new. @defaultValue the graph starts */
   readonly renewal?: Renewal | undefined;
 }
 
@@ -44,26 +44,26 @@ export class Interpreter {
   /** All items that have not ended, by id. */
   readonly #items = new Map<string, Item>();
   readonly #keys: Set<string>;
-  /** Number of items that each name has had. */
+  /** Number of items created so far, by node name. */
   readonly #counts: Map<string, number>;
   readonly #done: Done[] = [];
-  /** What led to what, for the drawing. */
+  /** Edge counts for the diagram. */
   readonly #edges: Edges;
   readonly #executed: GraphExecution[] = [];
   /** Nodes in the order in which their steps or scopes were created. */
   readonly #started: NextItem[] = [];
-  /** Executions under way, and those of them that a failing run waits for. */
+  /** Number of executions in progress, and of those with a compensation, which a failing run waits for. */
   #running = 0;
   #runningToUndo = 0;
-  #begun: number;
+  #startedCount: number;
   #age: number;
-  /** No node runs, and the next run is to go on. */
+  /** True when no node is running and the run is about to continue as new. */
   #isRenewing = false;
-  /** What would be passed on is too large: the run goes on as long as it can. */
+  /** True if the input for the next run is too large. This run then continues as long as it can. */
   #isTooLarge = false;
   #failure: { readonly error: unknown } | null = null;
-  /** True while `#go` is on the stack: it looks again by itself. */
-  #isGoing = false;
+  /** True while `#advance` is on the stack; its loop picks up new items. */
+  #isAdvancing = false;
 
   constructor(ctx: GraphRunContext, plan: GraphPlan, start: GraphRunStart) {
     this.#ctx = ctx;
@@ -75,7 +75,7 @@ export class Interpreter {
     this.#keys = new Set(renewal?.keys);
     this.#counts = new Map(renewal?.counts);
     this.#edges = new Map(renewal?.edges);
-    this.#begun = renewal?.begun ?? 0;
+    this.#startedCount = renewal?.begun ?? 0;
     this.#age = renewal?.age ?? 0;
     this.#ready = new ReadyItems(plan.concurrency, (nodeName) => {
       const node = plan.nodeOf(nodeName);
@@ -87,7 +87,7 @@ export class Interpreter {
     });
   }
 
-  /** Runs all that follows from the first nodes; resolves with the last state. */
+  /** Runs the graph from its first nodes and resolves with the final state. */
   async run(first: readonly NextItem[]): Promise<unknown> {
     this.#ctx.onSignal<string>("retryNode", (_ctx, id) => {
       this.#retry(id);
@@ -102,9 +102,9 @@ export class Interpreter {
       executed: this.#executed,
       started: this.#started,
     });
-    if (this.#start.renewal !== undefined) this.#goOn(this.#start.renewal);
+    if (this.#start.renewal !== undefined) this.#restore(this.#start.renewal);
     for (const next of first) this.#add(next, null);
-    this.#go();
+    this.#advance();
     let next: Promise<never> | null = null;
     try {
       const isOver = (): boolean =>
@@ -114,7 +114,7 @@ export class Interpreter {
         if (this.#isRenewing) next = this.#renewed();
       } while (next === null && !isOver());
     } catch (error) {
-      // Only a cancellation ends this wait. Nodes that run are cancelled, too, and may clean up.
+      // Only a cancellation ends this wait. Running nodes are cancelled too, and may clean up.
       this.#failure ??= { error };
       const isIdle = (): boolean => this.#running === 0;
       await this.#ctx.scope("end", (scoped) => scoped.condition(isIdle), { shield: true });
@@ -125,8 +125,8 @@ export class Interpreter {
     throw this.#failure.error;
   }
 
-  /** Takes over from the run before. */
-  #goOn({ items, done }: Renewal): void {
+  /** Restores the items and compensations of the previous run. */
+  #restore({ items, done }: Renewal): void {
     for (const { nodeName, config, data } of done) {
       const node = this.#plan.nodeOf(nodeName);
       if (node !== undefined) this.#done.push({ node, nodeName, config, data });
@@ -140,7 +140,7 @@ export class Interpreter {
     }
   }
 
-  /** The next run, which goes on with the graph; null when what it would need is too large. */
+  /** Continues the graph as a new run. Returns null if its input would be too large. */
   #renewed(): Promise<never> | null {
     const { metadata, keepsDeadLetters } = this.#start;
     const renewal: Renewal = {
@@ -151,7 +151,7 @@ export class Interpreter {
       done: this.#done.map(({ nodeName, config, data }) => ({ nodeName, config, data })),
       edges: this.#edges,
       conflicts: this.#state.conflicts,
-      begun: this.#begun,
+      begun: this.#startedCount,
       age: this.#age,
     };
     const input = { format: 1, state: this.#state.value, first: [], metadata, keepsDeadLetters };
@@ -161,20 +161,20 @@ export class Interpreter {
       this.#ctx.logger.warn({ err: error }, "the graph cannot go on with a new history");
       this.#isRenewing = false;
       this.#isTooLarge = true;
-      this.#go();
+      this.#advance();
       return null;
     }
   }
 
-  /** True when no node may begin, because the history is long. */
-  #isHeldUp(): boolean {
+  /** Returns true if no node may start because the history is too long. */
+  #isBlockedByHistory(): boolean {
     if (this.#isTooLarge || this.#items.size === 0) return false;
-    const standing = standingOf(this.#ctx.history);
-    this.#isRenewing = standing !== "fine" && this.#running === 0;
-    return this.#isRenewing || standing === "full";
+    const status = historyStatusOf(this.#ctx.history);
+    this.#isRenewing = status !== "fine" && this.#running === 0;
+    return this.#isRenewing || status === "full";
   }
 
-  /** Adds a node that is to run. */
+  /** Adds a node to run. */
   #add(next: NextItem, previous: string | null): void {
     const { nodeName, idempotencyKey, delayMs = 0 } = next;
     if (idempotencyKey !== undefined) {
@@ -206,16 +206,16 @@ export class Interpreter {
     try {
       await this.#ctx.sleepUntil(until);
     } catch {
-      // The run is cancelled, which ends it.
+      // The run was cancelled and is ending.
       return;
     }
     if (item.state !== "delayed") return;
-    this.#due(item);
-    this.#go();
+    this.#makeReady(item);
+    this.#advance();
   }
 
-  /** An item has to wait no longer for its time. */
-  #due(item: Item): void {
+  /** Makes an item ready to start. */
+  #makeReady(item: Item): void {
     item.state = "ready";
     item.until = null;
     item.since = this.#ctx.now();
@@ -230,12 +230,12 @@ export class Interpreter {
     );
   }
 
-  /** Begins all that may begin now. */
-  #go(): void {
-    if (this.#isGoing) return;
-    this.#isGoing = true;
+  /** Starts all items that can start now. */
+  #advance(): void {
+    if (this.#isAdvancing) return;
+    this.#isAdvancing = true;
     try {
-      while (this.#failure === null && !this.#isHeldUp()) {
+      while (this.#failure === null && !this.#isBlockedByHistory()) {
         const item = this.#ready.take(this.#state.version);
         if (item !== null) {
           void this.#work(item);
@@ -248,10 +248,10 @@ export class Interpreter {
         this.#add({ nodeName: join }, names.length === 1 ? (names[0] ?? null) : null);
       }
     } catch (error) {
-      // A function of the graph threw, as it will on every node.
+      // A user function of the graph threw, as it will on every cluster node.
       this.#failure ??= { error };
     } finally {
-      this.#isGoing = false;
+      this.#isAdvancing = false;
     }
     if (this.#running === 0) this.#state.settled();
   }
@@ -275,7 +275,7 @@ export class Interpreter {
       }
       this.#state.take(nodeName, outcome);
       this.#executed.push({ ...execution, endedAt: this.#ctx.now() });
-      this.#leave(item);
+      this.#remove(item);
       if (this.#failure === null) {
         for (const next of outcome.next ?? []) this.#add(next, nodeName);
       }
@@ -286,14 +286,14 @@ export class Interpreter {
       this.#runningToUndo -= toUndo;
       this.#ready.ended(item);
     }
-    this.#go();
+    this.#advance();
   }
 
   async #execute(item: Item, node: AnyGraphNode | undefined): Promise<Outcome> {
     const { nodeName, config } = item.next;
     const { executionsMax } = this.#plan;
-    this.#begun += 1;
-    if (this.#begun > executionsMax) throw new GraphLimitError({ executionsMax, nodeName });
+    this.#startedCount += 1;
+    if (this.#startedCount > executionsMax) throw new GraphLimitError({ executionsMax, nodeName });
     const { workflowId } = this.#ctx;
     if (node === undefined) throw new UnknownGraphNodeError({ nodeName, known: [] });
     const calls = callsOf(item, this.#start.metadata);
@@ -316,7 +316,7 @@ export class Interpreter {
     return this.#ctx.step<Outcome>(
       nodeName,
       async (step) => {
-        // The newest state that this node knows of: the step may have waited for long.
+        // Use the latest state known here, because the step may have waited a long time.
         const before = this.#before(nodeName);
         const ctx = withCalls(step, { ...calls, workflowId });
         const state = copyOf(before.state, "the state");
@@ -336,12 +336,12 @@ export class Interpreter {
     return { check: this.#plan.check, isJoin };
   }
 
-  /** An item has ended, or is discarded. */
-  #leave(item: Item): void {
+  /** Removes an item that has ended or was discarded. */
+  #remove(item: Item): void {
     if (this.#items.delete(item.id)) this.#joins.closed(item.next.nodeName);
   }
 
-  /** Decides what follows from the failure of a node: its error edge, a dead letter, or the end. */
+  /** Handles a node's failure: follows its error edge, keeps it as a dead letter, or fails the run. */
   #failed(item: Item, node: AnyGraphNode | undefined, error: unknown): void {
     const { nodeName, config } = item.next;
     const reason = error instanceof Error ? error : new Error(String(error));
@@ -357,7 +357,7 @@ export class Interpreter {
       try {
         const nexts = node.onFailure(reason, this.#state.value, config);
         const items = nextItems(nexts, this.#rulesFor(nodeName));
-        this.#leave(item);
+        this.#remove(item);
         for (const next of items) this.#add(next, nodeName);
       } catch (thrown) {
         this.#failure = { error: thrown };
@@ -373,19 +373,19 @@ export class Interpreter {
     }
   }
 
-  /** Runs a dead letter again, or a delayed node at once. */
+  /** Retries a dead letter, or starts a delayed node at once. */
   #retry(id: string): void {
     const item = this.#items.get(id);
     if (item?.state === "dead" || item?.state === "delayed") {
       item.error = null;
-      this.#due(item);
-      this.#go();
+      this.#makeReady(item);
+      this.#advance();
     } else {
       this.#ctx.logger.warn({ id }, "there is no graph node to be retried");
     }
   }
 
-  /** Takes a dead letter, or a node that waits, out of the run. */
+  /** Removes a dead letter or a waiting node from the run. */
   #discard(id: string): void {
     const item = this.#items.get(id);
     if (item === undefined || !DISCARDABLE.has(item.state)) {
@@ -394,12 +394,12 @@ export class Interpreter {
     }
     if (item.state === "ready") this.#ready.remove(item);
     item.state = "dead";
-    this.#leave(item);
-    this.#go();
+    this.#remove(item);
+    this.#advance();
   }
 }
 
-// Compensations undo what graph nodes did, when their run has failed: the newest first, each as a step.
+// ---- compensations
 
 /** An execution that can be undone. */
 interface Done {
@@ -409,7 +409,7 @@ interface Done {
   readonly data: unknown;
 }
 
-/** Calls all compensations, also those behind one that fails. A cancellation does not reach them. */
+/** Undoes the executions of a failed run, newest first, each as a step. Continues after one that fails, and is shielded from cancellation. */
 async function undo(ctx: GraphRunContext, done: readonly Done[], logger: Logger): Promise<void> {
   if (done.length === 0) return;
   await ctx.scope(
@@ -429,10 +429,9 @@ async function undo(ctx: GraphRunContext, done: readonly Done[], logger: Logger)
   );
 }
 
-// Renewal is what a long graph passes on when its run continues as new, because a history has a limit: nodes that wait, dead letters, joins
-// and counts. Nodes that have ended are not passed on; the state has what came of them.
+// ---- continue-as-new
 
-/** Events from which on a run continues as new as soon as none of its nodes runs. */
+/** From this history length, a run continues as new as soon as none of its nodes is running. */
 const RENEWED_EVENTS = 5000;
 
 /** An execution that may have to be undone. */
@@ -442,13 +441,16 @@ interface CarriedDone {
   readonly data: unknown;
 }
 
-/** What the next run of a graph begins with, beside the state. */
+/**
+ * What a long graph carries into its next run besides the state: waiting nodes, dead letters, joins and counts. Ended nodes are not
+ * carried over; their results are in the state.
+ */
 export interface Renewal {
   readonly items: readonly Item[];
   readonly keys: ReadonlySet<string>;
-  /** Number of items that each name has had. */
+  /** Number of items created so far, by node name. */
   readonly counts: ReadonlyMap<string, number>;
-  /** Nodes that have ended since each join began last. */
+  /** Nodes that have ended since each join last started. */
   readonly joined: ReadonlyMap<string, ReadonlySet<string>>;
   readonly done: readonly CarriedDone[];
   readonly edges: Edges;
@@ -457,8 +459,8 @@ export interface Renewal {
   readonly age: number;
 }
 
-/** How a history stands: `fine`; `long`, so that the run renews itself when no node runs; `full`, so that no other node begins before. */
-function standingOf({
+/** Classifies the history. `long`: continue as new when no node is running. `full`: also start no further node until then. */
+function historyStatusOf({
   length,
   continueAsNewSuggested,
 }: {
@@ -469,18 +471,20 @@ function standingOf({
   return length >= RENEWED_EVENTS ? "long" : "fine";
 }
 
-// Joins are nodes that begin by themselves: once all nodes in their list have ended and none of those
-// is left. A node that never comes holds a join up only until nothing else is left to run.
+// ---- joins
 
-/** The joins of one run. */
+/**
+ * The joins of one run. A join starts automatically once all nodes in its list have ended and none of them is pending. A node that never
+ * runs blocks the join only until nothing else is left to run.
+ */
 class Joins {
   readonly #lists: ReadonlyMap<string, readonly string[]>;
-  /** Nodes that have ended since each join began last. */
+  /** Nodes that have ended since each join last started. */
   readonly #ended = new Map<string, Set<string>>();
   /** Number of items that have not ended, by node. */
   readonly #open = new Map<string, number>();
 
-  /** `ended` is what the run before this one has passed on. */
+  /** `ended` is carried over from the previous run. */
   constructor(
     lists: ReadonlyMap<string, readonly string[]>,
     ended: ReadonlyMap<string, ReadonlySet<string>> = new Map(),
@@ -489,17 +493,17 @@ class Joins {
     for (const join of lists.keys()) this.#ended.set(join, new Set(ended.get(join)));
   }
 
-  /** Nodes that have ended since each join began last. */
+  /** Nodes that have ended since each join last started. */
   get ended(): ReadonlyMap<string, ReadonlySet<string>> {
     return this.#ended;
   }
 
-  /** Notes that a node is to run. */
+  /** Records that a node is pending. */
   opened(nodeName: string): void {
     this.#open.set(nodeName, (this.#open.get(nodeName) ?? 0) + 1);
   }
 
-  /** Notes that a node has run, or never will. */
+  /** Records that a node has run or never will. */
   closed(nodeName: string): void {
     this.#open.set(nodeName, (this.#open.get(nodeName) ?? 0) - 1);
     for (const [join, names] of this.#lists) {
@@ -515,7 +519,7 @@ class Joins {
     );
   }
 
-  /** Takes the first join of which some nodes have ended, when the others will never come. */
+  /** Takes the first join with some ended nodes. Called when its other nodes will never run. */
   takeIncomplete(): string | null {
     return this.#takeIf((_names, ended) => ended.size > 0);
   }
@@ -540,43 +544,45 @@ class Joins {
   }
 }
 
-// ReadyItems are nodes that may run as far as time goes, and wait for room or for `canStart`. They
-// stand in one line for each name, so that many of one kind are no work for the others.
-//
-// Who begins next follows from the items and the state alone: it is the same on every node.
+// ---- ready items
 
-/** The limits of one name. */
-interface LineRules {
+/** The start conditions of one node. */
+interface QueueRules {
   readonly concurrency: number;
-  /** Undefined when nothing but room is waited for. */
+  /** Undefined if the node has no `canStart`. */
   readonly mayStart: ((item: Item) => boolean) | undefined;
 }
 
-interface Line {
-  readonly rules: LineRules;
+interface NodeQueue {
+  readonly rules: QueueRules;
   /** By priority, then by age. */
   readonly items: Item[];
   running: number;
-  /** Version of the state with which none of the items may start; -1 when not asked yet. */
+  /** State version at which `canStart` refused all items; -1 if they have not been checked. */
   refusedAt: number;
 }
 
-/** The items that are ready, and the count of those that run. */
+/**
+ * Items that are due and wait for capacity or for `canStart`. There is one queue per node name, so many items of one node do not slow down
+ * the others.
+ *
+ * The order depends only on the items and the state, so it is the same on every cluster node.
+ */
 class ReadyItems {
   readonly #concurrency: number;
-  readonly #rulesOf: (nodeName: string) => LineRules;
-  readonly #lines = new Map<string, Line>();
+  readonly #rulesOf: (nodeName: string) => QueueRules;
+  readonly #queues = new Map<string, NodeQueue>();
   #running = 0;
 
-  constructor(concurrency: number, rulesOf: (nodeName: string) => LineRules) {
+  constructor(concurrency: number, rulesOf: (nodeName: string) => QueueRules) {
     this.#concurrency = concurrency;
     this.#rulesOf = rulesOf;
   }
 
-  /** An item has to wait no longer for its time. */
+  /** Adds an item that is due. */
   add(item: Item): void {
-    const line = this.#lineOf(item.next.nodeName);
-    const { items } = line;
+    const queue = this.#queueOf(item.next.nodeName);
+    const { items } = queue;
     let [low, high] = [0, items.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -585,25 +591,25 @@ class ReadyItems {
       else high = middle;
     }
     items.splice(low, 0, item);
-    line.refusedAt = -1;
+    queue.refusedAt = -1;
   }
 
-  /** An item is discarded. */
+  /** Removes a discarded item. */
   remove(item: Item): void {
-    const { items } = this.#lineOf(item.next.nodeName);
+    const { items } = this.#queueOf(item.next.nodeName);
     const at = items.indexOf(item);
     if (at >= 0) items.splice(at, 1);
   }
 
-  /** Takes the item that begins next; null when none may begin. It counts as running from then on. */
+  /** Takes the next item to start and counts it as running. Returns null if none can start. */
   take(stateVersion: number): Item | null {
     if (this.#running >= this.#concurrency) return null;
-    let best: { readonly line: Line; readonly at: number; readonly item: Item } | null = null;
-    for (const line of this.#lines.values()) {
-      const at = firstOf(line, stateVersion);
-      const item = line.items[at];
+    let best: { readonly line: NodeQueue; readonly at: number; readonly item: Item } | null = null;
+    for (const queue of this.#queues.values()) {
+      const at = firstOf(queue, stateVersion);
+      const item = queue.items[at];
       if (item !== undefined && (best === null || isBefore(item, best.item))) {
-        best = { line, at, item };
+        best = { line: queue, at, item };
       }
     }
     if (best === null) return null;
@@ -613,18 +619,18 @@ class ReadyItems {
     return best.item;
   }
 
-  /** An item that was taken has ended. */
+  /** Called when a running item has ended. */
   ended(item: Item): void {
-    this.#lineOf(item.next.nodeName).running -= 1;
+    this.#queueOf(item.next.nodeName).running -= 1;
     this.#running -= 1;
   }
 
-  #lineOf(nodeName: string): Line {
-    const found = this.#lines.get(nodeName);
+  #queueOf(nodeName: string): NodeQueue {
+    const found = this.#queues.get(nodeName);
     if (found !== undefined) return found;
-    const line = { rules: this.#rulesOf(nodeName), items: [], running: 0, refusedAt: -1 };
-    this.#lines.set(nodeName, line);
-    return line;
+    const queue = { rules: this.#rulesOf(nodeName), items: [], running: 0, refusedAt: -1 };
+    this.#queues.set(nodeName, queue);
+    return queue;
   }
 }
 
@@ -633,35 +639,33 @@ function isBefore(one: Item, other: Item): boolean {
   return mine === its ? one.age < other.age : mine > its;
 }
 
-/** Index of the first item of a line that may start; -1 when there is none. */
-function firstOf(line: Line, stateVersion: number): number {
-  const { rules, items, running } = line;
-  if (items.length === 0 || running >= rules.concurrency || line.refusedAt === stateVersion) {
+/** Returns the index of the first item in a queue that may start, or -1. */
+function firstOf(queue: NodeQueue, stateVersion: number): number {
+  const { rules, items, running } = queue;
+  if (items.length === 0 || running >= rules.concurrency || queue.refusedAt === stateVersion) {
     return -1;
   }
   if (rules.mayStart === undefined) return 0;
   const at = items.findIndex(rules.mayStart);
-  if (at < 0) line.refusedAt = stateVersion;
+  if (at < 0) queue.refusedAt = stateVersion;
   return at;
 }
 
-// Item is one node that is to run, runs, or has failed for good.
-
-/** One node of a run. */
+/** One instance of a node in a run: pending, running, or permanently failed. */
 export interface Item {
   /** Name and count, as `ocr#3`: unique in the run. */
   readonly id: string;
   readonly next: NextItem;
-  /** The node that named it; null for first ones, and for a join of several. */
+  /** The node that named it; null for initial nodes and for a join of several nodes. */
   readonly previous: string | null;
-  /** Grows from item to item. */
+  /** Sequence number in order of creation. */
   readonly age: number;
   /** `dead` is a dead letter, which can be retried. `failed` and `cancelled` are final: the run is ending. */
   state: "delayed" | "ready" | "gated" | "running" | "dead" | "failed" | "cancelled";
-  /** Machine time in ms at which it came into this state. */
+  /** Machine time at which it entered this state, in ms. */
   since: number;
   /** Machine time in ms until which it is delayed; null when it is not. */
   until: number | null;
-  /** Message of the error with which it failed for good; null when it has not. */
+  /** The error message if it failed permanently; otherwise null. */
   error: string | null;
 }

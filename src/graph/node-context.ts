@@ -1,4 +1,4 @@
-/** The contexts of graph nodes: those of a step or a workflow, with the calls of a graph beside them. */
+/** The contexts of graph nodes: a step or workflow context, extended with the graph's members. */
 import type { None } from "../api/messages.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import type { Item } from "./interpreter.ts";
@@ -7,9 +7,9 @@ import type { Item } from "./interpreter.ts";
 export type GraphRunContext = TypedWorkflowContext<unknown, None, None, None>;
 
 type Calls = Readonly<Record<string, unknown>>;
-type AnyFunction = (...given: unknown[]) => unknown;
+type AnyFunction = (...args: unknown[]) => unknown;
 
-/** Returns the calls that all graph nodes have. */
+/** Returns the members that every graph node's context has. */
 export function callsOf(item: Item, metadata: Readonly<Record<string, string>>): Calls {
   return {
     nodeName: item.next.nodeName,
@@ -23,7 +23,7 @@ export function callsOf(item: Item, metadata: Readonly<Record<string, string>>):
   };
 }
 
-/** Returns a context with more calls. Contexts of inner scopes have them, too. */
+/** Returns the context extended with `calls`. Contexts of inner scopes are extended too. */
 export function withCalls(ctx: object, calls: Calls): object {
   return new Proxy(calls, {
     has: (_calls, name) => Reflect.has(calls, name) || Reflect.has(ctx, name),
@@ -31,24 +31,24 @@ export function withCalls(ctx: object, calls: Calls): object {
       if (Object.hasOwn(calls, name)) return Reflect.get(calls, name);
       const value: unknown = Reflect.get(ctx, name, ctx);
       if (typeof value !== "function") return value;
-      // Methods of a class with private fields need the object itself.
-      return (...given: unknown[]): unknown =>
+      // Methods of a class with private fields need the original object as `this`.
+      return (...args: unknown[]): unknown =>
         Reflect.apply(
           value,
           ctx,
-          given.map((one) => withInnerCalls(one, ctx, calls)),
+          args.map((one) => withInnerCalls(one, ctx, calls)),
         );
     },
   });
 }
 
-/** Functions that get a context of the same kind, as that of `ctx.scope`, get the calls in it. */
-function withInnerCalls(given: unknown, ctx: object, calls: Calls): unknown {
-  if (typeof given !== "function") return given;
+/** Wraps a callback, such as that of `ctx.scope`, so that a context of the same kind passed to it is extended too. */
+function withInnerCalls(args: unknown, ctx: object, calls: Calls): unknown {
+  if (typeof args !== "function") return args;
   return (first: unknown, ...more: unknown[]): unknown => {
     const isContext =
       typeof first === "object" && first !== null && first.constructor === ctx.constructor;
     const isSame = isContext && ctx.constructor !== Object;
-    return (given as AnyFunction)(isSame ? withCalls(first, calls) : first, ...more);
+    return (args as AnyFunction)(isSame ? withCalls(first, calls) : first, ...more);
   };
 }

@@ -1,4 +1,4 @@
-/** Outcome is all that one execution of a node led to. It is committed as one checkpoint. */
+/** The outcome of one execution of a graph node, committed as one checkpoint. */
 import { optionsObject } from "../api/options.ts";
 import { UnknownGraphNodeError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
@@ -6,18 +6,18 @@ import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { type Change, difference, isPlain } from "./graph-state.ts";
 import { refuse } from "./refuse.ts";
 
-/** A next node as the log has it: checked, its delay in ms. Fields are left out that say nothing. */
+/** A validated next node as stored in the log, with its delay in ms. Fields with default values are omitted. */
 export interface NextItem {
   readonly nodeName: string;
   readonly config?: unknown;
   readonly delayMs?: number;
   readonly priority?: number;
   readonly idempotencyKey?: string;
-  /** True when a step of its own waits for `canStart`: that of a registered node is not known to all. */
+  /** True if a separate step waits for `canStart`, because not all cluster nodes may have a registered node's function. */
   readonly isGated?: true;
 }
 
-/** An outcome as the log has it. Fields are left out that say nothing. */
+/** An outcome as stored in the log. Empty fields are omitted. */
 export interface Outcome {
   /** Version of the state that the node was given. */
   readonly seen: number;
@@ -32,11 +32,11 @@ export interface Outcome {
 export interface NextRules {
   /** Checks a name. @throws {UnknownGraphNodeError} when there is no such node. */
   readonly check: (nodeName: string) => { readonly isGated?: true };
-  /** Whether a node is a join of the one that names it: then it begins by itself. */
+  /** Whether a node is a join of the one that names it. A join starts automatically. */
   readonly isJoin: (nodeName: string) => boolean;
 }
 
-/** What a node was given. */
+/** The state that a node started from, and the rules for its next nodes. */
 export interface Before {
   readonly state: unknown;
   readonly version: number;
@@ -51,9 +51,8 @@ interface ReturnedNode {
 }
 
 /**
- * Makes an outcome of what a node returned.
- *
- * @throws {UnknownGraphNodeError} @throws {InvalidArgumentError} naming what is wrong.
+ * Builds the outcome from a node's return value.
+ * @throws {UnknownGraphNodeError} @throws {InvalidArgumentError} naming the invalid part.
  */
 export function outcomeOf(returned: unknown, before: Before): Outcome {
   const result = optionsObject("the result of a graph node", (returned ?? {}) as ReturnedNode, {
@@ -76,21 +75,20 @@ export function outcomeOf(returned: unknown, before: Before): Outcome {
 }
 
 /**
- * Checks next nodes, so that a wrong one is refused before anything is committed.
- *
- * @throws {UnknownGraphNodeError} @throws {InvalidArgumentError} naming what is wrong.
+ * Validates next nodes before anything is committed.
+ * @throws {UnknownGraphNodeError} @throws {InvalidArgumentError} naming the invalid part.
  */
-export function nextItems(given: unknown, rules: NextRules, field = "nextNodes"): NextItem[] {
-  if (given === undefined) return [];
-  if (!Array.isArray(given)) refuse(field, "an array", given);
-  return Array.from(given as readonly unknown[], (one, at) =>
+export function nextItems(input: unknown, rules: NextRules, field = "nextNodes"): NextItem[] {
+  if (input === undefined) return [];
+  if (!Array.isArray(input)) refuse(field, "an array", input);
+  return Array.from(input as readonly unknown[], (one, at) =>
     nextItem(one, `${field}[${at}]`, rules),
   ).filter((item) => item !== null);
 }
 
-/** Null for a join that is named by a node before it: it begins by itself. */
-function nextItem(given: unknown, field: string, rules: NextRules): NextItem | null {
-  const item = optionsObject(field, given as Record<string, unknown>, {
+/** Returns null for a join that is named by one of its own nodes, because it starts automatically. */
+function nextItem(input: unknown, field: string, rules: NextRules): NextItem | null {
+  const item = optionsObject(field, input as Record<string, unknown>, {
     known: ["nodeName", "config", "delay", "priority", "idempotencyKey"],
   });
   const { nodeName, config, delay, priority = 0, idempotencyKey } = item;
@@ -113,10 +111,10 @@ function nextItem(given: unknown, field: string, rules: NextRules): NextItem | n
   const [option] = Object.keys(options);
   if (option === undefined) return null;
   const expected = `no ${option}: ${JSON.stringify(nodeName)} joins this node, and begins by itself`;
-  return refuse(field, expected, given);
+  return refuse(field, expected, input);
 }
 
-/** Makes the check of names for nodes that are all here. */
+/** Returns the name check for a graph whose nodes are all known locally. */
 export function checkIn(nodes: ReadonlyMap<string, unknown>): NextRules["check"] {
   return (nodeName) => {
     if (nodes.has(nodeName)) return {};

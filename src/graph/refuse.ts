@@ -1,8 +1,8 @@
-/** The error for a wrong argument of a graph. */
+/** Throws the error for an invalid graph argument. */
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 
-/** Refuses an argument. @throws {InvalidArgumentError} always. */
+/** Rejects an argument. @throws {InvalidArgumentError} always. */
 export function refuse(field: string, expected: string, found: unknown): never {
   throw new InvalidArgumentError({ field, expected, found: describeValue(found) });
 }
