@@ -1,8 +1,9 @@
 /**
- * Times of cron expressions. This file alone knows the package that reads them; it is loaded with the first expression.
+ * Computes the times of cron expressions. Only this file uses the cron package, which is loaded on first use.
  *
- * A fixed time of day that a change of clocks leaves out moves to the end of the gap, and one that comes twice counts once. An expression
- * with a wildcard or a step in its time of day matches whatever the clock shows: nothing in a gap, and both passes of a repeated hour.
+ * When the clocks change, a fixed time of day that is skipped moves to the end of the gap, and one that occurs twice counts once. An
+ * expression with a wildcard or a step in its time of day follows the clock: it matches nothing in a gap, and both passes of a repeated
+ * hour.
  */
 import type { Cron, CronOptions } from "croner";
 
@@ -12,13 +13,13 @@ export interface CronTimes {
   readonly timeZone: string;
 }
 
-/** An expression that has a time has one within 28 years of any other: then days of the week and leap days come round. */
+/** Any date works as a starting point: weekdays and leap days repeat every 28 years. */
 const SOME_DAY = new Date(Date.UTC(2000, 0, 1));
 const DAY_MS = 24 * 3_600_000;
 /** By time zone; creating a format costs far more than using it. */
 const offsetFormats = new Map<string, Intl.DateTimeFormat>();
 
-/** The next times after `after`, in ms since 1970, ascending: at most `count`, fewer when there are no more. */
+/** Returns up to `count` times after `after`, in ms since 1970, ascending. */
 export async function cronTimes(
   { cron, timeZone }: CronTimes,
   { after, count }: { readonly after: number; readonly count: number },
@@ -70,10 +71,10 @@ function offsetAt(time: number, timeZone: string): number {
   return sign === "-" ? -ms : ms;
 }
 
-/** What is wrong with an expression, in words; null when nothing is. */
+/** Returns why an expression is invalid, or null if it is valid. */
 export async function cronProblem(expression: string): Promise<string | null> {
   const fields = expression.split(" ").length;
-  // The package also takes a single date.
+  // The package would also accept a single date.
   if (!expression.startsWith("@") && fields !== 5 && fields !== 6) return `${fields} fields`;
   try {
     const parsed = await parse(expression, "UTC");

@@ -2,23 +2,23 @@
  * DueTimes chooses the times of a schedule under rules 1, until the schedule is switched to rules 2 (schedule-plan.ts). Recorded histories
  * replay through it, so its behaviour must not change.
  *
- * A time is *overlapped* when it was due while the run of an earlier one was under way. One that is late for another reason is not: after
- * an outage each gets its run, as long as it is within the window.
+ * A time is *overlapped* if it was due while the run of an earlier time was in progress. A time that is late for another reason, such as
+ * an outage, gets its run as long as it is within the window.
  */
 import type { OverlapPolicy } from "../api/schedule.ts";
 import type { DueTime } from "./next-times.ts";
 
-/** What is passed on when the schedule continues as new. */
+/** The state that is carried over when the schedule continues as new. */
 export interface DueTimesState {
-  /** Times that are known, ascending. */
+  /** Times computed ahead, ascending. */
   readonly known: readonly DueTime[];
-  /** Known are all times up to this one, and no later ones. */
+  /** Times have been computed up to and including this one. */
   readonly knownThrough: number;
   readonly busy: BusyTime | null;
   readonly buffered: DueTime | null;
 }
 
-/** A time in which runs of earlier times were under way; `until` is null while one is. */
+/** A period in which runs of earlier times were in progress. `until` is null while one still is. */
 export interface BusyTime {
   readonly from: number;
   readonly until: number | null;
@@ -27,7 +27,7 @@ export interface BusyTime {
 /** How times are chosen. */
 export interface DuePolicy {
   readonly overlap: OverlapPolicy;
-  /** Times that are later than this get no run. */
+  /** A time that is more than this late gets no run, in ms. */
   readonly windowMs: number;
   readonly jitterMs: number;
 }
@@ -37,7 +37,7 @@ export class DueTimes {
   #known: DueTime[];
   #knownThrough: number;
   #busy: BusyTime | null;
-  /** An overlapped time that gets its run all the same, however long the other one has taken. */
+  /** An overlapped time that still gets its run, however long the earlier run takes. */
   #buffered: DueTime | null;
   #isLast = false;
 
@@ -53,12 +53,12 @@ export class DueTimes {
     return { known, knownThrough, busy: this.#busy, buffered: this.#buffered };
   }
 
-  /** True when no time follows those that are known. */
+  /** True if there are no times after the computed ones. */
   get isLast(): boolean {
     return this.#isLast;
   }
 
-  /** Begins anew: the next time is one after `time`. */
+  /** Resets the times, so that the next one is after `time`. */
   restart(time: number): void {
     this.#known = [];
     this.#knownThrough = time;
@@ -67,24 +67,24 @@ export class DueTimes {
     this.#isLast = false;
   }
 
-  /** Takes the times behind `state.knownThrough`; none means that there are no more. */
+  /** Adds the times after `state.knownThrough`. An empty list means that there are no more. */
   add(times: readonly DueTime[]): void {
     this.#known.push(...times);
     this.#knownThrough = times.at(-1)?.time ?? this.#knownThrough;
     this.#isLast = times.length === 0;
   }
 
-  /** The run of a time has begun. */
+  /** Called when the run of a time has started. */
   began(now: number): void {
     this.#busy = { from: this.#busy?.from ?? now, until: null };
   }
 
-  /** No run of a time is under way any more. */
+  /** Called when no run of a time is in progress any more. */
   ended(now: number): void {
     if (this.#busy !== null) this.#busy = { ...this.#busy, until: now };
   }
 
-  /** The next time that gets a run; null when there is none, undefined when more have to be known. */
+  /** Returns the next time that gets a run: null if there is none, undefined if more times must be computed. */
   next(now: number, policy: DuePolicy): DueTime | null | undefined {
     const oldest = now - policy.windowMs;
     const isOne = policy.overlap === "bufferOne";
@@ -98,7 +98,7 @@ export class DueTimes {
       [first] = this.#known;
     }
     if (first === undefined && !this.#isLast) {
-      this.#leap(oldest, policy);
+      this.#skipAhead(oldest, policy);
       return undefined;
     }
     const until = this.#busy?.until ?? null;
@@ -106,7 +106,7 @@ export class DueTimes {
     return this.#buffered ?? first ?? null;
   }
 
-  /** A time has got its run, or never will. */
+  /** Removes a time that has had its run or never will. */
   done(due: DueTime): void {
     if (this.#buffered?.time === due.time) this.#buffered = null;
     else this.#known = this.#known.filter(({ time }) => time !== due.time);
@@ -117,13 +117,13 @@ export class DueTimes {
     return until !== null && from < dueAt && dueAt <= until;
   }
 
-  /** Passes over times that would be left out one by one: those of a week, second by second, are many. */
-  #leap(oldest: number, { overlap, jitterMs }: DuePolicy): void {
+  /** Skips a range of times that would all be dropped. A week of seconds is too many to visit one by one. */
+  #skipAhead(oldest: number, { overlap, jitterMs }: DuePolicy): void {
     const { from, until } = this.#busy ?? { from: Number.POSITIVE_INFINITY, until: null };
     const hasBuffered = overlap === "bufferOne" && this.#buffered !== null;
     const isWithin = this.#knownThrough >= from && until !== null;
     const through = isWithin && (overlap === "skip" || hasBuffered) ? until : oldest;
-    // What lies before the busy time is late, not overlapped.
+    // Times before the busy period are late, not overlapped.
     const bounded = this.#knownThrough < from ? Math.min(through, from) : through;
     this.#knownThrough = Math.max(this.#knownThrough, bounded - jitterMs - 1);
   }

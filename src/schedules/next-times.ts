@@ -6,13 +6,13 @@ import type { ScheduleTiming } from "./schedule-spec.ts";
 /** A time of a schedule. */
 export interface DueTime {
   readonly time: number;
-  /** When its run is to start: later by its jitter. */
+  /** Start time of its run, including jitter. */
   readonly dueAt: number;
 }
 
-/** Which times are asked for. */
+/** A request for the next times. */
 export interface TimesAsked {
-  /** In ms since 1970; this one is none of them. */
+  /** Exclusive lower bound, in ms since 1970. */
   readonly after: number;
   readonly count: number;
 }
@@ -23,10 +23,10 @@ export interface TimeRange {
   readonly through: number;
 }
 
-/** Times of expressions have to be computed one by one, so a count stops here. */
+/** Limit for counting cron times, which must be computed one by one. */
 const CRON_COUNT_MAX = 1000;
 
-/** The next times, ascending: at most `count`, fewer when there are no more. */
+/** Returns up to `count` next times, ascending. */
 export async function nextTimes(
   timing: ScheduleTiming,
   { after, count }: TimesAsked,
@@ -40,7 +40,10 @@ export async function nextTimes(
   return endAt === null ? times : times.filter((time) => time <= endAt);
 }
 
-/** The same with their jitter, which depends on the schedule and the time alone, and lets no time pass the next one. */
+/**
+ * Returns the next times with their jitter. The jitter depends only on the schedule and the time, and never moves a time past the next
+ * one.
+ */
 export async function dueTimes(
   timing: ScheduleTiming,
   scheduleId: string,
@@ -83,7 +86,7 @@ function intervalTimes(
   return Array.from({ length: count }, (_, at) => origin + (first + at) * everyMs);
 }
 
-/** A number in [0, 1) that follows from a text. */
+/** Returns a number in [0, 1) derived from a string. */
 function shareOf(text: string): number {
   return createHash("sha256").update(text).digest().readUInt32BE(0) / 2 ** 32;
 }

@@ -1,4 +1,4 @@
-/** Schedules as callers see them: each call is one on the schedule's own run. */
+/** The client side of schedules. Each call is an update or a query on the schedule's own run. */
 import type { WorkflowClient } from "../api/client.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
 import type { PageOptions } from "../api/description.ts";
@@ -42,14 +42,14 @@ export interface ScheduleHost extends WorkflowClient, NewestWorkflows {
   machineTimeNow(): number;
 }
 
-/** Somebody may delete a schedule as often as it is made. */
+/** Maximum number of tries to create a schedule, since another caller may delete it each time. */
 const TRIES_MAX = 10;
-/** The run of a schedule that was deleted ends when the start that it is at is done. */
+/** How long to wait for the run of a deleted schedule, in ms. It ends once its current start is done. */
 const ENDING_MS = 10_000;
-/** Times that a description has. */
+/** Number of next times in a description. */
 const SHOWN_MAX = 10;
 
-/** Makes a schedule, or changes the one that has its id. */
+/** Creates a schedule, or updates the one with the same id. */
 export async function makeSchedule(
   host: ScheduleHost,
   workflow: AnyWorkflow | string,
@@ -65,7 +65,7 @@ export async function makeSchedule(
   return new ScheduleHandle(host, scheduleId, typeof workflow === "string" ? null : workflow);
 }
 
-/** Has the schedule's run take a specification, or starts it. */
+/** Sends the specification to the schedule's run, starting the run if needed. */
 async function setUp(host: ScheduleHost, scheduleId: string, spec: ScheduleSpec): Promise<void> {
   const workflowId = scheduleRunId(scheduleId);
   const start = { workflowId, input: { scheduleId, spec } };
@@ -76,19 +76,19 @@ async function setUp(host: ScheduleHost, scheduleId: string, spec: ScheduleSpec)
     } catch (error) {
       const { cause } = error as Error;
       if (!(cause instanceof ScheduleNotFoundError) || left === 0) throw error;
-      // It has just been deleted. The next one can begin when its run has ended.
+      // The schedule was just deleted. A new one can start once its run has ended.
       await host.getRun(workflowId).waitForCompletion({ timeout: ENDING_MS });
     }
   }
 }
 
-/** The handle on a schedule. @throws {InvalidArgumentError} when the id is none. */
+/** Returns the handle of a schedule. @throws {InvalidArgumentError} if the id is invalid. */
 export function scheduleOf(host: ScheduleHost, scheduleId: string): ScheduleHandle {
   checkScheduleId(scheduleId, "getSchedule: scheduleId");
   return new ScheduleHandle(host, scheduleId, null);
 }
 
-/** One page of schedules. */
+/** Returns one page of schedules. */
 export async function listSchedules(
   host: ScheduleHost,
   page: PageOptions | undefined,
@@ -108,11 +108,11 @@ export async function listSchedules(
   return { schedules: found.filter((one) => one !== null), nextCursor };
 }
 
-/** The handle that `schedule` and `getSchedule` return, whatever its types. */
+/** The untyped implementation of the handle that `schedule` and `getSchedule` return. */
 export class ScheduleHandle implements Schedule {
   readonly scheduleId: string;
   readonly #host: ScheduleHost;
-  /** Null when it is known by its name alone. */
+  /** Null if only the workflow's name is known. */
   readonly #workflow: AnyWorkflow | null;
 
   constructor(host: ScheduleHost, scheduleId: string, workflow: AnyWorkflow | null) {
@@ -124,15 +124,15 @@ export class ScheduleHandle implements Schedule {
   async pause(options?: { reason?: string | undefined }): Promise<void> {
     const { reason = null } = optionsObject("pause", options, { known: ["reason"] });
     if (reason !== null) assertWellFormed(reason, "pause.reason");
-    await this.#told(this.#run.update("pause", reason));
+    await this.#unwrap(this.#run.update("pause", reason));
   }
 
   async resume(): Promise<void> {
-    await this.#told(this.#run.update("resume"));
+    await this.#unwrap(this.#run.update("resume"));
   }
 
   async trigger(): Promise<WorkflowRun> {
-    const workflowId = await this.#told(this.#run.update("trigger"));
+    const workflowId = await this.#unwrap(this.#run.update("trigger"));
     const run: unknown =
       this.#workflow === null
         ? this.#host.getRun(workflowId)
@@ -141,10 +141,10 @@ export class ScheduleHandle implements Schedule {
   }
 
   async backfill(range: BackfillOptions): Promise<void> {
-    const given = optionsObject("backfill", range, { known: ["from", "to", "rerun"] });
-    const rerun = checkFlag("backfill.rerun", given.rerun);
-    const from = checkTime("backfill.from", given.from);
-    const through = checkTime("backfill.to", given.to);
+    const parsed = optionsObject("backfill", range, { known: ["from", "to", "rerun"] });
+    const rerun = checkFlag("backfill.rerun", parsed.rerun);
+    const from = checkTime("backfill.from", parsed.from);
+    const through = checkTime("backfill.to", parsed.to);
     if (through < from) {
       const [start, found] = [from, through].map((time) => new Date(time).toISOString());
       const expected = `no earlier than from (${start})`;
@@ -155,21 +155,21 @@ export class ScheduleHandle implements Schedule {
       throw new UpgradeInProgressError({ call: "backfill with rerun", ...levels });
     }
     const backfill = { after: from - 1, through, ...(rerun ? { rerun } : null) };
-    await this.#told(this.#run.update("backfill", backfill));
+    await this.#unwrap(this.#run.update("backfill", backfill));
   }
 
   async update(changes: ScheduleChanges): Promise<void> {
-    const given = optionsObject("update", changes, { known: ["input", ...CHOICES] });
+    const parsed = optionsObject("update", changes, { known: ["input", ...CHOICES] });
     for (;;) {
       const { spec: before, revision } = await this.#state();
-      const spec = await checkedSpec(this.#host, changedBy(given, before));
-      // Somebody else may have changed it meanwhile.
-      if (await this.#told(this.#run.update("set", { spec, revision }))) return;
+      const spec = await checkedSpec(this.#host, changedBy(parsed, before));
+      // Retry if another caller has changed the schedule meanwhile.
+      if (await this.#unwrap(this.#run.update("set", { spec, revision }))) return;
     }
   }
 
   async describe(): Promise<ScheduleDescription> {
-    const { status } = await this.#told(this.#run.describe());
+    const { status } = await this.#unwrap(this.#run.describe());
     const state = await this.#state();
     const { isDeleted, spec, pause, recentRuns, lastError } = state;
     if (isDeleted || status !== "running") throw this.#notFound();
@@ -221,7 +221,7 @@ export class ScheduleHandle implements Schedule {
   }
 
   async delete(): Promise<void> {
-    await this.#told(this.#run.update("delete"));
+    await this.#unwrap(this.#run.update("delete"));
   }
 
   get #run(): RunOf<typeof scheduleWorkflow> {
@@ -229,13 +229,13 @@ export class ScheduleHandle implements Schedule {
   }
 
   #state(): Promise<ScheduleState> {
-    return this.#told(this.#run.query("state"));
+    return this.#unwrap(this.#run.query("state"));
   }
 
-  /** The answer of the schedule's run, with errors that speak of the schedule. */
-  async #told<T>(answer: Promise<T>): Promise<T> {
+  /** Awaits a call on the schedule's run, and translates its errors into schedule errors. */
+  async #unwrap<T>(call: Promise<T>): Promise<T> {
     try {
-      return await answer;
+      return await call;
     } catch (error) {
       if (error instanceof WorkflowNotFoundError || error instanceof RunEndedError) {
         throw this.#notFound();
@@ -258,15 +258,15 @@ async function timesByRules1({ spec, times }: ScheduleState): Promise<number[]> 
   return [...due, ...more].slice(0, SHOWN_MAX);
 }
 
-/** The specification, and whether the workflow is there and takes the input. */
-async function checkedSpec(host: ScheduleHost, given: GivenSchedule): Promise<ScheduleSpec> {
-  const spec = await specOf(given, host.payloadBytesMax);
+/** Builds the specification, and checks that the workflow exists and accepts the input. */
+async function checkedSpec(host: ScheduleHost, parsed: GivenSchedule): Promise<ScheduleSpec> {
+  const spec = await specOf(parsed, host.payloadBytesMax);
   const { workflow, input } = await host.newestOf(spec.workflowName, spec.input);
   await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
   return spec;
 }
 
-/** A specification with some options changed. Times are either expressions or an interval. */
+/** Applies changes to a schedule's options. Setting `cron` clears `every`, and the reverse. */
 function changedBy(changes: ScheduleChanges, before: ScheduleSpec): GivenSchedule {
   const choices: Record<string, unknown> = { ...choicesOf(before) };
   if (changes.every !== undefined && changes.every !== null) {

@@ -1,4 +1,4 @@
-/** Checks the options of a schedule and makes its specification of them, before anything is written. */
+/** Validates the options of a schedule and builds its specification, before anything is written. */
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
 import type { ScheduleChoices } from "../api/schedule.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
@@ -22,21 +22,21 @@ export const CHOICES = [
   "start",
 ] as const;
 
-/** Ids of runs are made of it, with a time behind it. */
+/** Size limit of a schedule id. Workflow ids of its runs consist of the id and a time. */
 const ID_BYTES_MAX = 200;
 const EVERY_MS_MIN = 1000;
 const CATCH_UP_DEFAULT: Duration = "1d";
-/** The last time that a Date can be. */
+/** The latest time that a Date can represent. */
 const TIME_MAX = 8_640_000_000_000_000;
 
-/** What a specification is made of. */
+/** The caller's input for a specification. */
 export interface GivenSchedule {
   readonly workflowName: string;
   readonly input: unknown;
   readonly choices: ScheduleChoices;
 }
 
-/** @throws {InvalidArgumentError} when the id is none, or too long. */
+/** @throws {InvalidArgumentError} if the id is invalid or too long. */
 export function checkScheduleId(scheduleId: unknown, field: string): asserts scheduleId is string {
   assertWellFormed(scheduleId as string, field);
   const size = utf8Size(scheduleId as string);
@@ -44,10 +44,9 @@ export function checkScheduleId(scheduleId: unknown, field: string): asserts sch
 }
 
 /**
- * Makes the specification. What was given is read before anything is awaited.
- *
- * @throws {InvalidArgumentError} naming the option that is wrong.
- * @throws {UnserializableValueError} or {PayloadTooLargeError} when input, attributes or memo cannot be stored.
+ * Builds the specification. The arguments are read before the first await.
+ * @throws {InvalidArgumentError} naming the invalid option.
+ * @throws {UnserializableValueError} or {PayloadTooLargeError} if the input, attributes or memo cannot be stored.
  */
 export async function specOf(
   { workflowName, input, choices }: GivenSchedule,
@@ -69,7 +68,7 @@ export async function specOf(
     start: startOf(choices.start),
     input,
   };
-  // Beside it there has to be room for how the schedule stands.
+  // Leave half of the payload limit for the schedule's state.
   const limitBytes = Math.floor(payloadBytesMax / 2);
   const copy = encodeChecked(spec, { field: "schedule", limitBytes }).value as ScheduleSpec;
   await checkTimes(copy);
@@ -106,16 +105,16 @@ function everyOf(every: Duration): number {
 }
 
 function expressionsOf(cron: unknown): readonly string[] {
-  const given: readonly unknown[] = Array.isArray(cron) ? cron : [cron];
-  if (given.length === 0) refuse("schedule.cron", "at least one expression", "an empty array");
-  return given.map((expression) => {
+  const raw: readonly unknown[] = Array.isArray(cron) ? cron : [cron];
+  if (raw.length === 0) refuse("schedule.cron", "at least one expression", "an empty array");
+  return raw.map((expression) => {
     if (typeof expression !== "string") {
       refuse("schedule.cron", "a cron expression, or several", describeValue(expression));
     }
-    // One with other blanks is the same one.
-    const tidy = expression.trim().replaceAll(/\s+/g, " ");
-    assertWellFormed(tidy, "schedule.cron");
-    return tidy;
+    // Expressions that differ only in whitespace are equal.
+    const normalized = expression.trim().replaceAll(/\s+/g, " ");
+    assertWellFormed(normalized, "schedule.cron");
+    return normalized;
   });
 }
 
@@ -130,20 +129,20 @@ function zoneOf(timeZone: unknown = "UTC"): string {
   }
 }
 
-function timeOf(field: string, given: Date | number | undefined): number | null {
-  return given === undefined ? null : checkTime(field, given);
+function timeOf(field: string, raw: Date | number | undefined): number | null {
+  return raw === undefined ? null : checkTime(field, raw);
 }
 
-/** A time as ms since 1970. @throws {InvalidArgumentError} when it is none. */
-export function checkTime(field: string, given: unknown): number {
-  const time = timeToMs(given);
+/** Returns a time in ms since 1970. @throws {InvalidArgumentError} if it is invalid. */
+export function checkTime(field: string, raw: unknown): number {
+  const time = timeToMs(raw);
   if (typeof time === "number" && time >= 0 && time <= TIME_MAX) return Math.floor(time);
   return refuse(field, "a valid Date or ms since 1970", describeValue(time));
 }
 
-function startOf(given: ScheduleChoices["start"]): ScheduledStart {
+function startOf(raw: ScheduleChoices["start"]): ScheduledStart {
   const field = "schedule.start";
-  const { runTimeout, attributes, memo } = optionsObject(field, given, {
+  const { runTimeout, attributes, memo } = optionsObject(field, raw, {
     known: ["runTimeout", "attributes", "memo"],
   });
   for (const [name, value] of Object.entries({ attributes, memo })) {
@@ -159,7 +158,7 @@ function startOf(given: ScheduleChoices["start"]): ScheduledStart {
   };
 }
 
-/** Reads the expressions, for which their package has to be loaded. */
+/** Validates the expressions and `endAt`. Asynchronous, because the cron package must be loaded. */
 async function checkTimes(spec: ScheduleSpec): Promise<void> {
   for (const expression of spec.cron) {
     const problem = await cronProblem(expression);

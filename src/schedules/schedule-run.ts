@@ -1,11 +1,11 @@
 /**
- * ScheduleRun is a schedule at work: it waits for its next time, starts the run of that, and hears when it ends.
+ * The workflow logic of a schedule: waits for the next time, starts its run, and tracks when that run ends.
  *
- * Invariants: the id of a run is made of its time, and such an id is started once: a time has one run, whatever dies. The schedule
- * continues as new where nothing is lost by it: when no run is under way, or it does not matter.
+ * Invariants: a run's workflow id is derived from its time, and each id is started once. So a time gets one run, whichever node crashes.
+ * The schedule continues as new only when that loses nothing: no run is in progress, or the overlap policy ignores them.
  *
- * Every schedule starts under rules 1, which nodes of command level 2 replay too: what it does under them must not change. The leader's
- * signal (workflow/dispatch/schedule-upgrades.ts) switches it to rules 2.
+ * Every schedule starts under rules 1, which nodes of command level 2 replay too, so its behaviour under them must not change. The
+ * leader's signal (workflow/dispatch/schedule-upgrades.ts) switches it to rules 2.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { StepContext } from "../api/context.ts";
@@ -54,13 +54,13 @@ export interface ScheduleContext
 /** A run of the schedule that has not ended. */
 interface OpenRun {
   readonly workflowId: string;
-  /** Started for one of the schedule's times as they came, not for somebody who asked. */
+  /** True if it was started for a regular time, not by a trigger or backfill. */
   readonly isRegular: boolean;
-  /** By which policy it was asked to end. */
+  /** The overlap policy under which it was asked to end; null if it was not. */
   endedBy: OverlapPolicy | null;
 }
 
-/** Somebody waits for a run. */
+/** A `trigger` call that waits for its run to start. */
 interface Trigger {
   readonly time: number;
   outcome: { readonly workflowId: string } | { readonly error: unknown } | null;
@@ -73,9 +73,9 @@ const STARTS_MAX = 500;
 const RECENT_MAX = 10;
 /** From this many skipped times in a row, the run that blocks the schedule is reported. */
 const SKIPPED_REPORTED = 3;
-/** More waiting times than this are worth a warning. */
+/** A warning is logged if more than this many times are waiting. */
 const WAITING_WARNED = 20;
-/** The longest single wait, in ms: a time may be further away than a timer can say. */
+/** The longest single wait, in ms. A time may be further away than a timer can represent. */
 const WAIT_MS_MAX = 365 * 24 * 3_600_000;
 const NO_PLAN: Plan = { due: null, validUntil: null, followingAt: null };
 const STEP = { retry: { maximumAttempts: Number.POSITIVE_INFINITY } };
@@ -85,7 +85,7 @@ export class ScheduleRun {
   readonly #ctx: ScheduleContext;
   readonly #scheduleId: string;
   readonly #times: DueTimes;
-  readonly #trouble: StartTrouble;
+  readonly #startFailures: StartFailures;
   readonly #open = new Map<string, OpenRun>();
   #spec: ScheduleSpec;
   #revision: number;
@@ -96,8 +96,8 @@ export class ScheduleRun {
   #triggeredAt: number;
   #starts = 0;
   #isDeleted = false;
-  /** Something has happened since the schedule decided what to do. */
-  #hasNews = false;
+  /** True if something has changed since the schedule last decided what to do. */
+  #hasChanged = false;
   /** Null under rules 1. */
   #progress: Progress | null;
   #started: StartedTimes;
@@ -111,11 +111,11 @@ export class ScheduleRun {
     this.#ctx = ctx;
     this.#scheduleId = scheduleId;
     this.#spec = spec;
-    const knownThrough = beginning(spec, ctx.now());
+    const knownThrough = initialTime(spec, ctx.now());
     this.#times = new DueTimes(
       state?.times ?? { known: [], knownThrough, busy: null, buffered: null },
     );
-    this.#trouble = new StartTrouble(state?.lastError ?? null);
+    this.#startFailures = new StartFailures(state?.lastError ?? null);
     this.#revision = state?.revision ?? 1;
     this.#pause = state?.pause ?? null;
     this.#backfills = state?.backfills ?? [];
@@ -130,20 +130,20 @@ export class ScheduleRun {
 
   /** Resolves when the schedule has been deleted. */
   async run(): Promise<void> {
-    this.#answer();
+    this.#setHandlers();
     while (!this.#isDeleted || this.#triggers.length > 0) {
-      this.#hasNews = false;
+      this.#hasChanged = false;
       if (this.#triggers.length > 0) await this.#startTriggered();
       else if (this.#isReportDue()) await this.#report();
-      else if (this.#isOld()) return this.#continue();
+      else if (this.#shouldContinueAsNew()) return this.#continue();
       else if (this.#progress === null) await this.#advanceByRules1();
       else await this.#advance(this.#progress);
     }
   }
 
-  // ---- what others ask
+  // ---- queries, signals and updates
 
-  #answer(): void {
+  #setHandlers(): void {
     const ctx = this.#ctx;
     ctx.onQuery("state", () => this.#state());
     ctx.onSignal(SCHEDULE_RULES, () => {
@@ -152,14 +152,14 @@ export class ScheduleRun {
     ctx.onUpdate("set", { handle: (_scoped, change) => this.#set(change) });
     ctx.onUpdate("pause", {
       handle: (_scoped, reason) => {
-        this.#changes();
+        this.#markChanged();
         this.#pause ??= { since: ctx.now(), reason };
         if (this.#progress !== null) this.#progress = { ...this.#progress, skipped: null };
       },
     });
     ctx.onUpdate("resume", {
       handle: () => {
-        this.#changes();
+        this.#markChanged();
         if (this.#pause === null) return;
         this.#pause = null;
         this.#plan = null;
@@ -169,8 +169,8 @@ export class ScheduleRun {
     });
     ctx.onUpdate("trigger", {
       handle: async (scoped) => {
-        this.#changes();
-        const trigger: Trigger = { time: this.#freeTime(), outcome: null };
+        this.#markChanged();
+        const trigger: Trigger = { time: this.#nextTriggerTime(), outcome: null };
         this.#triggers = [...this.#triggers, trigger];
         await scoped.condition(() => trigger.outcome !== null);
         return idOfOutcome(trigger);
@@ -178,39 +178,39 @@ export class ScheduleRun {
     });
     ctx.onUpdate("backfill", {
       handle: (_scoped, backfill) => {
-        this.#changes();
-        // Times that are still to come get their run when they do.
+        this.#markChanged();
+        // Future times get their run when they are due.
         const range = { ...backfill, through: Math.min(backfill.through, ctx.now()) };
         this.#backfills = [...this.#backfills, range];
       },
     });
     ctx.onUpdate("delete", {
       handle: () => {
-        this.#changes();
+        this.#markChanged();
         this.#isDeleted = true;
       },
     });
   }
 
-  /** The schedule has to decide anew. @throws {ScheduleNotFoundError} when it is deleted, and its run about to end. */
-  #changes(): void {
+  /** Makes the schedule decide again. @throws {ScheduleNotFoundError} if it is deleted and its run is about to end. */
+  #markChanged(): void {
     if (this.#isDeleted) throw new ScheduleNotFoundError({ scheduleId: this.#scheduleId });
-    this.#hasNews = true;
+    this.#hasChanged = true;
   }
 
   #set({ spec, revision }: SpecChange): boolean {
-    this.#changes();
+    this.#markChanged();
     if (revision !== null && revision !== this.#revision) return false;
     if (isDeepStrictEqual(spec, this.#spec)) return true;
     const now = this.#ctx.now();
     if (this.#progress !== null) {
-      const after = spec.startAt === this.#spec.startAt ? now : beginning(spec, now);
+      const after = spec.startAt === this.#spec.startAt ? now : initialTime(spec, now);
       this.#progress = afterChange(this.#progress, { from: this.#spec, to: spec }, { now, after });
       this.#plan = null;
-    } else if (!isSameTiming(spec, this.#spec)) this.#times.restart(beginning(spec, now));
+    } else if (!isSameTiming(spec, this.#spec)) this.#times.restart(initialTime(spec, now));
     this.#spec = spec;
     this.#revision += 1;
-    this.#trouble.over();
+    this.#startFailures.over();
     return true;
   }
 
@@ -229,7 +229,7 @@ export class ScheduleRun {
     };
     this.#times.restart(now);
     this.#maybeEndBusy();
-    this.#hasNews = true;
+    this.#hasChanged = true;
   }
 
   #state(): ScheduleState {
@@ -242,14 +242,14 @@ export class ScheduleRun {
       pause: this.#pause,
       backfills: this.#backfills,
       recentRuns: this.#recentRuns,
-      lastError: this.#trouble.lastError,
+      lastError: this.#startFailures.lastError,
       triggeredAt: this.#triggeredAt,
       ...(progress === null ? null : { progress, blockedBy: this.#blockedBy() }),
     };
   }
 
-  /** A time that no other run was triggered at: several may be in the same moment. */
-  #freeTime(): number {
+  /** Returns a unique time for a trigger. Several triggers may arrive in the same millisecond. */
+  #nextTriggerTime(): number {
     this.#triggeredAt = Math.max(this.#ctx.now(), this.#triggeredAt + 1);
     return this.#triggeredAt;
   }
@@ -263,18 +263,18 @@ export class ScheduleRun {
     const isBlocked = this.#blockedBy() !== null;
     const endsOthers = overlap === "cancelOther" || overlap === "terminateOther";
     const mayEnd = endsOthers && [...this.#open.values()].some((run) => run.endedBy !== overlap);
-    const pausedMs = this.#trouble.pauseMs(now);
-    if (pausedMs > 0) return this.#news(pausedMs);
+    const pausedMs = this.#startFailures.pauseMs(now);
+    if (pausedMs > 0) return this.#waitForChange(pausedMs);
     const plan = this.#pause === null ? this.#plan : NO_PLAN;
     if (plan === null) return this.#makePlan(progress);
     // A blocked schedule cannot continue as new, so its history must stop growing. `describe` counts the further times.
-    if (typeof this.#reported === "string" && !mayEnd) return this.#news(null);
+    if (typeof this.#reported === "string" && !mayEnd) return this.#waitForChange(null);
     if (plan.validUntil !== null && plan.validUntil <= now) return this.#makePlan(progress);
     if (plan.due !== null && !isBlocked) return this.#startPlanned(plan, plan.due);
     if (plan.due !== null && mayEnd) return this.#endOthers(overlap);
     const [backfill] = this.#backfills;
     if (!isBlocked && backfill !== undefined) return this.#fill(backfill);
-    return this.#news(plan.validUntil === null ? null : plan.validUntil - now);
+    return this.#waitForChange(plan.validUntil === null ? null : plan.validUntil - now);
   }
 
   async #makePlan(before: Progress): Promise<void> {
@@ -291,7 +291,7 @@ export class ScheduleRun {
       STEP,
     );
     // An update or the end of a run has made the result stale.
-    if (this.#hasNews) return;
+    if (this.#hasChanged) return;
     this.#progress = progress;
     this.#plan = plan;
     if (plan.due === null) this.#isBacklogReported = false;
@@ -311,7 +311,7 @@ export class ScheduleRun {
     if (this.#plan === plan) this.#plan = { ...NO_PLAN, validUntil: plan.followingAt };
   }
 
-  /** Starts the first run that a backfill owes. */
+  /** Starts the next run of a backfill. */
   async #fill(range: Backfill): Promise<void> {
     const { rerun = false } = range;
     const [timing, record] = [this.#spec, rerun ? [] : this.#started];
@@ -332,10 +332,10 @@ export class ScheduleRun {
     const { time } = planned;
     try {
       await this.#start({ ...how, time, workflowId: this.#idOf(time) });
-      this.#trouble.over();
+      this.#startFailures.over();
     } catch (error) {
       if (!hasCode(error, "ERR_WORKFLOW_ALREADY_STARTED")) {
-        return this.#trouble.isFinal(error, this.#ctx.now());
+        return this.#startFailures.isFinal(error, this.#ctx.now());
       }
     }
     this.#started = withStarted(this.#started, planned);
@@ -368,7 +368,7 @@ export class ScheduleRun {
     return this.#progress !== null && this.#reported !== this.#blockerToReport();
   }
 
-  /** Writes the attributes from which every node knows the schedule's rules, and the run that needs a look. */
+  /** Writes the attributes from which every node learns the schedule's rules and the blocking run that needs attention. */
   async #report(): Promise<void> {
     const blockedBy = this.#blockerToReport();
     const skipped = this.#progress?.skipped ?? null;
@@ -389,19 +389,19 @@ export class ScheduleRun {
     const { overlap } = this.#spec;
     const isFree = this.#open.size === 0 || overlap === "allowAll";
     const waits = overlap === "skip" || overlap === "bufferOne" || overlap === "bufferAll";
-    const pausedMs = this.#trouble.pauseMs(this.#ctx.now());
-    if (!isFree && waits) return this.#news(null);
-    if (pausedMs > 0) return this.#news(pausedMs);
+    const pausedMs = this.#startFailures.pauseMs(this.#ctx.now());
+    if (!isFree && waits) return this.#waitForChange(null);
+    if (pausedMs > 0) return this.#waitForChange(pausedMs);
     const due = this.#pause === null ? await this.#nextTime() : null;
     // Times were computed, or an update came meanwhile.
-    if (due === undefined || this.#hasNews) return undefined;
+    if (due === undefined || this.#hasChanged) return undefined;
     const leftMs = due === null ? null : due.dueAt - this.#ctx.now();
     if (due !== null && leftMs !== null && leftMs <= 0) {
       return isFree ? this.#startDue(due) : this.#endOthers(overlap);
     }
     const [backfill] = this.#backfills;
     if (isFree && backfill !== undefined) return this.#startPast(backfill);
-    return this.#news(leftMs);
+    return this.#waitForChange(leftMs);
   }
 
   async #nextTime(): Promise<DueTime | null | undefined> {
@@ -411,7 +411,7 @@ export class ScheduleRun {
     if (due !== undefined) return due;
     const [spec, scheduleId] = [this.#spec, this.#scheduleId];
     const asked = { after: this.#times.state.knownThrough, count: TIMES_AT_ONCE };
-    // One node is asked: what another one knows of time zones may be older.
+    // Compute the times in a step, on one node: other nodes may have different time zone data.
     const times = await this.#ctx.step(
       "raftwork:times",
       () => dueTimes(spec, scheduleId, asked),
@@ -459,14 +459,14 @@ export class ScheduleRun {
     }
   }
 
-  /** False when the start is to be tried again. */
+  /** Returns false if the start is to be retried. */
   async #tryStart(run: ScheduledStartOf): Promise<boolean> {
     try {
       await this.#start(run);
-      this.#trouble.over();
+      this.#startFailures.over();
       return true;
     } catch (error) {
-      return this.#trouble.isFinal(error, this.#ctx.now());
+      return this.#startFailures.isFinal(error, this.#ctx.now());
     }
   }
 
@@ -488,7 +488,7 @@ export class ScheduleRun {
     this.#starts += 1;
     const run: OpenRun = { workflowId, isRegular, endedBy: null };
     this.#open.set(workflowId, run);
-    if (isRegular) this.#began(startedAt);
+    if (isRegular) this.#markBusy(startedAt);
     const ended = (): void => {
       this.#ended(run);
     };
@@ -498,7 +498,7 @@ export class ScheduleRun {
     this.#recentRuns = [recent, ...this.#recentRuns].slice(0, RECENT_MAX);
   }
 
-  #began(now: number): void {
+  #markBusy(now: number): void {
     const progress = this.#progress;
     if (progress === null) this.#times.began(now);
     else this.#progress = { ...progress, busy: { from: progress.busy?.from ?? now, until: null } };
@@ -512,10 +512,10 @@ export class ScheduleRun {
     if (this.#progress !== null && this.#open.size === 0) {
       this.#progress = { ...this.#progress, skipped: null };
     }
-    this.#hasNews = true;
+    this.#hasChanged = true;
   }
 
-  /** Asks the runs that are under way to make room, each once. Rules 1 wait here for their ends. */
+  /** Cancels or terminates the runs in progress, each once. Under rules 1 it also waits for them to end. */
   async #endOthers(overlap: OverlapPolicy): Promise<void> {
     const reason = `the next run of schedule ${JSON.stringify(this.#scheduleId)} is due`;
     for (const run of this.#open.values()) {
@@ -530,19 +530,19 @@ export class ScheduleRun {
         await this.#ctx.step("raftwork:terminate", terminate, STEP);
       }
     }
-    if (this.#open.size > 0 && this.#progress === null) await this.#news(null);
+    if (this.#open.size > 0 && this.#progress === null) await this.#waitForChange(null);
   }
 
-  /** Waits until something happens, at most for a time in ms. */
-  async #news(timeoutMs: number | null): Promise<void> {
-    const hasNews = (): boolean => this.#hasNews;
-    if (timeoutMs === null) await this.#ctx.condition(hasNews);
-    else await this.#ctx.condition(hasNews, { timeout: Math.min(timeoutMs, WAIT_MS_MAX) });
+  /** Waits for a change, or until the timeout in ms. */
+  async #waitForChange(timeoutMs: number | null): Promise<void> {
+    const hasChanged = (): boolean => this.#hasChanged;
+    if (timeoutMs === null) await this.#ctx.condition(hasChanged);
+    else await this.#ctx.condition(hasChanged, { timeout: Math.min(timeoutMs, WAIT_MS_MAX) });
   }
 
-  // ---- the next run
+  // ---- continue-as-new
 
-  #isOld(): boolean {
+  #shouldContinueAsNew(): boolean {
     const isLong = this.#starts >= STARTS_MAX || this.#ctx.history.continueAsNewSuggested;
     return isLong && (this.#open.size === 0 || this.#spec.overlap === "allowAll");
   }
@@ -560,7 +560,7 @@ export class ScheduleRun {
   }
 }
 
-/** A run that is to be started. */
+/** A run to start. */
 interface ScheduledStartOf {
   readonly time: number;
   readonly workflowId: string;
@@ -574,7 +574,7 @@ function idOfOutcome({ outcome }: Trigger): string {
   throw outcome?.error;
 }
 
-/** A run that has ended may have been forgotten by now. */
+/** Ignores the error for an ended run that retention has already removed. */
 function unlessGone(error: unknown): void {
   if (!hasCode(error, "ERR_WORKFLOW_NOT_FOUND")) throw error;
 }
@@ -583,16 +583,16 @@ function hasCode(error: unknown, code: string): boolean {
   return (error as { readonly code?: unknown }).code === code;
 }
 
-/** The schedule's times come after this one. A `startAt` of now is a little earlier when it arrives, and counts. */
-function beginning({ startAt }: ScheduleSpec, now: number): number {
+/** Returns the time after which the schedule's times start. A `startAt` of "now" is slightly in the past when it arrives, and still counts. */
+function initialTime({ startAt }: ScheduleSpec, now: number): number {
   const isNow = startAt !== null && startAt <= now && startAt > now - LATE_MS;
   return isNow ? startAt - 1 : now;
 }
 
-// StartTrouble decides what becomes of a time whose run could not be started: whether it is tried again, and when.
+// ---- failed starts
 
-/** Errors that pass by themselves: no node has the workflow yet, or the one that has it does not answer. */
-const PASSING: ReadonlySet<string> = new Set([
+/** Transient errors: for example, no node has the workflow yet, or the one that has it does not respond. */
+const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   "ERR_WORKFLOW_NOT_REGISTERED",
   "ERR_PEER_UNREACHABLE",
   "ERR_CALL_TIMEOUT",
@@ -605,8 +605,8 @@ const FIRST_PAUSE_MS = 100;
 const PAUSE_MS_MAX = 60_000;
 const TEXT_MAX = 500;
 
-/** The trouble of one schedule. */
-class StartTrouble {
+/** Decides whether and when a schedule retries a time whose run could not be started. */
+class StartFailures {
   /** Name and message of the last error; null when the last start succeeded. */
   lastError: string | null;
   #retryAt = 0;
@@ -616,26 +616,26 @@ class StartTrouble {
     this.lastError = lastError;
   }
 
-  /** A start has succeeded, or the schedule has changed. */
+  /** Resets the backoff after a successful start or a change of the schedule. */
   over(): void {
     this.lastError = null;
     this.#retryAt = 0;
     this.#pauseMs = FIRST_PAUSE_MS;
   }
 
-  /** Time until a start may be tried again, in ms. */
+  /** Returns the time until a start may be retried, in ms. */
   pauseMs(now: number): number {
     return Math.max(0, this.#retryAt - now);
   }
 
-  /** Notes why a start has failed. True when its time is over with that. Throws what ends the schedule itself. */
+  /** Records a failed start. Returns true if the time is not retried. Rethrows a cancellation of the schedule itself. */
   isFinal(error: unknown, now: number): boolean {
     const { code, name, message } = error as Error & { readonly code?: unknown };
     if (code === "ERR_CANCELLED") throw error;
     // The time has had its run.
     if (code === "ERR_WORKFLOW_ALREADY_STARTED") return true;
     this.lastError = `${name}: ${message}`.slice(0, TEXT_MAX);
-    if (typeof code !== "string" || !PASSING.has(code)) return true;
+    if (typeof code !== "string" || !TRANSIENT_CODES.has(code)) return true;
     this.#retryAt = now + this.#pauseMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
     return false;

@@ -1,4 +1,7 @@
-/** ScheduleSpec is what a schedule is asked to do, as the log has it: options with their defaults, times and durations in ms. */
+/**
+ * The data of a schedule as stored in the log: its specification (options with defaults applied, times and durations in ms), and the state
+ * and messages of its run.
+ */
 import type { JsonObject } from "../api/description.ts";
 import type { QueryType, SignalType, UpdateType } from "../api/messages.ts";
 import type { OverlapPolicy, ScheduleChoices, ScheduledRun } from "../api/schedule.ts";
@@ -22,15 +25,15 @@ export interface ScheduleTiming {
   readonly jitterMs: number;
 }
 
-/** Options of the runs that are started. */
+/** Options of the runs that a schedule starts. */
 export interface ScheduledStart {
-  /** Null for the workflow's own. */
+  /** Null to use the workflow's own timeout. */
   readonly runTimeout: number | null;
   readonly attributes: JsonObject | null;
   readonly memo: JsonObject | null;
 }
 
-/** What a schedule is asked to do. */
+/** The specification of a schedule. */
 export interface ScheduleSpec extends ScheduleTiming {
   readonly workflowName: string;
   readonly input: unknown;
@@ -39,14 +42,14 @@ export interface ScheduleSpec extends ScheduleTiming {
   readonly start: ScheduledStart;
 }
 
-/** True when both have the same times. */
+/** Returns true if both have the same timing options. */
 export function isSameTiming(one: ScheduleTiming, other: ScheduleTiming): boolean {
   const text = ({ cron, everyMs, timeZone, startAt, endAt, jitterMs }: ScheduleTiming): string =>
     JSON.stringify([cron, everyMs, timeZone, startAt, endAt, jitterMs]);
   return text(one) === text(other);
 }
 
-/** The options that lead to a specification. */
+/** Converts a specification back into options. */
 export function choicesOf(spec: ScheduleSpec): ScheduleChoices {
   const { cron, everyMs, timeZone, startAt, endAt, start } = spec;
   const { runTimeout, attributes, memo } = start;
@@ -65,9 +68,9 @@ export function choicesOf(spec: ScheduleSpec): ScheduleChoices {
   };
 }
 
-// What a schedule's own run is started with, asked and told.
+// ---- input, state and messages of a schedule's own run
 
-/** Past times that are to get a run: those behind `after`, up to `through`. */
+/** A range of past times to run: (after, through]. */
 export interface Backfill {
   readonly after: number;
   readonly through: number;
@@ -81,12 +84,12 @@ export interface SchedulePause {
   readonly reason: string | null;
 }
 
-/** How a schedule stands. */
+/** The state of a schedule. */
 export interface ScheduleState {
-  /** Its run is about to end. */
+  /** True if it was deleted and its run is about to end. */
   readonly isDeleted: boolean;
   readonly spec: ScheduleSpec;
-  /** Grows with each change of the specification. */
+  /** Incremented by each change of the specification. */
   readonly revision: number;
   /** Used under rules 1. */
   readonly times: DueTimesState;
@@ -96,27 +99,27 @@ export interface ScheduleState {
   readonly blockedBy?: string | null;
   readonly pause: SchedulePause | null;
   readonly backfills: readonly Backfill[];
-  /** The newest first. */
+  /** Newest first. */
   readonly recentRuns: readonly ScheduledRun[];
   readonly lastError: string | null;
-  /** Time of the last run that somebody asked for. */
+  /** Time of the last triggered run. */
   readonly triggeredAt: number;
 }
 
-/** What a schedule's run begins with. */
+/** The input of a schedule's run. */
 export interface ScheduleStart {
   readonly scheduleId: string;
   readonly spec: ScheduleSpec;
-  /** Of the run before. @defaultValue the schedule is new */
+  /** State of the previous run. @defaultValue the schedule is new */
   readonly state?: Omit<ScheduleState, "spec"> | undefined;
-  /** Of the run before. Absent under rules 1. */
+  /** Started times of the previous run. Absent under rules 1. */
   readonly started?: StartedTimes | undefined;
 }
 
 /** A new specification. */
 export interface SpecChange {
   readonly spec: ScheduleSpec;
-  /** It was made of this one; null for one that holds in any case. */
+  /** The revision that the change is based on; null to apply it unconditionally. */
   readonly revision: number | null;
 }
 
@@ -132,11 +135,11 @@ export type ScheduleQueries = {
 
 /** Updates of a schedule's run. */
 export type ScheduleUpdates = {
-  /** False when the specification has changed meanwhile. */
+  /** Returns false if the specification has changed meanwhile. */
   readonly set: UpdateType<(change: SpecChange) => boolean>;
   readonly pause: UpdateType<(reason: string | null) => void>;
   readonly resume: UpdateType<() => void>;
-  /** Gives the workflow id of the run. */
+  /** Returns the workflow id of the triggered run. */
   readonly trigger: UpdateType<() => string>;
   readonly backfill: UpdateType<(range: Backfill) => void>;
   readonly delete: UpdateType<() => void>;

@@ -1,6 +1,6 @@
 /**
- * The built-in workflow of schedules: one run for each schedule, for as long as that exists. Every node has it, so a schedule goes on
- * wherever the leader is.
+ * The built-in workflow of schedules: each schedule is one run, for as long as it exists. Every node has this workflow, so schedules
+ * continue under any leader.
  */
 import { defineWorkflow, type WorkflowDefinition } from "../api/definition.ts";
 import { query, signal, update } from "../api/messages.ts";
@@ -16,7 +16,7 @@ import type {
   SpecChange,
 } from "./schedule-spec.ts";
 
-/** The workflow. */
+/** The definition of the schedule workflow. */
 export const scheduleWorkflow: WorkflowDefinition<
   ScheduleStart,
   void,
