@@ -1,4 +1,4 @@
-/** CommandHandlers has what one node does when a command comes that was sent to all nodes. */
+/** One node's handlers for commands that are broadcast to all nodes. */
 import { EventEmitter } from "node:events";
 import type { StepContext } from "../api/context.ts";
 import type { CommandHandler } from "../api/node-commands.ts";
@@ -7,13 +7,10 @@ import { CommandNotHandledError, InvalidArgumentError } from "../errors/index.ts
 import { assertWellFormed } from "../model/names.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 
-/**
- * A node that has just opened gets so long to register a handler, in ms: its program may have other
- * things to open first.
- */
+/** How long a node that has just opened gets to register a handler, in ms. Its program may have other things to initialize first. */
 const STARTING_MS = 5000;
 
-/** A command on its way to the function of a node. */
+/** A command and its parameters. */
 export interface GivenCommand {
   readonly command: string;
   readonly params: unknown;
@@ -25,20 +22,19 @@ export class CommandHandlers {
   readonly #registered = new EventEmitter().setMaxListeners(0);
   #scheduler: Scheduler | null = null;
   #openedAt = 0;
-  /** The handler that is at work, also one that nobody waits for any more; null for none. */
-  #atWork: Promise<void> | null = null;
+  /** The handler that is running, even if it has timed out; null if there is none. */
+  #running: Promise<void> | null = null;
 
-  /** The node is opened now. What an earlier life had begun is over. */
+  /** Called when the node opens. Forgets any handler that was running before a restart. */
   opened(scheduler: Scheduler): void {
     this.#scheduler = scheduler;
     this.#openedAt = scheduler.now();
-    this.#atWork = null;
+    this.#running = null;
   }
 
   /**
-   * Adds a handler, and returns the function that takes it away.
-   *
-   * @throws {InvalidArgumentError} when the command has one, or something is wrong with the arguments.
+   * Adds a handler, and returns a function that removes it.
+   * @throws {InvalidArgumentError} if the command already has a handler, or an argument is invalid.
    */
   add(command: string, handler: CommandHandler): () => void {
     const field = "registerCommandHandler";
@@ -60,15 +56,15 @@ export class CommandHandlers {
   }
 
   /**
-   * Carries out a command, as the function of a step. A handler whose time is over and that goes on all the same is waited for: what it
-   * still does would come after what a newer command has done.
-   *
+   * Runs a command's handler as the function of a step. First waits for a handler that has timed out but is still running, so that its
+   * effects cannot follow those of a newer command.
    * @throws {CommandNotHandledError}
    */
   async carryOut({ command, params }: GivenCommand, step: StepContext): Promise<unknown> {
     const { abortSignal, nodeId } = step;
-    while (this.#atWork !== null) await unlessAborted(this.#atWork, abortSignal);
-    const handler = this.#handlers.get(command) ?? (await this.#soon(command, abortSignal));
+    while (this.#running !== null) await unlessAborted(this.#running, abortSignal);
+    const handler =
+      this.#handlers.get(command) ?? (await this.#waitForHandler(command, abortSignal));
     if (handler === undefined) {
       const known = [...this.#handlers.keys()].toSorted();
       throw new CommandNotHandledError({ command, nodeId, known });
@@ -76,37 +72,40 @@ export class CommandHandlers {
     abortSignal.throwIfAborted();
     const work = (async () => handler(params, step))();
     const ended = (): void => {
-      if (this.#atWork === atWork) this.#atWork = null;
+      if (this.#running === running) this.#running = null;
     };
-    const atWork = work.then(ended, ended);
-    this.#atWork = atWork;
+    const running = work.then(ended, ended);
+    this.#running = running;
     return work;
   }
 
-  /** The handler of a command, once it is there; undefined when the node has had its time. */
-  async #soon(command: string, abortSignal: AbortSignal): Promise<CommandHandler | undefined> {
+  /** Waits for a handler to be registered. Returns undefined once the node's startup period is over. */
+  async #waitForHandler(
+    command: string,
+    abortSignal: AbortSignal,
+  ): Promise<CommandHandler | undefined> {
     const scheduler = this.#scheduler;
     const leftMs = this.#openedAt + STARTING_MS - (scheduler?.now() ?? 0);
     if (scheduler === null || leftMs <= 0) return undefined;
     await new Promise<void>((resolve) => {
       const done = (): void => {
         scheduler.clearTimeout(timer);
-        this.#registered.off("registered", look);
+        this.#registered.off("registered", check);
         abortSignal.removeEventListener("abort", done);
         resolve();
       };
-      const look = (): void => {
+      const check = (): void => {
         if (this.#handlers.has(command)) done();
       };
       const timer = scheduler.setTimeout(done, leftMs);
-      this.#registered.on("registered", look);
+      this.#registered.on("registered", check);
       abortSignal.addEventListener("abort", done, { once: true });
     });
     return this.#handlers.get(command);
   }
 }
 
-/** Resolves when the work is done. @throws the signal's reason when that comes first. */
+/** Resolves when the work is done. @throws the signal's reason if it is aborted first. */
 async function unlessAborted(work: Promise<void>, abortSignal: AbortSignal): Promise<void> {
   abortSignal.throwIfAborted();
   await new Promise<void>((resolve, reject) => {

@@ -1,7 +1,7 @@
 /**
- * The built-in workflow that carries commands to all nodes. One run takes all broadcasts that are under way, as updates, and ends when
- * none is left. So their order is that of the log: a node gets a command when it has done with those before it, and whoever is down
- * holds up only what is for itself, until the time for that is over.
+ * The built-in workflow that delivers commands to all nodes. One run receives all broadcasts in progress as updates, and ends when none is
+ * left. So commands are in log order: a node gets a command once it has finished the earlier ones. A node that is down delays only its own
+ * commands, until they time out.
  */
 import type { WorkflowContext } from "../api/context.ts";
 import { defineWorkflow, type WorkflowDefinition } from "../api/definition.ts";
@@ -16,14 +16,14 @@ import type { Failure } from "../model/command.ts";
 import { failureOf } from "../model/failure.ts";
 import type { CommandHandlers, GivenCommand } from "./command-handlers.ts";
 
-/** A command with those who are to carry it out. */
+/** A command and the nodes that must run it. */
 export interface Broadcast extends GivenCommand {
   readonly nodeIds: readonly string[];
-  /** Time that each node has from now on, in ms. */
+  /** Timeout for each node, in ms from now. */
   readonly timeoutMs: number;
 }
 
-/** What became of it on one node. */
+/** The result of a command on one node. */
 export type CommandReply =
   | { readonly nodeId: string; readonly result: unknown }
   | { readonly nodeId: string; readonly failure: Failure };
@@ -31,15 +31,15 @@ export type CommandReply =
 type CommandMessages = { broadcast: UpdateType<(broadcast: Broadcast) => CommandReply[]> };
 type CommandWorkflow = WorkflowDefinition<void, void, None, None, CommandMessages>;
 
-/** Name of the workflow, and id of its runs: there is one at a time. */
+/** The workflow's name, and also its workflow id, because only one run exists at a time. */
 export const COMMAND_NAME = "raftwork:command";
-/** For callers: what is registered has a function, too. */
+/** The reference that callers use. The registered definition also has a function. */
 export const COMMAND_WORKFLOW: CommandWorkflow = Object.freeze({ name: COMMAND_NAME, version: 1 });
 
-/** Of the steps that wait for a node, commands go first. */
+/** Commands go before other steps that wait for a node. */
 const PRIORITY = 1_000_000;
 
-/** Makes the workflow with the handlers of one node. */
+/** Creates the workflow with one node's handlers. */
 export function commandWorkflow(handlers: CommandHandlers): CommandWorkflow {
   return defineWorkflow(
     {
@@ -49,34 +49,34 @@ export function commandWorkflow(handlers: CommandHandlers): CommandWorkflow {
       retention: "1d",
     },
     async (ctx) => {
-      const lines = new NodeLines();
-      let hasBegun = false;
+      const queues = new NodeQueues();
+      let hasStarted = false;
       ctx.onUpdate("broadcast", {
         handle: (scoped, broadcast) => {
-          hasBegun = true;
-          const asked = broadcast.nodeIds.map((nodeId) => {
-            return replyOf(scoped, { ...broadcast, nodeId }, { handlers, lines });
+          hasStarted = true;
+          const replies = broadcast.nodeIds.map((nodeId) => {
+            return replyOf(scoped, { ...broadcast, nodeId }, { handlers, lines: queues });
           });
-          return Promise.all(asked);
+          return Promise.all(replies);
         },
       });
-      const isDone = (): boolean => hasBegun && ctx.allHandlersFinished();
+      const isDone = (): boolean => hasStarted && ctx.allHandlersFinished();
       await ctx.condition(() => isDone() || ctx.history.continueAsNewSuggested);
-      // The next run begins when these have their answers, and gets those that came meanwhile.
+      // The next run starts once the current broadcasts have their replies, and receives those that arrived meanwhile.
       if (!isDone()) await ctx.continueAsNew();
     },
   );
 }
 
-/** What one node makes of a command, when it is its turn. */
+/** Runs a command on one node, after that node's earlier commands, and returns the reply. */
 async function replyOf(
   ctx: WorkflowContext,
   { nodeId, timeoutMs, command, params }: Broadcast & { readonly nodeId: string },
-  { handlers, lines }: { readonly handlers: CommandHandlers; readonly lines: NodeLines },
+  { handlers, lines: queues }: { readonly handlers: CommandHandlers; readonly lines: NodeQueues },
 ): Promise<CommandReply> {
-  const place = lines.enter(nodeId);
+  const entry = queues.enter(nodeId);
   const carryOut = async (scoped: WorkflowContext): Promise<unknown> => {
-    await place.turn(scoped.abortSignal);
+    await entry.turn(scoped.abortSignal);
     return scoped.step(command, (step) => handlers.carryOut({ command, params }, step), {
       runOn: { label: `node:${nodeId}` },
       retry: { maximumAttempts: 1 },
@@ -88,36 +88,39 @@ async function replyOf(
   } catch (error) {
     if (error instanceof CancelledError) throw error;
     const isLate = error instanceof ScopeTimeoutError;
-    const told = isLate ? new CommandTimeoutError({ command, nodeId, timeoutMs }) : error;
-    return { nodeId, failure: failureOf(told instanceof StepFailedError ? told.cause : told) };
+    const reported = isLate ? new CommandTimeoutError({ command, nodeId, timeoutMs }) : error;
+    return {
+      nodeId,
+      failure: failureOf(reported instanceof StepFailedError ? reported.cause : reported),
+    };
   } finally {
-    lines.leave(nodeId, place);
+    queues.leave(nodeId, entry);
   }
 }
 
 /**
- * Where a command stands in the line of a node. To wait is no operation of the run: while one waits for a condition, the run could not
- * leave what comes to the next one.
+ * A command's entry in a node's queue. It waits on a plain promise: a pending `ctx.condition` would keep the run from leaving new updates
+ * to its next run.
  */
-class LinePlace {
+class QueueEntry {
   #isFirst: boolean;
-  #go: () => void = () => {};
+  #resolve: () => void = () => {};
 
   constructor(isFirst: boolean) {
     this.#isFirst = isFirst;
   }
 
-  /** It is this command's turn. */
+  /** Lets the command start. */
   go(): void {
     this.#isFirst = true;
-    this.#go();
+    this.#resolve();
   }
 
-  /** Resolves when it is; rejects when the command is given up before. */
+  /** Resolves when the command is first in the queue. Rejects if it is aborted before that. */
   async turn(abortSignal: AbortSignal): Promise<void> {
     if (this.#isFirst) return;
     await new Promise<void>((resolve, reject) => {
-      this.#go = resolve;
+      this.#resolve = resolve;
       abortSignal.addEventListener("abort", () => {
         reject(abortSignal.reason as Error);
       });
@@ -125,23 +128,23 @@ class LinePlace {
   }
 }
 
-/** Commands that each node has still to carry out, in the order of the log. */
-class NodeLines {
-  readonly #lines = new Map<string, Set<LinePlace>>();
+/** The pending commands of each node, in log order. */
+class NodeQueues {
+  readonly #queues = new Map<string, Set<QueueEntry>>();
 
-  enter(nodeId: string): LinePlace {
-    const line = this.#lines.get(nodeId) ?? new Set<LinePlace>();
-    this.#lines.set(nodeId, line);
-    const place = new LinePlace(line.size === 0);
-    line.add(place);
-    return place;
+  enter(nodeId: string): QueueEntry {
+    const queue = this.#queues.get(nodeId) ?? new Set<QueueEntry>();
+    this.#queues.set(nodeId, queue);
+    const entry = new QueueEntry(queue.size === 0);
+    queue.add(entry);
+    return entry;
   }
 
-  leave(nodeId: string, place: LinePlace): void {
-    const line = this.#lines.get(nodeId);
-    line?.delete(place);
-    const first = line?.values().next().value;
-    if (first === undefined) this.#lines.delete(nodeId);
+  leave(nodeId: string, entry: QueueEntry): void {
+    const queue = this.#queues.get(nodeId);
+    queue?.delete(entry);
+    const first = queue?.values().next().value;
+    if (first === undefined) this.#queues.delete(nodeId);
     else first.go();
   }
 }
