@@ -1,7 +1,7 @@
 /** Tools for testing workflows: `import { TestRuntime } from "raftwork/testing"`. */
 
-/** Writes histories as text, to be kept in files. */
-/** Replays a recorded history against new code, before that is deployed. */
+/** Records histories as text, to be stored in files. */
+/** Replays a recorded history against new code before it is deployed. */
 export {
   type ReplayReport,
   recordHistory,
@@ -10,5 +10,5 @@ export {
 } from "./replay-history.ts";
 /** A whole node on virtual time. */
 export { TestRuntime, type TestRuntimeOptions } from "./test-runtime.ts";
-/** What every network of a user's own has to do. */
+/** Conformance tests for a custom transport. */
 export { type WireCase, wireCases } from "./wire-cases.ts";

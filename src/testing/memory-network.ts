@@ -1,11 +1,9 @@
 /**
- * MemoryNetwork is a network inside of one process, on any Scheduler. A seed decides its faults:
- * delay, loss, duplication, partitions (also in one direction only), pauses and crashes of places.
- * Its transports run the same code as those over gRPC, and really encode and decode their bytes.
+ * An in-process network on any Scheduler. Its faults are seeded: delay, loss, duplication, partitions (also one-way), and pauses and
+ * crashes of hosts, which the API calls places. Its transports run the same code as those over gRPC, including encoding and decoding.
  *
- * Like TCP, it never reorders the messages of one stream. Unlike TCP, it loses and repeats single
- * frames, where TCP would break the stream. That is harder on Raft, not easier. Messages of
- * different streams overtake each other as their delays fall.
+ * Like TCP, it never reorders the messages of one stream. Unlike TCP, it loses and repeats single frames where TCP would break the stream,
+ * which is harder on Raft. Messages of different streams overtake each other, depending on their delays.
  */
 
 import { ListenFailedError } from "../errors/index.ts";
@@ -24,7 +22,7 @@ import {
 import { SeededRandom } from "../util/random.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
-/** Faults by chance. They may be changed at any time. */
+/** Random faults. They can be changed at any time. */
 export interface MemoryNetworkFaults {
   /** Shortest delay of a message, in ms. @defaultValue 0.05 */
   readonly delayMinMs?: number | undefined;
@@ -44,16 +42,16 @@ type AllFaults = { readonly [K in keyof MemoryNetworkFaults]-?: number };
 /** Options of a network. */
 interface MemoryNetworkOptions {
   readonly scheduler: Scheduler;
-  /** Seed of the dice. The same seed and the same calls give the same events. */
+  /** Random seed. The same seed and the same calls produce the same events. */
   readonly seed: number;
   readonly faults?: MemoryNetworkFaults | undefined;
-  /** Time after which a stream breaks that nothing can pass, in ms. @defaultValue 7500 */
+  /** Time after which a stalled stream breaks, in ms. @defaultValue 7500 */
   readonly stallMs?: number | undefined;
-  /** Time after which a dial without an answer is given up, in ms. @defaultValue 1000 */
+  /** Timeout of a dial that gets no response, in ms. @defaultValue 1000 */
   readonly dialTimeoutMs?: number | undefined;
 }
 
-/** A network inside of one process. */
+/** An in-process network. */
 export class MemoryNetwork {
   readonly scheduler: Scheduler;
   readonly random: SeededRandom;
@@ -76,16 +74,14 @@ export class MemoryNetwork {
     this.#faults = withDefaults(options.faults);
   }
 
-  /**
-   * Makes a transport for a node, on this network's scheduler. The node's place has the same name.
-   */
+  /** Creates a transport for a node on this network's scheduler. The node's host is named after its id. */
   transport(options: Omit<NodeTransportOptions, "wire" | "scheduler" | "random">): Transport {
     const { scheduler } = this;
     const random = new SeededRandom(this.random.below(2 ** 32));
     return new NodeTransport({ ...options, scheduler, random, wire: this.wire(options.nodeId) });
   }
 
-  /** Gives a place access to the network. Cuts, pauses and crashes name places. */
+  /** Connects a host to the network. Cuts, pauses and crashes refer to hosts by this name. */
   wire(place: string): MemoryWire {
     const wire = new MemoryWire(this, place);
     this.#wires.add(wire);
@@ -97,10 +93,7 @@ export class MemoryNetwork {
     return this.#streams.size;
   }
 
-  /**
-   * Number of streams to an address that their openers have not given up, whether anybody is there
-   * or not.
-   */
+  /** Number of streams to an address whose opener has not closed them, whether or not a listener is there. */
   openStreamsTo(address: string): number {
     return [...this.#streams].filter((stream) => stream.isKeptTo(address)).length;
   }
@@ -114,17 +107,15 @@ export class MemoryNetwork {
     return this.#faults;
   }
 
-  /**
-   * Lets nothing pass from one place to another one until it is healed. The way back stays open.
-   */
+  /** Drops all traffic from one host to another until it is healed. The other direction stays open. */
   cut(from: string, to: string): void {
     this.#cut.add(link(from, to));
     for (const stream of this.#streams) stream.watchStall();
   }
 
   /**
-   * Drops everything on the streams that one place opens to another, as a firewall in front of a
-   * port does, until `healAll`. Streams that the other place opens keep working.
+   * Drops everything on the streams that one host opens to another, like a firewall in front of a port, until `healAll`. Streams that the
+   * other host opens keep working.
    */
   block(from: string, to: string): void {
     this.#blocked.add(link(from, to));
@@ -135,7 +126,7 @@ export class MemoryNetwork {
     return this.#blocked.size > 0 && this.#blocked.has(link(from, to));
   }
 
-  /** Cuts a place off from all others that have a wire, in both directions. */
+  /** Cuts a host off from all other connected hosts, in both directions. */
   isolate(place: string): void {
     for (const { place: other } of this.#wires) {
       if (other === place) continue;
@@ -159,18 +150,15 @@ export class MemoryNetwork {
     return this.#cut.has(link(from, to));
   }
 
-  /**
-   * Holds all messages to and from a place, as for a stopped process. The timers of that process go
-   * on.
-   */
+  /** Holds all messages to and from a host, as for a stopped process. Its timers keep running. */
   pause(place: string): void {
     if (!this.#paused.has(place)) this.#paused.set(place, []);
   }
 
-  /** Lets all held messages go on, in order. */
+  /** Delivers all held messages, in order. */
   resume(place: string): void {
     this.scheduler.setImmediate(() => {
-      // The place stays paused until here, so that nothing overtakes the held messages.
+      // The host stays paused until here, so that nothing overtakes the held messages.
       const held = this.#paused.get(place) ?? [];
       this.#paused.delete(place);
       for (const run of held) run();
@@ -178,18 +166,17 @@ export class MemoryNetwork {
   }
 
   /**
-   * Kills the process at a place. Its streams break at the other ends, and its wire hears nothing
-   * any more. A new wire at the same place is a new process. Close the transport of the dead one to
-   * stop its timers.
+   * Kills the process on a host. Its streams break at the other ends, and its wire receives nothing more. A new wire on the same host is a
+   * new process. Close the dead one's transport to stop its timers.
    */
   crash(place: string): void {
-    // The system closes what a dead process leaves. Closings that were held are still told.
+    // The operating system closes a dead process's sockets, so close notifications that were held are still sent.
     const hasHeld = this.#paused.delete(place);
     if (hasHeld) for (const stream of this.#streams) stream.left(place);
     for (const wire of this.#wires) if (wire.place === place) wire.die();
   }
 
-  /** @internal Takes an address for a wire; null when it is in use. */
+  /** @internal Binds an address to a wire. Returns null if it is in use. */
   bind(wire: MemoryWire, { host, port }: { host: string; port: number }): string | null {
     const address = `${host}:${port === 0 ? this.#nextPort++ : port}`;
     if (this.#listeners.has(address)) return null;
@@ -220,7 +207,7 @@ export class MemoryNetwork {
     this.#streams.delete(stream);
   }
 
-  /** @internal Calls `run` at a place: now, or as soon as the place is not paused. */
+  /** @internal Calls `run` on a host: now, or when the host resumes. */
   at(place: string, run: () => void): void {
     const held = this.#paused.get(place);
     if (held === undefined) run();
@@ -247,10 +234,9 @@ function withDefaults(faults: MemoryNetworkFaults = {}): AllFaults {
   };
 }
 
-// MemoryWire is the access of one process to a MemoryNetwork. MemoryStream is what passes between
-// two of them.
+// ---- wires and streams
 
-/** One process's access to a network in memory. */
+/** One process's connection to a MemoryNetwork. */
 class MemoryWire implements Wire {
   readonly place: string;
   readonly #network: MemoryNetwork;
@@ -268,7 +254,7 @@ class MemoryWire implements Wire {
   }
 
   async listen(options: WireListenOptions, accept: WireAcceptor): Promise<string> {
-    // The address is there one turn later, as with sockets.
+    // The address is bound asynchronously, as with sockets.
     await Promise.resolve();
     const address = this.#network.bind(this, options);
     if (address === null) {
@@ -283,7 +269,7 @@ class MemoryWire implements Wire {
     const opened = new Set<MemoryEnd>();
     return {
       open: (method, handler) => {
-        // A dead process dials nobody, even while its timers still fire.
+        // A dead process opens no streams, even if its timers still fire.
         if (this.#isDead) return NO_STREAM;
         const stream = new MemoryStream({ network: this.#network, address, method });
         const end = stream.open(this, handler);
@@ -307,7 +293,7 @@ class MemoryWire implements Wire {
     return Promise.resolve();
   }
 
-  /** Breaks all streams at their other ends, and hears nothing any more. */
+  /** Breaks all streams at their other ends, and stops receiving. */
   die(): void {
     this.#isDead = true;
     this.#accept = null;
@@ -325,7 +311,7 @@ class MemoryWire implements Wire {
     this.#ends.delete(end);
   }
 
-  /** @internal Accepts a stream; null when nobody takes streams here. */
+  /** @internal Accepts a stream. Returns null if the wire is not listening. */
   accepted(method: WireMethod, end: MemoryEnd): WireHandler | null {
     return this.#accept?.(method, end) ?? null;
   }
@@ -333,7 +319,6 @@ class MemoryWire implements Wire {
 
 const NO_STREAM: WireStream = { write: () => {}, end: () => {}, cancel: () => {} };
 
-/** What MemoryStream needs. */
 interface MemoryStreamParts {
   readonly network: MemoryNetwork;
   readonly address: string;
@@ -348,9 +333,7 @@ class MemoryStream {
   #opener: MemoryEnd | null = null;
   #acceptor: MemoryEnd | null = null;
   #stallTimer: TimerHandle | null = null;
-  /**
-   * True when a message was lost that had to arrive. Then the stream breaks even if the cut heals.
-   */
+  /** True once a required message was lost. The stream then breaks even if the cut heals. */
   #isDoomed = false;
 
   constructor({ network, address, method }: MemoryStreamParts) {
@@ -359,7 +342,7 @@ class MemoryStream {
     this.method = method;
   }
 
-  /** Makes the opening end. The other end is made when the news arrives. */
+  /** Creates the opening end. The other end is created when the open request arrives. */
   open(wire: MemoryWire, handler: WireHandler): MemoryEnd {
     const { network } = this;
     const opener = new MemoryEnd(this, wire, handler);
@@ -378,7 +361,7 @@ class MemoryStream {
     return end === this.#opener ? this.#acceptor : this.#opener;
   }
 
-  /** True when the stream goes to an address and its opener has not given it up. */
+  /** Returns true if the stream goes to this address and its opener has not closed it. */
   isKeptTo(address: string): boolean {
     return this.#address === address && this.#opener?.isOver === false;
   }
@@ -416,10 +399,7 @@ class MemoryStream {
     }, stallMs);
   }
 
-  /**
-   * Notes that the process at a place is gone. The other end hears of it, however the end there was
-   * closed.
-   */
+  /** Called when the process on a host is gone. Notifies the other end, however the local one was closed. */
   left(place: string): void {
     for (const end of [this.#opener, this.#acceptor])
       if (end?.wire.place === place && end.isOver) end.tellOver();
@@ -440,7 +420,7 @@ class MemoryStream {
       opener.refused("nobody listens there");
       return;
     }
-    const acceptor = new MemoryEnd(this, target, NOBODY);
+    const acceptor = new MemoryEnd(this, target, NO_HANDLER);
     this.#acceptor = acceptor;
     const handler = target.accepted(this.method, acceptor);
     if (handler === null) acceptor.cancel();
@@ -459,21 +439,21 @@ class MemoryStream {
   }
 }
 
-const NOBODY: WireHandler = { onMessage: () => {}, onClose: () => {} };
+const NO_HANDLER: WireHandler = { onMessage: () => {}, onClose: () => {} };
 
 /** One end of a stream. */
 export class MemoryEnd implements WireStream {
   readonly wire: MemoryWire;
   handler: WireHandler;
-  /** Timer of a dial that nobody has answered. */
+  /** Timeout of an unanswered dial. */
   timer: TimerHandle | null = null;
   /** Called when the end is closed and nothing needs it any more. */
   onOver: () => void = () => {};
   readonly #stream: MemoryStream;
   /** Time at which the last message arrives at the other end. None may arrive before it. */
   #lastArrival = 0;
-  /** What is on its way to the other end, in order. */
-  readonly #passing: (() => void)[] = [];
+  /** Deliveries in flight to the other end, in order. */
+  readonly #inFlight: (() => void)[] = [];
   #written = 0;
   #isOver = false;
 
@@ -523,7 +503,7 @@ export class MemoryEnd implements WireStream {
     network.at(this.wire.place, () => this.tellOver());
   }
 
-  /** @internal Tells the other end that this one is closed, as soon as it can be reached. */
+  /** @internal Notifies the other end that this one is closed, as soon as it can be reached. */
   tellOver(): void {
     if (this.#stream.isCutFrom(this)) {
       this.#stream.watchStall(true);
@@ -532,7 +512,7 @@ export class MemoryEnd implements WireStream {
     }
   }
 
-  /** Closes the connection on this side, and tells the handler. */
+  /** Closes the connection on this side and notifies the handler. */
   break(reason: string): void {
     if (this.#isOver) return;
     const { handler } = this;
@@ -568,14 +548,14 @@ export class MemoryEnd implements WireStream {
     });
   }
 
-  /** @internal Calls `run` at the other end, behind everything that was sent before. */
+  /** @internal Calls `run` at the other end, after everything that was sent earlier. */
   pass(run: () => void): void {
     const { scheduler } = this.#stream.network;
     const now = scheduler.now();
     this.#lastArrival = Math.max(this.#lastArrival, now + this.#stream.network.delayMs());
-    // Real timers that are due together may ring in another order.
-    this.#passing.push(run);
-    scheduler.setTimeout(() => this.#passing.shift()?.(), this.#lastArrival - now);
+    // Real timers that are due together may fire in a different order.
+    this.#inFlight.push(run);
+    scheduler.setTimeout(() => this.#inFlight.shift()?.(), this.#lastArrival - now);
   }
 
   #transmit(message: Uint8Array, isFirst: boolean): void {
@@ -602,7 +582,7 @@ export class MemoryEnd implements WireStream {
     });
   }
 
-  /** Breaks a stream that has lost a message it cannot do without. Both ends are told. */
+  /** Breaks a stream that has lost a required message, and notifies both ends. */
   #reset(): void {
     const error = new Error("connection reset");
     this.pass(() => this.#stream.other(this)?.closed(error));

@@ -1,7 +1,6 @@
 /**
- * replayHistory gives a recorded history to the function of a definition, as a node does when it
- * brings a run back. So you learn before a deployment whether new code takes another path. No step
- * is run, and nothing is written.
+ * Records histories as text, and replays them against a workflow definition as a node does when it recovers a run. This shows before a
+ * deployment whether new code takes a different path. No step is run, and nothing is written.
  */
 import { type AnyWorkflow, definitionDetails } from "../api/definition.ts";
 import type { HistoryEvent } from "../api/description.ts";
@@ -24,7 +23,7 @@ import type { DeterminismMismatch } from "../workflow/execution/verification.ts"
 export interface ReplayReport {
   /** Number of events that the function consumed. */
   readonly events: number;
-  /** Values that differ from the committed ones. A real run would go on with the committed ones. */
+  /** Values that differ from the committed ones. A real run would continue with the committed values. */
   readonly mismatches: readonly DeterminismMismatch[];
 }
 
@@ -36,12 +35,11 @@ const SETTINGS: ExecutorSettings = {
 };
 
 /**
- * Replays a history against a definition. It comes from `run.history()` or `recordHistory`.
+ * Replays a history from `run.history()` or `recordHistory` against a definition.
+ * @throws {NonDeterminismError} if the code takes a different path than the history.
+ * @throws {NonDurableAwaitError} if the code awaits something that cannot be replayed.
+ * @throws {InvalidArgumentError} if the argument is not a history, or belongs to another workflow or version.
  *
- * @throws {NonDeterminismError} when the code takes another path than the history.
- * @throws {NonDurableAwaitError} when it awaits something that no node could replay.
- * @throws {InvalidArgumentError} when it is not a history, or belongs to another workflow or
- * version.
  * @example
  * ```ts
  * const recorded = await recordHistory(run.history()); // once, into a file
@@ -98,7 +96,7 @@ function runOf(events: readonly RunEvent[], { name, version }: AnyWorkflow): Act
     runId,
     workflowName,
     workflowVersion,
-    // The history does not say which run of its workflow id it was.
+    // The history does not contain the run number.
     runNumber: 1,
     startedAt: first.machineTime,
     historyLength: lastSeq + 1,
@@ -126,8 +124,8 @@ function isEnd({ command }: RunEvent): boolean {
 }
 
 /**
- * Checks the end of the history. The function of a completed run must have returned, with the same
- * result; that of one which has continued as new must do so again.
+ * Checks the end of the history. The function of a completed run must have returned the same result, and that of a run that continued as
+ * new must do so again.
  */
 function checkEnd(executor: RunExecutor, last: RunEvent): void {
   const { type } = last.command;
@@ -148,16 +146,14 @@ function checkEnd(executor: RunExecutor, last: RunEvent): void {
   executor.close(type, last);
 }
 
-// A recorded history is the events of a run as text, one line each, to be kept beside the tests
-// that replay it.
+// A recorded history is a run's events as text, one per line, to be stored next to the tests that replay it.
 //
-// `run.history()` shows events in a form for people. A recording has their originals, byte for
-// byte.
+// `run.history()` shows events in a readable form. A recording has the originals, byte for byte.
 
 /** The events of `run.history()`. */
 export type ShownHistory = AsyncIterable<HistoryEvent> | Iterable<HistoryEvent>;
 
-/** First line of a recording: what it is, and the version of its format. */
+/** First line of a recording, with the version of its format. */
 const HEADER = "raftwork history 1";
 
 /**
@@ -178,18 +174,16 @@ export async function recordHistory(history: ShownHistory): Promise<string> {
   return `${lines.join("\n")}\n`;
 }
 
-/**
- * Returns the events of a history, recorded or just read. @throws {InvalidArgumentError} when it is
- * neither.
- */
+/** Returns the events of a recording or of `run.history()`. @throws {InvalidArgumentError} for anything else. */
 async function eventsOf(history: ShownHistory | string): Promise<RunEvent[]> {
   if (typeof history === "string") return parse(history);
-  if (!isIterable(history)) throw unfit("what run.history() gives", describeValue(history));
+  if (!isIterable(history))
+    throw invalidHistory("what run.history() gives", describeValue(history));
   const events: RunEvent[] = [];
   for await (const shown of history) {
     const event = originalOf(shown);
     if (event === undefined)
-      throw unfit("an event that run.history() gave in this process", "a copy");
+      throw invalidHistory("an event that run.history() gave in this process", "a copy");
     events.push(event);
   }
   return checked(events);
@@ -203,7 +197,7 @@ function isIterable(history: unknown): boolean {
   );
 }
 
-/** Editors may add a byte-order mark, blank lines, indentation and other line ends. */
+/** Parses a recording. Tolerates what editors may add: a byte-order mark, blank lines, indentation and other line endings. */
 function parse(text: string): RunEvent[] {
   const [header, ...lines] = text
     .split(/\r*\n|\r/)
@@ -212,7 +206,7 @@ function parse(text: string): RunEvent[] {
   const found = header?.fields.join(" ") ?? "";
   if (found !== HEADER) {
     const cause = found.includes("\0") ? "UTF-16 that was read as UTF-8" : describeValue(found);
-    throw unfit(JSON.stringify(HEADER), cause);
+    throw invalidHistory(JSON.stringify(HEADER), cause);
   }
   return checked(lines.map(eventOf));
 }
@@ -221,7 +215,10 @@ function eventOf({ fields, number }: { fields: string[]; number: number }, seq: 
   const [time, size, bytes = ""] = fields;
   const [machineTime, historyBytes] = [Number(time), Number(size)];
   if (!Number.isSafeInteger(machineTime) || !Number.isSafeInteger(historyBytes)) {
-    throw unfit(`line ${number} to begin with two numbers`, describeValue(fields.join(" ")));
+    throw invalidHistory(
+      `line ${number} to begin with two numbers`,
+      describeValue(fields.join(" ")),
+    );
   }
   const command = decodeCommand(new Uint8Array(Buffer.from(bytes, "base64")), {
     group: 0,
@@ -232,7 +229,7 @@ function eventOf({ fields, number }: { fields: string[]; number: number }, seq: 
 
 function checked(events: RunEvent[]): RunEvent[] {
   if (events[0]?.command.type !== "RunStart") {
-    throw unfit(
+    throw invalidHistory(
       "a history from its first event on",
       `${events[0]?.command.type ?? "nothing"} first`,
     );
@@ -240,6 +237,6 @@ function checked(events: RunEvent[]): RunEvent[] {
   return events;
 }
 
-function unfit(expected: string, found: string): InvalidArgumentError {
+function invalidHistory(expected: string, found: string): InvalidArgumentError {
   return new InvalidArgumentError({ field: "the history", expected, found });
 }

@@ -1,9 +1,8 @@
 /**
- * Digest of a state: equal on all replicas that have applied the same entries. Finds divergence; it is no
- * protection against anybody who wants a collision.
+ * Digest of a state, equal on all replicas that have applied the same entries. It detects divergence, but does not resist deliberate
+ * collisions.
  *
- * FNV-1a with 64 bits over lengths, keys and values, in the order of keys. How a scan was cut into pages
- * does not matter.
+ * 64-bit FNV-1a over lengths, keys and values, in key order. It does not depend on how a scan is split into pages.
  */
 import type { StateRow } from "../model/state-reader.ts";
 
@@ -13,7 +12,7 @@ const OFFSET_LOW = 0x84222325;
 const PRIME_LOW = 0x1b3;
 const TWO_32 = 0x100000000;
 
-/** FNV-1a, 64 bits, over whatever is added. */
+/** Incremental 64-bit FNV-1a. */
 export class Fnv1a64 {
   #high = OFFSET_HIGH;
   #low = OFFSET_LOW;
@@ -23,7 +22,7 @@ export class Fnv1a64 {
     let low = this.#low;
     for (const byte of bytes) {
       low = (low ^ byte) >>> 0;
-      // Products of 32 and 9 bits are exact in a double, so the halves need no further cutting.
+      // A product of 32 and 9 bits is exact in a double, so the halves need no further splitting.
       const product = low * PRIME_LOW;
       high = (high * PRIME_LOW + Math.floor(product / TWO_32) + (low << 8)) % TWO_32;
       if (high < 0) high += TWO_32;
@@ -55,7 +54,7 @@ export class StateDigest {
   add(rows: readonly StateRow[]): void {
     for (const { key, value } of rows) {
       const keyBytes = this.#encoder.encode(key);
-      // Lengths go before what they measure, else a key's end could pass for a value's beginning.
+      // Prefix each part with its length; otherwise the end of a key could be mistaken for the start of a value.
       this.#hash.addBytes(uint32Bytes(keyBytes.length));
       this.#hash.addBytes(keyBytes);
       this.#hash.addBytes(uint32Bytes(value.length));
@@ -69,7 +68,7 @@ export class StateDigest {
   }
 }
 
-/** The digest of rows that are all there. */
+/** Returns the digest of a complete set of pages. */
 export function digestState(pages: Iterable<readonly StateRow[]>): string {
   const digest = new StateDigest();
   for (const rows of pages) digest.add(rows);

@@ -1,19 +1,17 @@
 /**
- * TestClock is the virtual time of a test runtime. It has three faces: one for what runs wait for,
- * one for what the test itself waits for, and one for housekeeping (ticks, flushes, sweeps).
- * Housekeeping goes on for ever, so time must not wait for it.
+ * The virtual time of a test runtime. It has three schedulers: one for runs, one for the test itself, and one for housekeeping (ticks,
+ * flushes, sweeps). Housekeeping never ends, so it must not keep time advancing.
  *
- * Invariants: callbacks run one at a time, each as a macrotask of its own. Immediates run before
- * timers, and no timer runs before it is due. After anything that runs wait for, time goes on by
- * itself for HOUSEKEEPING_MS, which is enough for an election. Then it jumps to the next timer that
- * they wait for.
+ * Invariants: callbacks run one at a time, each as its own macrotask. Immediates run before timers, and no timer runs before it is due.
+ * After each event of a run, housekeeping gets HOUSEKEEPING_MS, which is enough for an election. Then time jumps to the next timer of a
+ * run or the test.
  */
 import { invariant } from "../util/assert.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
 interface TestTimer {
   readonly due: number;
-  /** Number of the timer, for the order of timers that are due at the same time. */
+  /** Sequence number, which orders timers that are due at the same time. */
   readonly order: number;
   readonly isHousekeeping: boolean;
   readonly isOfTest: boolean;
@@ -34,21 +32,21 @@ export class TestClock {
   readonly scheduler: Scheduler;
   /** Timers that the test waits for. They outlive the node. */
   readonly ofTest: Scheduler;
-  /** Timers that nobody waits for. */
+  /** Background timers that no caller waits for. */
   readonly housekeeping: Scheduler;
   readonly #wallStartMs: number;
   readonly #timers = new Set<TestTimer>();
   #immediates = new Set<TestImmediate>();
   #now = 0;
   #order = 0;
-  /** Time of the last event that runs wait for. */
+  /** Time of the last event other than housekeeping. */
   #activeAt = 0;
 
   constructor(wallStartMs: number) {
     this.#wallStartMs = wallStartMs;
-    this.scheduler = this.#face({ isHousekeeping: false, isOfTest: false });
-    this.ofTest = this.#face({ isHousekeeping: false, isOfTest: true });
-    this.housekeeping = this.#face({ isHousekeeping: true, isOfTest: false });
+    this.scheduler = this.#createScheduler({ isHousekeeping: false, isOfTest: false });
+    this.ofTest = this.#createScheduler({ isHousekeeping: false, isOfTest: true });
+    this.housekeeping = this.#createScheduler({ isHousekeeping: true, isOfTest: false });
   }
 
   /** Wall clock in ms since 1970. */
@@ -56,18 +54,18 @@ export class TestClock {
     return this.#wallStartMs + this.#now;
   }
 
-  /** Drops all timers and immediates of the node, as the death of its process does. */
+  /** Drops all timers and immediates of the node, as a crash does. */
   clear(): void {
     for (const timer of this.#timers) if (!timer.isOfTest) this.#timers.delete(timer);
     this.#immediates.clear();
   }
 
-  /** Moves time on while no node is there. */
+  /** Advances time while the node is down. */
   pass(durationMs: number): void {
     this.#now += durationMs;
   }
 
-  /** Notes an event from outside: a call, or the end of a step. */
+  /** Records an external event: a call, or the end of a step. */
   touch(): void {
     this.#activeAt = this.#now;
   }
@@ -86,10 +84,7 @@ export class TestClock {
     return true;
   }
 
-  /**
-   * Moves time to the next callback and runs it. Returns false when nothing will ever happen by
-   * itself.
-   */
+  /** Advances time to the next callback and runs it. Returns false if nothing more can happen without an external event. */
   runNext(): boolean {
     const limit = this.#activeAt + HOUSEKEEPING_MS;
     const next = this.#first((timer) => !timer.isHousekeeping || timer.due <= limit);
@@ -105,9 +100,7 @@ export class TestClock {
     callback();
   }
 
-  /**
-   * Returns the earliest timer that fits. A plain search is enough, because tests have few timers.
-   */
+  /** Returns the earliest matching timer. A linear search is enough, because tests have few timers. */
   #first(fits: (timer: TestTimer) => boolean): TestTimer | undefined {
     let first: TestTimer | undefined;
     for (const timer of this.#timers) {
@@ -116,9 +109,12 @@ export class TestClock {
     return first;
   }
 
-  #face({ isHousekeeping, isOfTest }: Pick<TestTimer, "isHousekeeping" | "isOfTest">): Scheduler {
+  #createScheduler({
+    isHousekeeping,
+    isOfTest,
+  }: Pick<TestTimer, "isHousekeeping" | "isOfTest">): Scheduler {
     return {
-      // This clock never jumps while its timers stand still, so nobody has to look at it early.
+      // This clock never jumps ahead of its timers, so it needs no periodic checks.
       clockCheckMs: Infinity,
       now: () => this.#now,
       wallMs: () => this.wallMs,

@@ -1,9 +1,8 @@
 /**
- * TestPump moves virtual time while somebody awaits something. First everything happens that can
- * happen now. Then running steps get some real time. Then virtual time goes on to the next timer.
+ * Advances virtual time while the test awaits something. First everything that is due runs. Then running steps get some real time. Then
+ * virtual time jumps to the next timer.
  *
- * A slow machine must not make timeouts that nobody wrote. So steps get more time while they wait
- * for something of their own.
+ * A slow machine must not cause spurious timeouts, so steps get more real time while they wait for their own I/O or timers.
  *
  * Invariant: nothing happens while nothing is awaited.
  */
@@ -14,28 +13,27 @@ import { TestStalledError } from "../errors/index.ts";
 import { systemScheduler } from "../util/scheduler.ts";
 import type { TestClock } from "./test-clock.ts";
 
-/** Functions of steps that are running. */
+/** The step functions that are running. */
 export interface StepsUnderWay {
   readonly count: number;
-  /** Grows whenever one begins or ends. */
+  /** Incremented whenever one starts or ends. */
   readonly changes: number;
-  /** Whether they wait for something of their own. */
+  /** Whether they wait for their own I/O or timers. */
   readonly areAtWork: boolean;
 }
 
-/** What TestPump needs. */
 interface TestPumpOptions {
   readonly clock: TestClock;
   readonly steps: StepsUnderWay;
-  /** Real time that running steps get before virtual time goes on without them, in ms. */
+  /** Real time that running steps get before virtual time advances without them, in ms. */
   readonly realTimeMs: number;
-  /** Tells in words what the runs wait for. */
+  /** Describes what the runs wait for. */
   readonly waiting: () => string;
 }
 
-/** Turns of the event loop that a step gets at least in each ms of its real time. */
+/** Minimum number of event loop turns that a step gets per ms of its real time. */
 const TURNS_PER_MS = 0.25;
-/** Steps that have something under way get so many times the real time of those that have not. */
+/** Factor by which the real time is extended for steps with pending I/O or timers. */
 const AT_WORK_FACTOR = 30;
 
 /** A caller that awaits something. */
@@ -43,12 +41,12 @@ interface Awaiting {
   reject(error: Error): void;
 }
 
-/** Moves time while somebody awaits something. */
+/** Advances virtual time while a caller awaits something. */
 export class TestPump {
   readonly #options: TestPumpOptions;
   readonly #awaiting = new Set<Awaiting>();
   #isRunning = false;
-  /** Grows whenever a caller begins or stops to await: it may be the function of a step. */
+  /** Incremented whenever a caller starts or stops awaiting. The caller may be a step's function. */
   #calls = 0;
   /** The real time that steps get, and the value of `changes` for which it was given. */
   #grace = { changes: -1, from: 0, turns: 0 };
@@ -58,9 +56,8 @@ export class TestPump {
   }
 
   /**
-   * Lets things happen until `work` is settled.
-   *
-   * @throws {TestStalledError} when it is not settled and nothing more can happen.
+   * Advances time until `work` is settled.
+   * @throws {TestStalledError} if it is not settled and nothing more can happen.
    */
   during<T>(work: Promise<T>): Promise<T> {
     const done = new Promise<T>((resolve, reject) => {
@@ -94,7 +91,7 @@ export class TestPump {
     this.#run().then(
       () => {
         this.#isRunning = false;
-        // A caller may have come while the last callback ran.
+        // A caller may have started waiting while the last callback ran.
         if (this.#awaiting.size > 0) this.#start();
       },
       (error: unknown) => {
@@ -116,10 +113,7 @@ export class TestPump {
     }
   }
 
-  /**
-   * Gives running steps real time until one ends or somebody calls. Returns false when neither
-   * happens in time.
-   */
+  /** Gives running steps real time until one ends or a call is made. Returns false if neither happens in time. */
   async #stepEnds(): Promise<boolean> {
     const { steps, clock } = this.#options;
     const { changes } = steps;
@@ -138,7 +132,7 @@ export class TestPump {
     return false;
   }
 
-  /** A process that waits for a processor has few turns in that time: they count, too. */
+  /** Counts event loop turns as well as time, because a process that is starved of CPU gets few turns. */
   #hasGrace(): boolean {
     const { steps, realTimeMs } = this.#options;
     const { from, turns } = this.#grace;
@@ -167,12 +161,12 @@ function realTime(): Promise<void> {
   });
 }
 
-// Calls and events of a test runtime. Virtual time passes while one of them is awaited.
+// ---- calls and events that advance time while they are awaited
 
-/** The service of the node that lives now. Time moves while one of its calls is awaited. */
+/** Wraps the service of the current node, so that time advances while one of its calls is awaited. */
 export function pumpedService(current: () => WorkflowService, pump: TestPump): WorkflowService {
   const during = <T>(call: (service: WorkflowService) => Promise<T>): Promise<T> =>
-    // An error that a dead node throws at once becomes a rejection, too.
+    // Turns a synchronous error of a closed node into a rejection.
     pump.during(Promise.resolve().then(() => call(current())));
   return {
     start: (request, bounds) => during((service) => service.start(request, bounds)),
@@ -208,7 +202,7 @@ export function pumpedService(current: () => WorkflowService, pump: TestPump): W
   };
 }
 
-/** Returns the same events. Time moves while `once` is awaited. */
+/** Wraps an event source, so that time advances while `once` is awaited. */
 export function pumpedEvents<E>(events: EventSource<E>, pump: TestPump): EventSource<E> {
   return {
     on: (event, listener) => events.on(event, listener),

@@ -1,10 +1,8 @@
 /**
- * TestRuntime is a whole node for tests: the real engine with a disk in memory, on virtual time.
- * While something is awaited and nothing else can happen, time jumps to the next timer. So a sleep
- * of two hours takes milliseconds.
+ * A complete node for tests: the real engine with an in-memory disk, on virtual time. While the test awaits something and nothing else can
+ * happen, time jumps to the next timer. So a two-hour sleep takes milliseconds.
  *
- * Invariant: with the same seed and the same calls everything happens in the same order, with the
- * same ids.
+ * Invariant: with the same seed and the same calls, everything happens in the same order and with the same ids.
  */
 import type { StepFn } from "../api/context.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
@@ -32,7 +30,7 @@ import { TestClock } from "./test-clock.ts";
 import { pumpedEvents, pumpedService, TestPump } from "./test-pump.ts";
 import { TestSteps } from "./test-steps.ts";
 
-/** Options of a test runtime. Those with the name of a runtime's option mean the same. */
+/** Options of a test runtime. Options that a runtime also has mean the same here. */
 export interface TestRuntimeOptions
   extends Pick<
     RuntimeOptions,
@@ -49,12 +47,11 @@ export interface TestRuntimeOptions
   > {
   /** Seed of ids, jitter and everything else that is random. @defaultValue 1 */
   seed?: number | undefined;
-  /** Time at which virtual time begins. @defaultValue 2026-01-01T00:00:00Z */
+  /** Initial virtual time. @defaultValue 2026-01-01T00:00:00Z */
   startTime?: Date | number | undefined;
   /**
-   * Real time that running steps get before virtual time goes on without them. A step that has
-   * something under way, such as a request, a file or a timer, gets 30 times as much.
-   *
+   * Real time that running steps get before virtual time advances without them. A step with a pending request, file operation or timer
+   * gets 30 times as much.
    * @defaultValue 100 ms
    */
   stepGrace?: Duration | undefined;
@@ -83,7 +80,7 @@ const KEYS = {
 
 const NODE_ID = "test-node";
 const START_DEFAULT_MS = Date.UTC(2026, 0, 1);
-/** Most runs that a message names. */
+/** Maximum number of runs named in a message. */
 const WAITING_MAX = 10;
 /**
  * Ticks cost real time, so a test runtime has fewer. An election still fits into the time for
@@ -91,14 +88,14 @@ const WAITING_MAX = 10;
  */
 const TIMING = { tickMs: 25, electionTicks: 8 };
 
-/** The parts that die with a node. Its next life has new ones. */
-interface Life {
+/** The parts that are replaced when the node restarts. */
+interface Instance {
   core: NodeCore | null;
   registry: Registry;
 }
 
-/** The parts that outlive the death of a node. */
-interface World {
+/** The parts that survive a restart. */
+interface PersistentParts {
   readonly options: TestRuntimeOptions;
   readonly clock: TestClock;
   readonly disk: MemoryDisk;
@@ -124,16 +121,16 @@ interface World {
  * ```
  */
 export class TestRuntime extends RunClient implements AsyncDisposable {
-  readonly #world: World;
+  readonly #parts: PersistentParts;
   readonly #pump: TestPump;
   readonly #events: EventSource<RuntimeEvents>;
-  readonly #life: Life;
+  readonly #instance: Instance;
   #workflows: readonly AnyWorkflow[];
   #graph: GraphNodeRegistry | null = null;
 
-  private constructor(world: World) {
-    // Programs without types can call the constructor.
-    if ((world as Partial<World> | undefined)?.clock === undefined) {
+  private constructor(world: PersistentParts) {
+    // Untyped programs can call the private constructor.
+    if ((world as Partial<PersistentParts> | undefined)?.clock === undefined) {
       throw new InvalidArgumentError({
         field: "new TestRuntime()",
         expected: "await TestRuntime.open(options)",
@@ -141,27 +138,27 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       });
     }
     const { clock, steps, options, ids, events } = world;
-    const life: Life = { core: null, registry: new Registry() };
+    const instance: Instance = { core: null, registry: new Registry() };
     const pump = new TestPump({
       clock,
       steps,
       realTimeMs: parseDuration(options.stepGrace ?? "100ms", "stepGrace"),
-      waiting: () => waitingIn(life),
+      waiting: () => waitingIn(instance),
     });
-    const service = pumpedService(() => nodeOf(life).group.calls, pump);
+    const service = pumpedService(() => nodeOf(instance).group.calls, pump);
     super({
       service: () => service,
       registry: {
-        get: (name, version) => life.registry.get(name, version),
-        newest: (name) => life.registry.newest(name),
+        get: (name, version) => instance.registry.get(name, version),
+        newest: (name) => instance.registry.newest(name),
       },
       ids,
       callTimeoutMs: parseDuration(options.callTimeout ?? "10s", "callTimeout"),
       payloadBytesMax: PAYLOAD_BYTES_MAX,
       nodeIds: () => Promise.resolve([NODE_ID]),
     });
-    this.#world = world;
-    this.#life = life;
+    this.#parts = world;
+    this.#instance = instance;
     this.#pump = pump;
     this.#workflows = options.workflows ?? [];
     this.#events = pumpedEvents(events, pump);
@@ -177,8 +174,8 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * ```
    */
   static async open(options?: TestRuntimeOptions): Promise<TestRuntime> {
-    const given = optionsObject("TestRuntime.open", options, KEYS);
-    const { seed = 1, logger = silentLogger } = given;
+    const parsed = optionsObject("TestRuntime.open", options, KEYS);
+    const { seed = 1, logger = silentLogger } = parsed;
     if (!Number.isSafeInteger(seed)) {
       throw new InvalidArgumentError({
         field: "seed",
@@ -186,9 +183,9 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
         found: describeValue(seed),
       });
     }
-    const clock = new TestClock(startMs(given.startTime));
+    const clock = new TestClock(startMs(parsed.startTime));
     const runtime = new TestRuntime({
-      options: given,
+      options: parsed,
       clock,
       disk: new MemoryDisk({ seed, scheduler: clock.housekeeping }),
       steps: new TestSteps(),
@@ -202,18 +199,18 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     return runtime;
   }
 
-  /** Events of the node in all its lives. Virtual time passes while `once` is awaited. */
+  /** Events of the node, across restarts. Virtual time passes while `once` is awaited. */
   get events(): EventSource<RuntimeEvents> {
     return this.#events;
   }
 
-  /** Graph nodes that are registered one by one, and runs of them. */
+  /** Registers individual graph nodes and starts runs of them. */
   get graph(): GraphRegistry {
     this.#graph ??= new GraphNodeRegistry({
       register: (definition) => {
         this.registerWorkflow(definition);
       },
-      versionOf: (name) => this.#life.registry.newest(name)?.version ?? 0,
+      versionOf: (name) => this.#instance.registry.newest(name)?.version ?? 0,
       start: (graph, input, options) => this.startWorkflow(graph, input, options),
       getRun: (workflowId) => this.getRun(workflowId),
     });
@@ -222,11 +219,11 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
 
   /** Virtual time in ms since 1970. */
   now(): number {
-    return this.#world.clock.wallMs;
+    return this.#parts.clock.wallMs;
   }
 
   /**
-   * Lets virtual time pass, with everything that happens in it.
+   * Advances virtual time, and runs everything that is due meanwhile.
    *
    * @example
    * ```ts
@@ -234,7 +231,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * ```
    */
   sleep(duration: Duration): Promise<void> {
-    const { ofTest } = this.#world.clock;
+    const { ofTest } = this.#parts.clock;
     const delayMs = parseTimeLeft(duration, "sleep: duration");
     return this.#pump.during(
       new Promise<void>((resolve) => {
@@ -244,9 +241,8 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
   }
 
   /**
-   * Replaces the function of all steps with this name from their next attempt on, also of those
-   * that compute a variable. The mock gets the same arguments. Returns the function that takes the
-   * mock back.
+   * Replaces the function of all steps with this name from their next attempt on, including steps that compute a variable. The mock gets
+   * the same arguments. Returns a function that removes the mock.
    *
    * @example
    * ```ts
@@ -256,7 +252,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    */
   mockStep(name: string, fn: StepFn<unknown>): () => void {
     assertWellFormed(name, "mockStep: name");
-    if (typeof fn === "function") return this.#world.steps.mock(name, fn);
+    if (typeof fn === "function") return this.#parts.steps.mock(name, fn);
     throw new InvalidArgumentError({
       field: "mockStep: fn",
       expected: "a function",
@@ -264,19 +260,15 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     });
   }
 
-  /**
-   * Returns how often the function of a step, or its mock, was called: over all runs, attempts and
-   * restarts.
-   */
+  /** Returns how often a step's function or its mock was called, across all runs, attempts and restarts. */
   executions(stepName: string): number {
-    return this.#world.steps.executions(stepName);
+    return this.#parts.steps.executions(stepName);
   }
 
   /**
-   * Kills the node and starts it again on its disk. Everything in memory is lost, and so may be
-   * what was never acknowledged. Calls in progress reject with RuntimeClosedError; handles go on
-   * working. `workflows` replaces those of the old life; `downtime` is the virtual time until the node
-   * is back.
+   * Crashes the node and restarts it on the same disk. Everything in memory is lost, and unacknowledged writes may be. Calls in progress
+   * reject with RuntimeClosedError; handles keep working. `workflows` replaces the registered workflows; `downtime` is the virtual time
+   * until the node is back.
    *
    * @example
    * ```ts
@@ -291,9 +283,9 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       known: ["workflows", "downtime"],
     });
     const downtimeMs = parseDuration(downtime, "restart.downtime");
-    const { clock, disk, steps } = this.#world;
-    nodeOf(this.#life).abandon();
-    this.#life.core = null;
+    const { clock, disk, steps } = this.#parts;
+    nodeOf(this.#instance).abandon();
+    this.#instance.core = null;
     disk.crash();
     clock.clear();
     steps.reset();
@@ -302,26 +294,24 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     await this.#open();
   }
 
-  /**
-   * Registers a workflow, for this life and the next ones. @throws {WorkflowAlreadyRegisteredError}
-   */
+  /** Registers a workflow. It stays registered across restarts. @throws {WorkflowAlreadyRegisteredError} */
   registerWorkflow<W extends AnyWorkflow>(definition: W): W {
-    nodeOf(this.#life).group.definitionAdded(this.#life.registry.add(definition));
+    nodeOf(this.#instance).group.definitionAdded(this.#instance.registry.add(definition));
     this.#workflows = [...this.#workflows, definition];
     return definition;
   }
 
-  /** Says what the node does when a command comes, in this life and the next ones. */
+  /** Registers the handler of a broadcast command. It stays registered across restarts. */
   registerCommandHandler<Params = unknown>(
     command: string,
     handler: CommandHandler<Params>,
   ): () => void {
-    return this.#world.commands.add(command, handler as CommandHandler);
+    return this.#parts.commands.add(command, handler as CommandHandler);
   }
 
   /** Closes the node. Running steps are aborted. Idempotent. */
   async close(): Promise<void> {
-    const core = this.#life.core;
+    const core = this.#instance.core;
     if (core !== null) await this.#pump.during(core.close({ drainMs: 0 }));
   }
 
@@ -330,12 +320,12 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
   }
 
   async #open(): Promise<void> {
-    // Loaded where it is needed, so that it is in no file that programs load, too.
+    // Imported lazily, so that it is not bundled into a file that production programs also load.
     const { openInlineCore } = await import("../runtime/inline-core.ts");
-    const { options, clock, disk, steps, random, ids, logger, events, commands } = this.#world;
+    const { options, clock, disk, steps, random, ids, logger, events, commands } = this.#parts;
     const registry = new Registry();
     for (const workflow of this.#workflows) registry.add(workflow);
-    this.#life.registry = registry;
+    this.#instance.registry = registry;
     const opening = disk.open().then((backend) =>
       openInlineCore({
         backend,
@@ -354,24 +344,24 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
         timing: TIMING,
       }),
     );
-    this.#life.core = await this.#pump.during(opening);
+    this.#instance.core = await this.#pump.during(opening);
   }
 }
 
-function nodeOf({ core }: Life): NodeCore {
+function nodeOf({ core }: Instance): NodeCore {
   if (core === null) throw new RuntimeClosedError();
   return core;
 }
 
-/** Tells in words what the runs wait for. */
-function waitingIn({ core }: Life): string {
+/** Describes what the runs wait for. */
+function waitingIn({ core }: Instance): string {
   const runs = core?.group.waitingRuns(WAITING_MAX) ?? [];
   if (runs.length === 0) return "There is no active run.";
-  const told = runs.map((run) => `${JSON.stringify(run.workflowId)} ${howItStands(run)}`);
-  return `Runs: ${told.join("; ")}.`;
+  const descriptions = runs.map((run) => `${JSON.stringify(run.workflowId)} ${describeWait(run)}`);
+  return `Runs: ${descriptions.join("; ")}.`;
 }
 
-function howItStands({ waitingFor, standstill, keys }: WaitingRun): string {
+function describeWait({ waitingFor, standstill, keys }: WaitingRun): string {
   if (waitingFor === "blocked") return `is blocked: ${standstill?.name}: ${standstill?.message}`;
   if (waitingFor === "definition") return "waits for its definition to be registered";
   if (waitingFor === "queue") return "waits for its turn in its queue";

@@ -1,6 +1,4 @@
-/**
- * TestSteps counts the calls of step functions in a test runtime, and calls mocks in their place.
- */
+/** Counts the calls of step functions in a test runtime, calls mocks in their place, and detects whether running steps have pending I/O. */
 import type { StepFn } from "../api/context.ts";
 import { isThenable } from "../util/thenable.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
@@ -12,9 +10,9 @@ export class TestSteps implements StepsUnderWay {
   readonly #executions = new Map<string, number>();
   #count = 0;
   #changes = 0;
-  readonly #underWay = new UnderWay();
-  /** Number of the present life. Steps that an earlier life left unfinished do not count. */
-  #lives = 0;
+  readonly #resources = new ActiveResources();
+  /** Number of restarts. Steps left unfinished before a restart do not count. */
+  #restarts = 0;
 
   get count(): number {
     return this.#count;
@@ -25,13 +23,10 @@ export class TestSteps implements StepsUnderWay {
   }
 
   get areAtWork(): boolean {
-    return this.#underWay.isMore;
+    return this.#resources.isMore;
   }
 
-  /**
-   * Replaces the function of all steps with this name. Returns the function that takes the mock
-   * back.
-   */
+  /** Replaces the function of all steps with this name. Returns a function that removes the mock. */
   mock(name: string, fn: StepFn<unknown>): () => void {
     this.#mocks.set(name, fn);
     return () => {
@@ -47,27 +42,27 @@ export class TestSteps implements StepsUnderWay {
   /** Counts a call, and calls the mock if there is one. */
   readonly intercept: StepInterceptor = (name, fn) => (step) => {
     this.#executions.set(name, this.executions(name) + 1);
-    if (this.#count === 0) this.#underWay.begin();
+    if (this.#count === 0) this.#resources.begin();
     return this.#counted(() => (this.#mocks.get(name) ?? fn)(step));
   };
 
-  /** Notes that the process has died: none of its steps is running any more. */
+  /** Called when the node has crashed: none of its steps counts as running any more. */
   reset(): void {
-    this.#lives += 1;
+    this.#restarts += 1;
     this.#changes += 1;
     this.#count = 0;
   }
 
   #counted(call: () => unknown): unknown {
-    const given = call();
-    if (!isThenable(given)) return given;
-    // The promise is made here, once: a query builder runs its query each time that it is awaited.
-    const result = Promise.resolve(given);
-    const life = this.#lives;
+    const returned = call();
+    if (!isThenable(returned)) return returned;
+    // Create the promise once, here: a query builder runs its query each time it is awaited.
+    const result = Promise.resolve(returned);
+    const restarts = this.#restarts;
     this.#count += 1;
     this.#changes += 1;
     const ended = (): void => {
-      if (life !== this.#lives) return;
+      if (restarts !== this.#restarts) return;
       this.#count -= 1;
       this.#changes += 1;
     };
@@ -76,11 +71,8 @@ export class TestSteps implements StepsUnderWay {
   }
 }
 
-// UnderWay tells whether steps wait for something of their own: a request, a file, a timer. A step
-// that hangs has nothing under way.
-
-/** Timers are not told apart. So many are always there, such as that of the test's own timeout. */
-let timersAlways = Number.POSITIVE_INFINITY;
+/** The fewest timers ever seen. Timers cannot be told apart, and some always exist, such as the test's own timeout. */
+let baselineTimers = Number.POSITIVE_INFINITY;
 
 interface Resources {
   readonly timers: number;
@@ -88,19 +80,22 @@ interface Resources {
   readonly others: number;
 }
 
-/** Compares what keeps the process alive with what did before. */
-class UnderWay {
+/**
+ * Detects whether steps wait for a request, a file or a timer, by comparing the process's active resources with a baseline. A step that
+ * hangs has none.
+ */
+class ActiveResources {
   #othersBefore = 0;
 
-  /** Notes what is there: it belongs to no step. */
+  /** Takes the baseline: these resources belong to no step. */
   begin(): void {
     this.#othersBefore = resources().others;
   }
 
-  /** True when there is more than at the last `begin`. */
+  /** True if there are more resources than in the baseline. */
   get isMore(): boolean {
     const { timers, others } = resources();
-    return timers > timersAlways || others > this.#othersBefore;
+    return timers > baselineTimers || others > this.#othersBefore;
   }
 }
 
@@ -109,9 +104,9 @@ function resources(): Resources {
   let others = 0;
   for (const name of process.getActiveResourcesInfo()) {
     if (name === "Timeout") timers += 1;
-    // A turn of the event loop is nothing to wait for.
+    // An immediate is not pending I/O.
     else if (name !== "Immediate") others += 1;
   }
-  timersAlways = Math.min(timersAlways, timers);
+  baselineTimers = Math.min(baselineTimers, timers);
   return { timers, others };
 }

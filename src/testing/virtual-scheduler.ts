@@ -11,7 +11,7 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
 interface VirtualTimer {
   readonly due: number;
-  /** Number of the timer, for the order of timers that are due at the same time. */
+  /** Sequence number, which orders timers that are due at the same time. */
   readonly order: number;
   readonly callback: () => void;
   isCancelled: boolean;
@@ -22,14 +22,14 @@ interface VirtualImmediate {
   isCancelled: boolean;
 }
 
-/** Says how long `run()` goes on. */
+/** Limits of one `run()`. */
 export interface RunOptions {
   /** Ends the run as soon as it returns true; called between two callbacks. @defaultValue never */
   readonly until?: (() => boolean) | undefined;
   /** Time in ms at which the run ends; callbacks due later do not run. @defaultValue Infinity */
   readonly untilMs?: number | undefined;
   /**
-   * Most callbacks of one run. More of them are an InvariantError, because something spins.
+   * Maximum number of callbacks in one run. Exceeding it throws an InvariantError, because it indicates an endless loop.
    * @defaultValue 1,000,000
    */
   readonly callbacksMax?: number | undefined;
@@ -65,7 +65,7 @@ export class VirtualScheduler implements Scheduler {
     this.#wallShiftMs += byMs;
   }
 
-  /** Number of timers and immediates that wait. */
+  /** Number of pending timers and immediates. */
   get waiting(): number {
     const isLive = ({ isCancelled }: { isCancelled: boolean }): boolean => !isCancelled;
     return this.#timers.filter(isLive).length + this.#immediates.filter(isLive).length;
@@ -98,15 +98,13 @@ export class VirtualScheduler implements Scheduler {
     (handle as VirtualImmediate).isCancelled = true;
   }
 
-  /** Drops all timers and immediates, as the death of a process does. */
+  /** Drops all timers and immediates, as a crash does. */
   clear(): void {
     this.#timers.length = 0;
     this.#immediates = [];
   }
 
-  /**
-   * Runs callbacks in virtual time until a condition holds, a time is reached, or nothing waits.
-   */
+  /** Runs callbacks in virtual time until a condition holds, a time is reached, or none is pending. */
   async run(options: RunOptions = {}): Promise<RunEnd> {
     const { until, untilMs = Infinity, callbacksMax = 1_000_000 } = options;
     await drain();

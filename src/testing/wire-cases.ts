@@ -1,6 +1,6 @@
 /**
- * wireCases() is what every network between nodes has to do, as cases for any test runner. The networks of the package pass them, and one
- * of the user's own (`cluster.transport`) has to.
+ * Conformance tests for the network between nodes, usable with any test runner. The built-in networks pass them, and a custom one
+ * (`cluster.transport`) must too.
  */
 import assert from "node:assert/strict";
 import { ListenFailedError } from "../errors/index.ts";
@@ -13,20 +13,21 @@ import {
   type WireStream,
 } from "../transport/wire.ts";
 
-/** One thing that a network has to do. */
+/** One conformance test. */
 export interface WireCase {
   readonly name: string;
-  /** Rejects with what is wrong. */
+  /** Runs the test, and rejects if it fails. */
   run(): Promise<void>;
 }
 
-/** How long something that must come is waited for, in ms. */
-const PATIENCE_MS = 10_000;
+/** Timeout for an expected event, in ms. */
+const TIMEOUT_MS = 10_000;
 /** Sizes of messages: nodes send frames of up to 4 MiB. */
 const SIZES = [1, 100, 70_000, 4 * 1024 * 1024, 2];
 
 /**
- * The cases. `open` makes one process's access to the network; nodes that it makes must reach each other at "127.0.0.1".
+ * Returns the conformance tests. `open` creates one process's connection to the network; the connections must reach each other at
+ * "127.0.0.1".
  *
  * @example
  * ```ts no-run
@@ -47,7 +48,7 @@ export function wireCases(open: () => Wire | Promise<Wire>): readonly WireCase[]
   }));
 }
 
-/** What one side of a stream hears. */
+/** Records what one side of a stream receives. */
 class Side implements WireHandler {
   readonly messages: Uint8Array[] = [];
   readonly method: WireMethod;
@@ -63,21 +64,21 @@ class Side implements WireHandler {
   }
 
   onMessage(message: Uint8Array): void {
-    this.#heard("a message");
+    this.#received("a message");
     this.messages.push(Uint8Array.from(message));
   }
 
   onEnd(): void {
-    this.#heard("the end of the other side");
+    this.#received("the end of the other side");
     this.hasEnded = true;
   }
 
   onClose(error: Error | null): void {
-    this.#heard("the end");
+    this.#received("the end");
     this.closed = error;
   }
 
-  #heard(what: string): void {
+  #received(what: string): void {
     this.#pair.heard();
     if (this.closed !== undefined) this.#pair.complain(`${what} came after onClose`);
   }
@@ -88,7 +89,7 @@ class Pair {
   readonly near: Wire;
   readonly far: Wire;
   readonly address: string;
-  /** The accepting sides, in the order in which streams came. */
+  /** The accepting sides, in the order in which their streams arrived. */
   readonly accepted: Side[];
   #complaint: string | null = null;
   #isCalling = false;
@@ -144,7 +145,7 @@ class Pair {
     const connection = this.near.connect(this.address);
     const stream = this.calling(() => connection.open(method, opening));
     opening.stream = stream;
-    // A network may say nothing of a stream before its first message.
+    // A network may not announce a stream before its first message.
     this.calling(() => stream.write(Uint8Array.of(0)));
     await this.until(`a stream of ${method}`, () => {
       return (this.accepted[count]?.messages.length ?? 0) > 0;
@@ -156,10 +157,10 @@ class Pair {
   }
 
   async until(what: string, holds: () => boolean): Promise<void> {
-    const end = performance.now() + PATIENCE_MS;
+    const end = performance.now() + TIMEOUT_MS;
     while (!holds()) {
       const left = end - performance.now();
-      assert(left > 0, `${what} did not come within ${PATIENCE_MS} ms`);
+      assert(left > 0, `${what} did not come within ${TIMEOUT_MS} ms`);
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, left);
         this.#wake = () => {
@@ -250,7 +251,7 @@ const CASES: Readonly<Record<string, (pair: Pair) => Promise<void>>> = {
     await pair.far.close();
     await pair.until("the break", () => opening.closed !== undefined);
     assert(opening.closed instanceof Error);
-    // Of a stream that is over nothing is left to do.
+    // Calls on a closed stream do nothing.
     for (const { stream } of [opening, accepting]) {
       stream?.write(Uint8Array.of(1));
       stream?.end();
