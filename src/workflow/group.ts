@@ -164,13 +164,8 @@ export class WorkflowGroup {
     const proposals = makeProposals(options, { machine, times });
     const watchers = new RunWatchers();
     const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, reader);
-    const combined = {
-      ...listener,
-      runEnded,
-      ...internalListener(() => ({ backgroundJobs, calls })),
-    };
-    const engineListener: EngineListener & Pick<GroupListener, "eventsMissed"> =
-      watchers.before(combined);
+    const all = { ...listener, runEnded, ...internalListener(() => ({ backgroundJobs, calls })) };
+    const events: EngineListener & Pick<GroupListener, "eventsMissed"> = watchers.before(all);
     const engine: WorkflowEngine = new WorkflowEngine({
       ...options,
       guard: options.guard ?? noGuard,
@@ -181,7 +176,7 @@ export class WorkflowGroup {
       client: options.client ?? noClient,
       streams: () => calls.streams,
       knowsWorkflow: (...wanted) => isRegistered(options, host.machine, wanted),
-      listener: engineListener,
+      listener: events,
       steps: stepDependencies(options, { host: () => host, door: () => group.steps }),
     });
     const host: StateHost = new StateHost({
@@ -202,7 +197,7 @@ export class WorkflowGroup {
       runStatus: engine.runStatus,
       leaderNodeId: () => nodeIdOf(host.leaderReplicaId),
     });
-    const missed: MissedEnds = new MissedEnds({ host, reader, listener: engineListener });
+    const missed: MissedEnds = new MissedEnds({ host, reader, listener: events });
     const calls: GroupCalls = new GroupCalls({
       ...options,
       guard: options.guard ?? noGuard,
