@@ -158,7 +158,7 @@ export class Interpreter {
     try {
       return this.#ctx.continueAsNew({ ...input, renewal });
     } catch (error) {
-      this.#ctx.logger.warn({ err: error }, "the graph cannot go on with a new history");
+      this.#ctx.logger.warn({ err: error }, "the graph cannot continue as new");
       this.#isRenewing = false;
       this.#isTooLarge = true;
       this.#advance();

@@ -132,7 +132,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
 
   /** Called when this node leads and has applied all entries before its term. */
   begin(term: number): void {
-    invariant(this.term === null, () => `term ${term} begins inside term ${this.term}`);
+    invariant(this.term === null, () => `term ${term} starts before term ${this.term} has ended`);
     this.#own.begin(term);
     this.places.begin(term, this.#runs.activeRuns());
     this.#timers.arm(timersOf(this.#runs.activeRuns()));

@@ -254,7 +254,7 @@ export class RemoteWorker implements StepWorker {
       this.#lastAnswer = decodeAssignmentsAnswer(payload);
     } catch (error) {
       const { nodeId, logger } = this.#options;
-      logger.warn({ nodeId, err: error }, "a node has answered with what is no answer");
+      logger.warn({ nodeId, err: error }, "a worker sent a malformed response");
       return false;
     }
     this.#state = "open";

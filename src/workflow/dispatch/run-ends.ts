@@ -252,7 +252,10 @@ class NextStarts {
     const at = { group: 0, index: 0 };
     const event = readValue(state, historyKey(run, 0), (row) => decodeRunEvent(0, row, at));
     const command = event?.command;
-    invariant(command?.type === "RunStart", () => `${run.workflowId} begins with no start`);
+    invariant(
+      command?.type === "RunStart",
+      () => `${run.workflowId} has a history that does not start with RunStart`,
+    );
     return command;
   }
 }
@@ -299,7 +302,7 @@ function warnOfLostEnd(
   const err = lost.type === "threw" ? lost.error : undefined;
   logger.warn(
     { workflowId, runNumber, err },
-    `the function ${lost.type === "threw" ? "threw something else" : "returned"} behind ctx.continueAsNew(); the run continues as new, and that is lost`,
+    `the function ${lost.type === "threw" ? "threw another error" : "returned"} after ctx.continueAsNew(); the run continues as new, and this outcome is discarded`,
   );
 }
 
