@@ -1,5 +1,5 @@
-// Goal: a command reaches every node once its turn has come, and each says what it has made of it. Method: a test runtime, and three
-// whole nodes on virtual time, of which one dies.
+// Goal: a command reaches every node in order, and each reports its result. Method: a test runtime, and three complete nodes on virtual
+// time, one of which crashes.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { CommandNotHandledError, CommandTimeoutError } from "../../src/errors/index.ts";
@@ -151,7 +151,7 @@ describe("three nodes", () => {
     cluster = null;
   });
 
-  /** What each node has carried out. */
+  /** The commands that each node has run. */
   async function open(): Promise<{ at: TestCluster; seen: Map<string, unknown[]> }> {
     const at = await TestCluster.open({ nodes, seed: 7 });
     cluster = at;
@@ -162,7 +162,7 @@ describe("three nodes", () => {
 
   function register(at: TestCluster, nodeId: string, seen: Map<string, unknown[]>): void {
     at.node(nodeId).registerCommandHandler("note", async (params, step) => {
-      // The first ones take the longest: side by side they would overtake each other.
+      // The first ones take the longest: if they ran concurrently, later ones would overtake them.
       const waitMs = Math.max(0, 30 - 10 * Number(params));
       await new Promise<void>((resolve) => {
         at.scheduler.setTimeout(resolve, waitMs);
@@ -229,7 +229,7 @@ describe("three nodes", () => {
     await at.wait(at.start(leader));
     register(at, leader, seen);
     await at.wait(Promise.all(sent));
-    // What was interrupted is carried out again, never behind something newer.
+    // An interrupted command runs again, but never after a newer one.
     const [order, ...others] = nodes.map((nodeId) => {
       return (seen.get(nodeId) ?? []).filter((one, index, all) => all[index - 1] !== one);
     });

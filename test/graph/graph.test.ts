@@ -1,5 +1,5 @@
-// Goal: what graphs can do beside what the scenarios show (test/scenarios/graphs.test.ts). Method: small graphs in the test runtime, on
-// virtual time; with `replay: "always"` each is also fed its history again after every event.
+// Goal: graph features that the scenarios (test/scenarios/graphs.test.ts) do not cover. Method: small graphs in the test runtime, on
+// virtual time; with `replay: "always"` each is also replayed after every event.
 import { defineGraph, defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";

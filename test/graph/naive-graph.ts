@@ -1,6 +1,6 @@
 /**
- * NaiveGraph is what the guide says of graphs, in the simplest words: lists that are searched from the front. It is told the events of a
- * run one by one, and says which executions begin after each of them, and what the state is then.
+ * A simple reference model of the guide's rules for graphs, using linear searches. It receives the events of a run one by one, and
+ * predicts the state and the executions that start after each.
  */
 
 /** A node that is to run. */
@@ -12,7 +12,7 @@ export interface NaiveNext {
   readonly key: string | null;
 }
 
-/** What the model is told of a graph. */
+/** The model's description of a graph. */
 export interface NaiveRules {
   readonly concurrency: number;
   readonly concurrencyOf: (nodeName: string) => number;
@@ -32,7 +32,7 @@ export class NaiveGraph {
   /** Delayed ones in the order of their timers. */
   readonly #delayed: NaiveItem[] = [];
   readonly #begun: NaiveItem[] = [];
-  /** Names that have ended since a join began. */
+  /** Nodes that have ended since a join started. */
   readonly #since = new Map<string, string[]>();
   #ends = 0;
   #taken = 0;
@@ -48,7 +48,7 @@ export class NaiveGraph {
     return this.#begun.filter((item) => item.nodeName === nodeName)[at]?.id;
   }
 
-  /** Executions that have begun since this was asked last. */
+  /** Returns the executions that have started since the last call. */
   takeBegun(): string[] {
     const begun = this.#begun.slice(this.#taken).map(({ id }) => id);
     this.#taken = this.#begun.length;

@@ -1,6 +1,6 @@
-// Goal: which node begins when follows from the guide's few rules, however priorities, limits, keys, delays, retries and joins meet. Method:
-// graphs by the dice run on virtual time. Their histories are told to a naive model, event by event; it says which execution has which number
-// and since when it runs. Then the same seeds again, with a node that dies and functions that are replayed.
+// Goal: the start order of nodes follows the guide's rules for any mix of priorities, limits, keys, delays, retries and joins. Method:
+// random graphs run on virtual time. A naive model receives their histories event by event, and predicts each execution's number and start
+// time. The same seeds then run again with crashes and replays.
 import { createHash } from "node:crypto";
 import { defineGraph, type GraphDefinition } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
@@ -27,7 +27,7 @@ const JOIN = "join";
 /** Virtual time that a commit takes at most, in ms. */
 const LATE_MS = 0;
 
-/** What a seed says of a graph. */
+/** The graph parameters derived from a seed. */
 interface Plan {
   readonly seed: number;
   readonly concurrency: number;
@@ -49,7 +49,7 @@ function planOf(seed: number): Plan {
   };
 }
 
-/** What an execution does follows from the seed and its id. */
+/** An execution's behaviour is derived from the seed and its id. */
 function deedsOf({ seed }: Plan, id: string): { fails: number; next: NaiveNext[] } {
   const hash = createHash("sha256").update(`${seed}/${id}`).digest();
   const random = new SeededRandom(hash.readUInt32BE());
@@ -67,7 +67,7 @@ function deedsOf({ seed }: Plan, id: string): { fails: number; next: NaiveNext[]
   };
 }
 
-/** A tick changes the state from time to time, so that nothing waits for ever. */
+/** A tick changes the state periodically, so that nothing waits indefinitely. */
 function tickAfter(id: string): NaiveNext[] {
   const count = Number(id.slice(4)) + 1;
   if (count > TICKS_MAX) return [];

@@ -16,7 +16,7 @@ export interface PaperNodes {
   send: { to: string };
 }
 
-/** `fails` says whether the last node fails for good, so that all is undone. */
+/** If `fails` is true, the last node fails permanently, so that all are compensated. */
 export function paperGraph(fails: boolean): GraphDefinition<Paper, PaperNodes> {
   return defineGraph<Paper, PaperNodes>({
     name: "paper",

@@ -1,5 +1,5 @@
-// Goal: runs that an earlier version has begun go on in every later one. Method: histories that were recorded once are replayed. A change
-// that breaks this test needs a format of its own beside the old one (`CheckedInput.format`), and a recorded history of that.
+// Goal: runs that an earlier version started resume in every later one. Method: recorded histories are replayed. A change that breaks this
+// test needs a new format next to the old one (`CheckedInput.format`), and a recorded history of it.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
@@ -10,12 +10,12 @@ import { type Paper, paperGraph } from "./recorded-graph.ts";
 
 const INPUT = { initialState: { pages: 0, texts: {}, notes: [] } };
 
-/** The recorded history of that name; one that is not there yet is recorded. */
+/** Returns the recorded history of that name, recording it first if it is missing. */
 async function recorded(name: string, record: () => Promise<string>): Promise<string> {
   const path = fileURLToPath(new URL(`histories/${name}.txt`, import.meta.url));
   if (!existsSync(path)) {
     const { stackTraceLimit } = Error;
-    // Where the source was is nobody's business.
+    // Keep source paths out of the recording.
     Error.stackTraceLimit = 0;
     writeFileSync(path, await record());
     Error.stackTraceLimit = stackTraceLimit;
@@ -23,7 +23,7 @@ async function recorded(name: string, record: () => Promise<string>): Promise<st
   return readFileSync(path, "utf8");
 }
 
-/** The events of a recorded history as text, to see what is in them. */
+/** Returns the events of a recorded history as text, for inspection. */
 function textOf(history: string): string {
   const events = history.split("\n").map((line) => line.split(" ").at(-1) ?? "");
   return events.map((event) => Buffer.from(event, "base64").toString("latin1")).join("\n");

@@ -1,5 +1,5 @@
-// Goal: graph nodes that are registered one by one run on real nodes, and in a cluster whose members have not registered the same. Method:
-// runtimes on disks and on the loopback address of this machine.
+// Goal: individually registered graph nodes run on real nodes, and in a cluster whose members have registered different ones. Method:
+// runtimes on real disks and loopback.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -37,7 +37,7 @@ async function open(nodeId: string, known?: string): Promise<WorkflowRuntime> {
   return runtime;
 }
 
-/** A node that has founded a cluster is its member in a moment. */
+/** A node that has bootstrapped a cluster becomes a member shortly afterwards. */
 function addressOf(runtime: WorkflowRuntime): Promise<string> {
   return vi.waitFor(() => {
     const [member] = runtime.cluster.info().members;
@@ -48,7 +48,7 @@ function addressOf(runtime: WorkflowRuntime): Promise<string> {
 
 const START = { initialState: { n: 0 }, initialNodes: [{ nodeName: "add", config: 3 }] };
 
-/** Says on which member of the cluster it runs. */
+/** Reports the cluster member on which it runs. */
 class Where {
   readonly name = "where";
   readonly runOn = { label: "node:n3" };

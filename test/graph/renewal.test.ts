@@ -1,5 +1,5 @@
-// Goal: a long graph goes on in another run when its history is long, and nothing of it is lost. Method: graphs on virtual time whose
-// histories may have few events; with `replay: "always"` each is also fed its history again after every event.
+// Goal: a graph continues as new when its history is long, and loses nothing. Method: graphs on virtual time with a low history limit;
+// with `replay: "always"` each is also replayed after every event.
 import { defineGraph } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
@@ -27,7 +27,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
       start: "loop",
       onNodeFailure: "deadLetter",
       joins: { all: ["late"] },
-      // They run side by side.
+      // They run concurrently.
       reducers: { late: (now, more) => now + more },
       nodes: {
         loop: {

@@ -1,10 +1,10 @@
-// Goal: which times get a run. Method: a schedule of one second by hand; a time is late when nobody was there, and overlapped when a run of an
-// earlier one was under way.
+// Goal: the right times get a run. Method: a one-second schedule, advanced manually. A time is late after an outage, and overlapped if the
+// run of an earlier time was in progress.
 import { expect, test } from "vitest";
 import type { OverlapPolicy } from "../../src/api/schedule.ts";
 import { DueTimes } from "../../src/schedules/due-times.ts";
 
-/** Starts a run whenever one may start, each of which takes `lastsMs`, up to `until`. Gives times and starts. */
+/** Starts a run whenever one may start, up to `until`; each takes `lastsMs`. Returns the times and starts. */
 function played(
   overlap: OverlapPolicy,
   { lastsMs, from, until, windowMs = 86_400_000 }: PlayedOptions,

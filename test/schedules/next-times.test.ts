@@ -1,4 +1,4 @@
-// Goal: a schedule's times are those that a person reads off the expression and the clock on the wall, also when that is changed.
+// Goal: a schedule's times match its expression on the local wall clock, including across clock changes.
 import { describe, expect, test } from "vitest";
 import { cronProblem } from "../../src/schedules/cron.ts";
 import { countTimes, dueTimes, nextTimes } from "../../src/schedules/next-times.ts";

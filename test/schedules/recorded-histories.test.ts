@@ -1,5 +1,5 @@
-// Goal: a schedule that an earlier version of the package has made goes on in every later one. Method: a history that was recorded once is
-// replayed; one that is not there yet is recorded. Code that does not fit it needs new rules, and a recorded switch to them.
+// Goal: a schedule that an earlier version created keeps working in every later one. Method: a recorded history is replayed; a missing one
+// is recorded. Code that cannot replay it needs new rules, and a recorded switch to them.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineWorkflow } from "raftwork";
@@ -11,7 +11,7 @@ const report = defineWorkflow({ name: "report", version: 1 }, async (ctx, lasts:
   await ctx.sleep(lasts);
 });
 
-/** A schedule that has been asked everything, and has had times of all kinds. */
+/** A schedule that has received every kind of call, and has had every kind of time. */
 async function record(): Promise<string> {
   await using runtime = await TestRuntime.open({ workflows: [report] });
   const hourly = await runtime.schedule(report, {
@@ -59,7 +59,7 @@ test.each([1, 2])("the history of a schedule under rules %d is replayed", async 
   const path = fileURLToPath(new URL(`histories/schedule-${rules}.txt`, import.meta.url));
   if (rules === CURRENT_RULES && !existsSync(path)) {
     const { stackTraceLimit } = Error;
-    // Where the source was is nobody's business.
+    // Keep source paths out of the recording.
     Error.stackTraceLimit = 0;
     writeFileSync(path, await record());
     Error.stackTraceLimit = stackTraceLimit;

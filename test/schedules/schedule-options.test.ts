@@ -1,4 +1,4 @@
-// Goal: a schedule that cannot be what was meant is refused where it is made, with the option that is wrong, and nothing is written.
+// Goal: an invalid schedule is rejected at creation with the name of the invalid option, and nothing is written.
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,4 +1,5 @@
-// Goal: what a schedule does by itself and when it is told to. Method: one node on virtual time; test/scenarios/schedules.slow.ts has all modes.
+// Goal: the behaviour of a schedule, by itself and in response to calls. Method: one node on virtual time;
+// test/scenarios/schedules.slow.ts covers all modes.
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";

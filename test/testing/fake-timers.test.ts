@@ -1,4 +1,4 @@
-/** Goal: what people fake for their own code does not stop the engine under it. Method: fake timers of the framework, all of them. */
+/** Goal: timers that users fake for their own code do not stop the engine. Method: all fake timers of the test framework. */
 import { defineWorkflow } from "raftwork";
 import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { afterEach, expect, test, vi } from "vitest";

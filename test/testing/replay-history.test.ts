@@ -1,4 +1,4 @@
-/** Goal: histories that were recorded tell before a deployment what new code would do with them. Method: as users would use it. */
+/** Goal: recorded histories show before a deployment what new code would do with them. Method: through the public API. */
 import { type AnyWorkflow, defineWorkflow, type HistoryEvent, NonDeterminismError } from "raftwork";
 import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
@@ -52,7 +52,7 @@ describe("replayHistory", () => {
     await using runtime = await TestRuntime.open({ workflows: [order()] });
     const run = await runtime.startWorkflow(order(), "o-1");
     await runtime.sleep("2h");
-    // Of a run that goes on, and later of one that has ended.
+    // Of a run in progress, and later of one that has ended.
     const before = steps;
     expect(await replayHistory(order(), run.history())).toEqual({ events: 6, mismatches: [] });
     await run.signal("approved", true);

@@ -249,7 +249,7 @@ describe("restart", () => {
     const ends: Array<(value: string) => void> = [];
     const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) =>
       ctx.step("slow", () => {
-        // The new attempt is under way when that of the dead node comes to its end.
+        // The new attempt is in progress when that of the crashed node ends.
         ends[0]?.("of the dead");
         return new Promise<string>((resolve) => {
           ends.push(resolve);

@@ -1,6 +1,6 @@
 /**
- * Goal: an attempt counts when its function was called, and only then; what the engine could not do for a step is no failure of it.
- * Method: nodes that drain, die and come back over one disk.
+ * Goal: an attempt counts if and only if its function was called, and a failure of the engine is not a failure of the step. Method: nodes
+ * that drain, crash and restart on one disk.
  */
 import { describe, expect, test } from "vitest";
 import type { StepContext, StepOptions } from "../../../src/api/context.ts";
@@ -15,7 +15,7 @@ import { commandsOf, Harness } from "../harness.ts";
 
 const HOUR = 3_600_000;
 
-/** Step A takes until it is let go; B follows it. */
+/** Step A runs until it is released; B follows it. */
 function twoSteps(b: (step: StepContext) => unknown, options?: StepOptions) {
   const parts = { letGo: (): void => {} };
   const workflow = defineWorkflow({ name: "two", version: 1 }, async (ctx) => {
@@ -31,7 +31,7 @@ function twoSteps(b: (step: StepContext) => unknown, options?: StepOptions) {
   return { workflow, parts };
 }
 
-/** The next life of a process, after a while. */
+/** Restarts the node after a while. */
 async function again(node: Harness, workflow: AnyWorkflow, awayMs = 0): Promise<Harness> {
   await node.crash();
   const { disk, scheduler } = node;
@@ -74,7 +74,7 @@ describe("a step that is called while its node drains", () => {
     const drained = node.group.drain(HOUR);
     parts.letGo();
     await node.wait(drained, 1000);
-    // The node stays, after all.
+    // The drain is cancelled.
     node.group.goOn();
     await node.advance(10);
     expect(attempts).toEqual([1]);

@@ -1,4 +1,4 @@
-/** Goal: whoever reads the log learns of failures while they happen, and an outage does not drown it. Method: a recorded log. */
+/** Goal: failures are logged as they happen, and an outage does not flood the log. Method: a recorded log. */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { OverloadedError } from "../../../src/errors/index.ts";

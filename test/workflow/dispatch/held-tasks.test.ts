@@ -1,4 +1,4 @@
-/** Goal: steps that may not begin yet begin later in the order in which they came, and none that comes later overtakes them. */
+/** Goal: held steps start in arrival order, and no later step overtakes them. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
@@ -10,12 +10,12 @@ import { RunSlot } from "../../../src/workflow/dispatch/run-slot.ts";
 import { FakeDisk, FakeLog } from "../../support/fake-log.ts";
 import { Harness } from "../harness.ts";
 
-/** One group's held steps, whose runs get their turns by hand. */
+/** One group's held steps. The test runs their turns manually. */
 class Line {
   readonly scheduler = new VirtualScheduler();
   readonly log = new FakeLog(new FakeDisk(), this.scheduler);
   readonly held: HeldTasks;
-  /** Steps that have begun, in order. */
+  /** Steps that have started, in order. */
   readonly begun: number[] = [];
   /** Steps whose run has been cancelled meanwhile. */
   readonly abandoned = new Set<number>();
@@ -43,7 +43,7 @@ class Line {
     return this.#drains === 0 && this.log.contact && !this.#proposals.congested;
   }
 
-  /** A step comes, and begins if it may. */
+  /** Adds a step, which starts if it may. */
   come(step: number): void {
     const slot = new RunSlot({ workflowId: `run-${step}`, runNumber: 1 } as ActiveRun);
     const task: HeldTask = {
@@ -59,7 +59,7 @@ class Line {
     task.begin();
   }
 
-  /** The run whose turn it is has it. */
+  /** Runs the next turn. */
   turn(): void {
     this.#turns.shift()?.();
   }
@@ -75,7 +75,7 @@ class Line {
     this.held.goOn();
   }
 
-  /** An outcome finds no room in the log. */
+  /** Makes the log congested. */
   congest(): void {
     this.log.room = false;
     const owner = { proposalSettled: () => {} };
@@ -88,7 +88,7 @@ class Line {
     await this.scheduler.run({ untilMs: this.scheduler.now() + ms });
   }
 
-  /** Everything opens, and all that is left gets its turn. */
+  /** Lifts all holds and runs the remaining turns. */
   async finish(): Promise<void> {
     this.log.contact = true;
     this.log.room = true;
@@ -116,7 +116,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([1]);
     await line.finish();
     expect(line.begun).toEqual([1, 2, 3, 4]);
-    // Nothing waits any more: the next one begins at once.
+    // Nothing waits any more: the next step starts at once.
     line.come(5);
     expect(line.begun).toEqual([1, 2, 3, 4, 5]);
   });
@@ -262,7 +262,7 @@ test("steps of runs that start while others wait begin behind them", async () =>
   const workflow = defineWorkflow({ name: "line", version: 1 }, async (ctx, name: string) => {
     await ctx.step(name, () => {
       begun.push(name);
-      // The first one to begin is also the last one for a while.
+      // After the first step has started, no other can for a while.
       if (begun.length === 1) node.log.contact = false;
     });
   });

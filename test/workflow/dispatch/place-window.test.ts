@@ -1,8 +1,9 @@
-// Goal: a node gets as many steps at a time as it gets to. Method: the window is told what the node says; times are given.
+// Goal: a worker gets as many concurrent steps as it can start in time. Method: the window is given the worker's reports, with explicit
+// times.
 import { expect, test } from "vitest";
 import { AssignmentWindow } from "../../../src/workflow/dispatch/remote-worker.ts";
 
-/** How many the node is given when it has none. */
+/** Number of steps that an idle worker is assigned. */
 function room(window: AssignmentWindow, now: number): number {
   let count = 0;
   while (count < 1000 && window.hasCapacity(count, now)) count += 1;
@@ -17,7 +18,7 @@ test("a node that begins what it gets has no bound", () => {
 
 test("one that is late gets half as much each time, and more with each that it begins", () => {
   const window = new AssignmentWindow();
-  // All that it had are refused together.
+  // All its steps are refused together.
   for (let count = 40; count > 30; count -= 1) window.late(count, 0);
   expect(room(window, 1)).toBe(20);
   window.late(20, 150);

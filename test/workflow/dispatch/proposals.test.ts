@@ -1,4 +1,4 @@
-/** Goal: whoever proposes hears what became of it, also when the log has ended and says nothing any more. */
+/** Goal: the owner of a proposal gets its outcome, even if the log has closed and reports nothing more. */
 import { expect, test } from "vitest";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { type ProposalOutcome, Proposals } from "../../../src/workflow/dispatch/proposals.ts";

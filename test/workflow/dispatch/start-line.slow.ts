@@ -1,4 +1,4 @@
-/** Goal: waiting runs take little memory in their line, however many keys they have. Method: the heap, without the runs themselves. */
+/** Goal: queued runs take little memory, however many keys they have. Method: heap size, excluding the runs themselves. */
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
 import { WaitingRuns } from "../../../src/workflow/dispatch/start-queues.ts";
@@ -6,7 +6,7 @@ import { heapUsed } from "../../runtime/measured-core.ts";
 
 const RUNS = 200_000;
 
-/** Bytes of each run's place in the line. */
+/** Bytes per queue entry. */
 function bytesWith(keys: number): number {
   const runs = Array.from(
     { length: RUNS },

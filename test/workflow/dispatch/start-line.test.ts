@@ -1,4 +1,4 @@
-/** Goal: runs of a queue go in their order, however many there are. Method: runs that are names with a time. */
+/** Goal: the runs of a queue start in order, however many there are. Method: fake runs with only a name and a time. */
 import { describe, expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
 import { WaitingRuns } from "../../../src/workflow/dispatch/start-queues.ts";
@@ -12,7 +12,7 @@ class Bench {
     this.line.add({ workflowId, startedAt } as ActiveRun, { key, priority });
   }
 
-  /** Takes as many as there are; `oldest`: every so many is the oldest. */
+  /** Takes all runs. `oldest`: every n-th one is taken as the oldest. */
   take(oldest = Infinity): string {
     const taken: string[] = [];
     for (let count = 1; ; count += 1) {

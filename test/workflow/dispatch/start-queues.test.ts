@@ -1,4 +1,4 @@
-// Goal: runs that wait in a queue cost the leader no more for being started again and again. Method: one node on virtual time, and its log.
+// Goal: repeated starts of a queued run cost the leader nothing extra. Method: one node on virtual time, and its log.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { defineQueue } from "../../../src/api/queue.ts";

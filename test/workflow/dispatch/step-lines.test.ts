@@ -1,4 +1,4 @@
-// Goal: who waits for a step goes in a fair order, and nobody for ever. Method: steps of a few runs, let go as long as there is room.
+// Goal: waiting steps start in a fair order, and none starves. Method: steps of a few runs, started while there is capacity.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { RunSlot } from "../../../src/workflow/dispatch/run-slot.ts";
@@ -20,7 +20,7 @@ class Waiting {
     this.lines.add(placement);
   }
 
-  /** Names of those that go when there is room for so many. */
+  /** Returns the names of the steps that start with this much capacity. */
   go(room: number, isOpen: (placement: StepPlacement) => boolean = () => true): string[] {
     let left = room;
     const gone = this.lines.go((placement) => {

@@ -1,4 +1,4 @@
-// Goal: what a leader keeps of the queues of steps does not grow with the queues that there have ever been.
+// Goal: the leader's memory for step queues does not grow with the number of queues that have ever existed.
 import { expect, test } from "vitest";
 import type { StepQueue } from "../../../src/api/queue.ts";
 import { StepQueues } from "../../../src/workflow/dispatch/step-queues.ts";

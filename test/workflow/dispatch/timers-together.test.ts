@@ -7,7 +7,7 @@ import { Harness } from "../harness.ts";
 const COUNT = 12;
 const inOrder = Array.from({ length: COUNT }, (_, at) => at);
 
-/** Tells in which order equal sleeps have ended. */
+/** Returns the order in which equal sleeps ended. */
 const sleepers = defineWorkflow({ name: "sleepers", version: 1 }, async (ctx) => {
   const woken: number[] = [];
   await Promise.all(

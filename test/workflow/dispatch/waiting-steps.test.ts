@@ -1,4 +1,4 @@
-// Goal: steps that wait for a place end when their time is over, and give back what they had. Method: one node on virtual time.
+// Goal: steps that wait for a worker end at their timeout, and release what they held. Method: one node on virtual time.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { defineQueue } from "../../../src/api/queue.ts";
