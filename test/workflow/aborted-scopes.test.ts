@@ -1,4 +1,7 @@
-/** Goal: an AbortSignal cancels a scope in the turn in which the function aborts it, on every node alike. Method: scopes on a whole node. */
+/**
+ * Goal: an AbortSignal cancels a scope in the turn in which the function aborts it, the same on every node. Method: scopes on a whole
+ * node.
+ */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { None } from "../../src/api/messages.ts";
@@ -43,7 +46,7 @@ describe("a scope with an AbortSignal", () => {
       const cancelled = commandsOf(node).flatMap((command) =>
         command.type === "TimerCancelled" ? [command.key] : [],
       );
-      // An executor that comes after the first one may say it again.
+      // A later executor may report it again.
       expect([...new Set(cancelled)]).toEqual(["c#0/sleep#0"]);
       expect([...node.blocked, ...node.fatal]).toEqual([]);
     },
@@ -61,7 +64,7 @@ describe("a scope with an AbortSignal", () => {
         async (scoped) => {
           const waits = [scoped.sleep("1d"), scoped.waitForSignal("x"), scoped.sleep("2d")];
           await Promise.all(waits.map((wait, at) => wait.catch(note(`${at}`))));
-          // What is called later rejects at once.
+          // Later calls reject at once.
           await scoped.sleep(1);
         },
         { abortSignal: controller.signal },

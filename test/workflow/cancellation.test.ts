@@ -1,4 +1,4 @@
-/** Goal: a cancel reaches what it should, in order and in one turn, and cleanup is durable. Scenarios 93 to 100. */
+/** Goal: a cancel reaches the right operations, in order and in one turn, and cleanup is durable. Scenarios 93 to 100. */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";

@@ -1,8 +1,7 @@
 /**
- * Goal: code that was changed under a run in flight is found where its history shows it: the run is blocked, and no step whose
- * checkpoint is there runs again under another key.
- * Method: the old code runs for a minute, with a signal and a cancellation if asked for; a node with the new code comes back to its
- * history, and then one with the old code, which must go on as if nothing had been.
+ * Goal: a change to the code of a run in flight is detected where the history shows it: the run is blocked, and no checkpointed step runs
+ * again under another key. Method: the old code runs for a minute, optionally with a signal and a cancellation. Then a node with the new
+ * code replays the history, and then one with the old code, which must resume normally.
  */
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -18,7 +17,7 @@ interface Change {
   readonly what: string;
   readonly before: Body;
   readonly after: Body;
-  /** What the history has that the new code does not make. */
+  /** The key in the history that the new code does not create. */
   readonly expected: string;
   readonly signals?: number;
   readonly isCancelled?: boolean;

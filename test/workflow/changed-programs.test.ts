@@ -1,9 +1,8 @@
 /**
- * Goal: whatever is changed in code under a run in flight, no step whose checkpoint is in the history runs again, and no checkpoint is
- * passed over that the new code does not make: the run is blocked.
- * Method: random programs whose steps have names of their own, run for a random time with signals and a cancellation now and then; then a
- * node comes back with the program changed at one or two places. `SEED=… SEEDS=… npx vitest run test/workflow/changed-programs.test.ts`
- * tries others.
+ * Goal: however the code of a run in flight changes, no checkpointed step runs again, and a checkpoint that the new code does not create
+ * is never skipped: the run is blocked. Method: random programs with unique step names run for a random time, with occasional signals and
+ * a cancellation; then a node restarts with the program changed in one or two places. `SEED=… SEEDS=… npx vitest run
+ * test/workflow/changed-programs.test.ts` tries others.
  */
 import { expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -18,10 +17,10 @@ type Context = TypedWorkflowContext<unknown, None, None, None>;
 
 interface Op {
   kind: "step" | "sleep" | "wait" | "condition" | "handler" | "scope" | "map" | "all" | "race";
-  /** Of steps: theirs alone. */
+  /** Unique for each step. */
   name: string;
   ms: number;
-  /** Of a scope: its timeout; of a wait. 0 for none. */
+  /** Timeout of a scope or a wait; 0 for none. */
   timeoutMs: number;
   isShielded: boolean;
   concurrency: number;
@@ -33,7 +32,7 @@ const SEEDS = Number(process.env["SEEDS"] ?? 40);
 const KINDS = ["step", "step", "step", "sleep", "wait", "condition", "handler"] as const;
 const NESTING = ["scope", "scope", "map", "all", "race"] as const;
 
-/** One life of the function: steps that it has called, and all that were ever run. */
+/** One execution of the function: the steps that it has called, and all that ever ran. */
 class Life {
   readonly called = new Set<string>();
   readonly ran: string[];
@@ -57,7 +56,7 @@ class Life {
     const timeout = op.timeoutMs === 0 ? undefined : op.timeoutMs;
     switch (op.kind) {
       case "step": {
-        // Steps of items and of handlers are others in each.
+        // Each item and each handler call has its own steps.
         const name = `${op.name}${path.replace(/[^0-9.]/g, "")}`;
         this.called.add(name);
         return ctx.step(name, async () => {
@@ -133,7 +132,7 @@ function pick<T>(random: SeededRandom, from: readonly T[]): T {
   return from[random.below(Math.max(1, from.length))] as T;
 }
 
-/** Changes one thing; says what. */
+/** Makes one change and describes it. */
 function change(random: SeededRandom, program: Op[]): string {
   const list =
     pick(
@@ -234,7 +233,7 @@ test.each(seeds(SEEDS, SEED))("no step runs again, none is passed over (SEED=%d)
     [...done].filter((name) => !called.has(name)),
     told,
   ).toEqual([]);
-  // It is not blocked: a fresh reading of all there is by the same code is not either, with nothing to do.
+  // The run is not blocked, so a fresh replay by the same code must not be either, and must run nothing.
   const check = await Harness.open({ workflows: [after], disk: next.disk });
   await check.advance(1000);
   await check.crash();

@@ -1,6 +1,6 @@
 /**
- * Goal: whatever dies between a parent and its child, each hears of the other once. Method: one node over a log whose commits the test
- * makes: it is stopped at a moment that has a name, and behind every entry of a whole story.
+ * Goal: wherever the node crashes, a parent and its child each get the other's events once. Method: one node over a log that the test
+ * commits by hand; it is stopped at named moments, and after every entry of a whole scenario.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -45,7 +45,7 @@ function proposed(node: Harness): Command[] {
   return node.log.proposed.map(({ command }) => decodeCommand(command, { group: 1, index: 0 }));
 }
 
-/** Commits what is proposed until a command of this type is, and leaves that. */
+/** Commits proposals until a command of this type is proposed, and leaves that one uncommitted. */
 async function until(node: Harness, type: Command["type"]): Promise<Command> {
   for (let left = 100; left > 0; left -= 1) {
     await node.advance(1);

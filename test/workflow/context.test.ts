@@ -1,4 +1,4 @@
-/** Goal: variables, time, dice, logger and checks of the context, as DESIGN says. Scenarios 16, 17, 47, 114, 168, 171. */
+/** Goal: variables, time, random numbers, logger and checks of the context, as DESIGN says. Scenarios 16, 17, 47, 114, 168, 171. */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -14,7 +14,7 @@ async function inRun<T>(body: (ctx: WorkflowContext) => Promise<T>): Promise<T> 
   return result;
 }
 
-/** What a body rejects with, as name and message. */
+/** Returns the name and message of the error that a body rejects with. */
 async function refusal(body: (ctx: WorkflowContext) => Promise<unknown>): Promise<string> {
   const error = await inRun(body).catch((caught: unknown) => caught);
   const { cause } = error as Error;

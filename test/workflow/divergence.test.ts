@@ -1,6 +1,6 @@
 /**
- * Goal: a function that takes another path than its history, or awaits what no node can replay, is blocked on this node
- * and never failed; fixed code goes on.
+ * Goal: a function that diverges from its history, or awaits something that cannot be replayed, is blocked on this node and never failed;
+ * fixed code resumes it.
  */
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -51,7 +51,7 @@ describe("divergence", () => {
     const disk = await firstDeployment(steps("a", "b"));
     const settings = { nonDurableAwait: "warn", foreignAwaitMs: 10_000 } as const;
     const wrong = await Harness.open({ workflows: [steps("a", "c")], disk, settings });
-    // As long as the key is waited for is how long a call may take.
+    // A call may take as long as the wait for the key.
     const described = wrong.get(steps("a", "c"), "w").describe();
     expect(await wrong.wait(described)).toMatchObject({
       status: "running",
@@ -194,7 +194,7 @@ describe("awaiting what is not durable", () => {
     expect(charged).toBe(1);
 
     const follower = await Harness.open({ workflows: [workflow], settings, lead: false });
-    // All there is comes before its first item has ended.
+    // All events arrive before its first item has ended.
     follower.log.follow(node.disk);
     await follower.advance(100);
     release.pop()?.();

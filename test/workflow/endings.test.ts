@@ -1,5 +1,5 @@
-// Goal: what was accepted for a run is not lost when the run ends. Method: a log whose batches are committed by hand puts a signal between
-// the end of the function and the end of the run.
+// Goal: an accepted message is not lost when its run ends. Method: a log whose batches are committed by hand puts a signal between the end
+// of the function and the end of the run.
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { decodeCommand } from "../../src/model/command.ts";
@@ -20,7 +20,7 @@ function typeOf({ command }: Proposal): string {
   return decodeCommand(command, { group: 1, index: 1 }).type;
 }
 
-/** Commits all that is proposed until the end of the run is, which is left. */
+/** Commits proposals until the run's end is proposed, and leaves that uncommitted. */
 async function untilEnding(node: Harness): Promise<void> {
   for (let rounds = 0; rounds < 50; rounds += 1) {
     await node.advance(1);
@@ -65,7 +65,7 @@ describe("a signal that was accepted before the state knows of the end", () => {
     const sent = run.signal("item", "late");
     await node.advance(1);
     node.log.commit((one) => typeOf(one) === "Signal");
-    // The end comes behind it and is not taken: from now on the run is closing.
+    // The end comes after it and is refused: from now on the run is closing.
     node.log.commit();
     await node.wait(sent);
     const refused = run.signal("item", "later");
@@ -165,7 +165,7 @@ describe("a run whose function has returned", () => {
     await node.wait(run.signal("item"));
     await node.wait(run.signal("enough"));
     await node.advance(1000);
-    // Nobody has said that no signal comes any more.
+    // Nothing has announced that no more signals will come.
     expect(node.events).not.toContain(`completed ${run.workflowId}`);
     await node.wait(run.signal("item"));
     expect(await node.wait(run.waitForCompletion(), 1000)).toBe("done");

@@ -1,6 +1,6 @@
 /**
- * Goal: whatever dies around a fork, there is one new run, and what was copied is not done again. Method: one node over a log whose commits
- * the test makes; it is stopped before and behind the fork's commit, and behind every entry of a whole story.
+ * Goal: wherever the node crashes during a fork, there is one new run, and copied steps do not run again. Method: one node over a log that
+ * the test commits by hand; it is stopped before and after the fork's commit, and after every entry of a whole scenario.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -35,7 +35,7 @@ class Story {
     return Harness.open({ workflows: [order], scheduler, disk, manual });
   }
 
-  /** A node with a run that has failed, and whose next commits the test makes. */
+  /** A node with a failed run. The test makes its next commits. */
   async failed(): Promise<Harness> {
     calls = [];
     isMended = false;
@@ -47,7 +47,7 @@ class Story {
   }
 }
 
-/** Asks for a fork, and leaves it proposed. */
+/** Requests a fork, and leaves it uncommitted. */
 async function proposeFork(node: Harness): Promise<void> {
   void node
     .get(order, "o")

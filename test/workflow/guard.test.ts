@@ -1,6 +1,6 @@
 /**
- * Goal: the guard of a node is told of every turn and of nothing else, suspect runs are not executed until somebody retries them,
- * and after unclean ends runs come back one at a time. Method: a guard that writes down what it is told, over the harness.
+ * Goal: a node's guard is notified of every turn and nothing else, suspect runs are not executed until they are retried, and after unclean
+ * exits runs are hydrated one at a time. Method: a guard that records its calls, over the harness.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -13,7 +13,7 @@ class RecordingGuard implements RunGuard {
   readonly isRecovering: boolean;
   readonly told: string[] = [];
   accused: string | null = null;
-  /** Whose turn it is, as the guard knows it. */
+  /** The run whose turn it is, according to the guard. */
   inTurn: string | null = null;
   readonly #suspects: Set<string>;
 
@@ -213,7 +213,7 @@ describe("a careful start", () => {
       "back c",
       "hydrating none",
     ]);
-    // From here on all is as usual, for those that come back and those that are new.
+    // From here on, hydrated and new runs behave as usual.
     for (const id of ["a", "c"]) {
       await node.wait(node.get(watched, id).signal("go", id));
       expect(await node.wait(node.get(watched, id).waitForCompletion())).toBe(id);
@@ -261,7 +261,7 @@ test("a node that stops while the effects of a batch are told stops in order, an
   const guard = new RecordingGuard();
   const node = await Harness.open({ workflows: [waiter], disk, guard });
   await node.advance(10);
-  // As the failure of anything does that a batch has led to.
+  // As happens when an effect of a batch fails.
   let stopping: Promise<void> | null = null;
   guard.acquit = () => {
     stopping ??= node.group.stop(new Error("the node stops"));

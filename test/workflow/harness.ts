@@ -1,4 +1,4 @@
-/** One node over a FakeLog on virtual time, with the engine as the runtime puts it together. */
+/** One node over a FakeLog on virtual time, with the engine assembled as the runtime does it. */
 
 import { type AnyWorkflow, type InputOf, type OutputOf } from "../../src/api/definition.ts";
 import type { RunOf, StartArgs, StartOptions } from "../../src/api/run.ts";
@@ -36,10 +36,10 @@ export interface HarnessOptions {
   readonly manual?: boolean;
   /** Become leader at once. @defaultValue true */
   readonly lead?: boolean;
-  /** Where timers of work that nobody waits for go. @defaultValue a scheduler of their own that never runs */
+  /** Scheduler for background work. @defaultValue a separate scheduler that never runs */
   readonly housekeeping?: VirtualScheduler;
   readonly guard?: RunGuard;
-  /** To leaders on other nodes. @defaultValue there are none */
+  /** Link to leaders on other nodes. @defaultValue there are none */
   readonly link?: LeaderLink;
 }
 
@@ -152,7 +152,7 @@ export class Harness {
       link: options.link,
       onFatal: (error) => fatal.push(error),
     });
-    // What was told before comes by the stream.
+    // Entries reported before the restart are delivered through the stream.
     if (disk.toldIndex > disk.appliedIndex) await finish(scheduler, group.opened);
     const harness = new Harness({
       scheduler,
@@ -170,7 +170,7 @@ export class Harness {
     return harness;
   }
 
-  /** The process dies: nothing of it does anything any more. */
+  /** Simulates a crash: nothing of the process runs afterwards. */
   async crash(): Promise<void> {
     this.log.closed = true;
     await this.group.stop(new RuntimeClosedError());
@@ -187,7 +187,7 @@ export class Harness {
     const [input, options = {}] = args;
     const registered = this.registry.get(workflow.name, workflow.version);
     if (registered === undefined) throw new Error(`${workflow.name} is not registered`);
-    // As startRequest makes it, but at once: tests commit by hand what was proposed in the same breath.
+    // Like startRequest, but synchronous: tests commit by hand right after the proposal.
     const { startDelay, runTimeout } = options;
     const { ifRunning = "useExisting", ifClosed = "useExisting" } = options;
     const { queueKey: key = "", priority = 0, debounce } = options;

@@ -1,6 +1,6 @@
 /**
- * Goal: whatever a user's code throws, returns or rejects with costs its own run at most, never the node and never the
- * process. Method: odd values and odd moments, over the harness; what would end the process is caught by handlers of the test's own.
+ * Goal: whatever user code throws, returns or rejects with harms at most its own run, never the node or the process. Method: odd values at
+ * odd moments, over the harness; the test's own handlers catch what would end the process.
  */
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -8,14 +8,14 @@ import { commandsOf, Harness, type LogLine, recordingLogger } from "./harness.ts
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 
-/** An object that throws whatever is asked of it. */
+/** An object that throws on every access. */
 function revoked(): object {
   const { proxy, revoke } = Proxy.revocable({}, {});
   revoke();
   return proxy;
 }
 
-/** A macrotask that begins after those that are asked for already, and the rejections of theirs. */
+/** Waits for a macrotask after those already scheduled, and after their rejections. */
 function realTurn(): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, 1);

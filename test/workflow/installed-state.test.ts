@@ -1,5 +1,5 @@
-// Goal: after a snapshot was installed nothing of the former state has an effect, and everything of the new one goes on.
-// Method: two nodes over logs whose moves the test makes; the state of one is installed on the other.
+// Goal: after a snapshot is installed, nothing of the former state has an effect, and all runs of the new one resume. Method: two nodes
+// over logs that the test controls; the state of one is installed on the other.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RunOf } from "../../src/api/run.ts";
@@ -51,7 +51,7 @@ test("runs of the installed state go on where they stand, on a node that then le
   follower.log.lead();
   const result = await follower.wait(follower.get(order, "a").waitForCompletion());
   expect(result).toEqual(["first of a", "yes", "second of a"]);
-  // The step of the former leader is not begun again.
+  // The step of the former leader is not started again.
   expect(follower.events).toContain("step:second#0");
   expect(follower.events).not.toContain("step:first#0");
   expectHealthy(follower);
@@ -132,7 +132,7 @@ test("who waits for a run is not given the end of another one that has its numbe
   expect(await other.wait(again.waitForCompletion())).toBe("new");
   follower.log.follow(other.disk);
   await waiting;
-  // Both runs were told of.
+  // Both runs were reported.
   expect(follower.events.filter((event) => event === "started t")).toHaveLength(2);
 });
 
@@ -167,7 +167,7 @@ test("what was applied in the same burst, or waits to be saved, is neither answe
   const follower = await Harness.open(options);
   follower.log.savesAtOnce = false;
   follower.log.install(leader.disk, 2);
-  // Longer than state waits.
+  // Longer than the delay before a save.
   await follower.advance(500);
   follower.log.saveAll();
   await follower.advance(10);
@@ -185,7 +185,7 @@ test("events behind an install wait until it is loaded, and a newer install wins
   follower.log.install(leader.disk);
   await leader.start(order, "b", { workflowId: "b" });
   await leader.advance(10);
-  // In one breath: batches behind the first state, then a state that has them, then one more batch.
+  // In one burst: batches after the first state, then a state that includes them, then one more batch.
   follower.log.install(leader.disk);
   follower.log.follow(leader.disk);
   const between = leader.disk.appliedIndex;
@@ -215,7 +215,7 @@ test("a node that stops while it loads an installed state stops", async () => {
   expectHealthy(follower);
 });
 
-/** A follower that knows a run as active, and the state of a leader with which it has ended: one short row is left of its history. */
+/** A follower on which a run is active, and the state of a leader on which it has ended: its history is packed into one row. */
 async function endedMeanwhile(): Promise<{
   leader: Harness;
   follower: Harness;
@@ -265,7 +265,7 @@ test("a history that is asked for just before another state is installed is whol
 });
 
 describe("a run that was being brought back to be described", () => {
-  /** Asks a node that never gets as far as to read a history. */
+  /** Queries a node that never gets to read a history. */
   async function describing(disk: FakeDisk): Promise<{
     slow: Harness;
     described: ReturnType<RunOf<typeof tally>["describe"]>;

@@ -1,6 +1,6 @@
 /**
- * Goal: a call that comes again within the time in which it may be repeated has happened once, although the clock has jumped between its
- * attempts. Method: what another node would carry here is given to a leader that looks for what may be forgotten, on virtual time.
+ * Goal: a call that is repeated within the dedupe window is applied once, even if the clock jumped between its attempts. Method: forwarded
+ * calls are given to a leader that runs retention scans, on virtual time.
  */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -43,11 +43,11 @@ test("a call that is repeated after the clock has jumped over the dedupe window 
   expect(await node.wait(node.group.accept(signal))).toMatchObject({ type: "applied" });
   await node.advance(1000);
   scheduler.shiftWall(2 * DEDUPE_WINDOW_MS);
-  // Whoever called has heard nothing, and has time left.
+  // The caller has had no answer, and has time left.
   await node.advance(DEDUPE_WINDOW_MS - 2000);
   expect(await node.wait(node.group.accept(signal))).toMatchObject({ type: "applied" });
   expect(await node.wait(told(node))).toMatchObject({ signals: 1 });
-  // It is forgotten all the same.
+  // It still expires eventually.
   await node.advance(2 * DEDUPE_WINDOW_MS);
   expect(await node.wait(told(node))).toMatchObject({ requests: 0 });
 });

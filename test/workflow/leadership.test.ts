@@ -1,6 +1,6 @@
 /**
- * Goal: only a leader acts, and only for its term; nothing is lost or done twice in the log when leadership changes.
- * Method: leadership comes and goes by hand.
+ * Goal: only a leader acts, and only for its term; nothing is lost or duplicated in the log when leadership changes. Method: the test
+ * changes leadership by hand.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -38,7 +38,7 @@ describe("leadership", () => {
     expect(runs).toBe(0);
     node.log.commitFirst();
     await node.advance(1);
-    // An earlier leader may have begun the step: that it begins again is committed first.
+    // An earlier leader may have started the step, so the new attempt is committed first.
     expect(typesOf(node)).toEqual(["StepAttemptStarted"]);
     expect(runs).toBe(0);
     node.log.commit();
@@ -235,7 +235,7 @@ describe("leadership", () => {
     const node = await Harness.open({ workflows: [workflow] });
     const run = await node.start(workflow);
     await node.advance(500);
-    // The clock jumps ahead for whoever asks, and batches still bear the time before.
+    // The clock jumps ahead for its readers, while batches still carry the earlier time.
     node.log.commitsAtOnce = false;
     node.log.clock = node.scheduler.wallMs() + 5000;
     await node.advance(501);

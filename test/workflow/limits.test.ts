@@ -1,5 +1,5 @@
-// Goal: nodes may have different limits, and one node others after a restart: its functions go on from what was committed. Method: a process is
-// stopped and a new one with another limit is opened over the same disk.
+// Goal: limits may differ between nodes and across a restart; functions continue from the committed values. Method: a process is stopped
+// and a new one with another limit is opened over the same disk.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { FakeDisk } from "../support/fake-log.ts";

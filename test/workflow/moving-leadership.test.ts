@@ -1,9 +1,8 @@
 /**
- * Goal: wherever leadership goes, and whatever the nodes have in memory then, a step that may run once is begun once, attempts count up,
- * no step is begun behind its own checkpoint, and all nodes end with one history and one state.
- * Method: three nodes with a log each, in one of which the dice commit what its leader proposes; the others take it later, or as a
- * snapshot. Leadership moves, also away from a node that does not hear of it; nodes crash, lack the definition for a while, or have code
- * that blocks its runs. The runs are random programs.
+ * Goal: however leadership moves, and whatever the nodes have cached, an at-most-once step starts once, attempts count up, no step starts
+ * after its own checkpoint, and all nodes end with the same history and state. Method: three nodes with a log each; the leader's proposals
+ * are committed at random, and the others receive them later, or as a snapshot. Leadership moves, also away from a node that does not
+ * notice; nodes crash, miss the definition for a while, or have code that blocks their runs. The runs are random programs.
  *
  * `SEED=… SEEDS=… npx vitest run test/workflow/moving-leadership.test.ts` tries others.
  */
@@ -45,7 +44,7 @@ interface Begun {
   readonly isOnce: boolean;
 }
 
-/** Parts of a program; all that they do follows from their dice. */
+/** Parts of a program. Their random numbers determine all that they do. */
 async function runParts(
   program: Program,
   ctx: Context,
@@ -54,7 +53,7 @@ async function runParts(
   const count = depth === 0 ? 6 + random.below(6) : 1 + random.below(2);
   for (let at = 0; at < count; at += 1) {
     const here = `${label}.${at}`;
-    // Parts that are under way at once have dice of their own.
+    // Concurrent parts have their own random numbers.
     const part = new SeededRandom(random.below(1_000_000));
     let outcome: string;
     // Code that cannot be replayed: the run is blocked on this node.
@@ -180,11 +179,11 @@ class Node {
   readonly workflow: AnyWorkflow;
   settings: Partial<EngineSettings> = {};
   harness: Harness | null = null;
-  /** Another one leads, and it has not heard of that. */
+  /** Another node leads, and this one has not noticed. */
   isZombie = false;
-  /** Its functions do what no node can replay. */
+  /** Its functions do something that cannot be replayed. */
   isBroken = false;
-  /** They did once in this life. */
+  /** They have done so since the last restart. */
   wasBroken = false;
   /** It has the definition. */
   isComplete = true;
@@ -338,7 +337,7 @@ class World {
   async crash(at: number): Promise<void> {
     const node = this.node(at);
     const { life, disk } = node;
-    // What is being read is waited for.
+    // Wait for the reads in flight.
     await finish(this.scheduler, life.crash());
     this.#check(at);
     const told = disk.entries.length - this.#dice.below(4);
@@ -354,7 +353,7 @@ class World {
     this.moves += 1;
     const to = dice.below(NODES);
     const isSilent = to !== this.leader && dice.chance(0.4);
-    // What it has proposed may have reached a majority all the same.
+    // Its proposals may still have reached a majority.
     const { proposed } = from.life.log;
     const late = dice.chance(0.5) ? proposed.slice(0, dice.below(proposed.length + 1)) : [];
     from.life.log.proposed = [];
@@ -374,7 +373,7 @@ class World {
     this.lead(to);
   }
 
-  /** It hears of the term that it has missed. */
+  /** It learns of the term that it has missed. */
   #wake(node: Node): void {
     node.isZombie = false;
     node.life.log.contact = true;
@@ -386,7 +385,7 @@ class World {
     await this.scheduler.run({ untilMs: this.scheduler.now() + ms });
   }
 
-  /** A follower takes some of what it lacks, or all as a snapshot. */
+  /** A follower receives some of its missing entries, or a snapshot. */
   follow(at: number, isWhole = false): void {
     if (at === this.leader) return;
     const node = this.node(at);
@@ -410,7 +409,7 @@ class World {
     for (const { bytes } of entries.slice(0, count)) log.append(bytes, null);
   }
 
-  /** The node has the definition, and its code is right: whatever stood still goes on. */
+  /** The node has the definition and correct code, so blocked runs resume. */
   mend(at: number): void {
     const node = this.node(at);
     if (!node.isComplete) {
@@ -469,7 +468,7 @@ class World {
 
   get isOver(): boolean {
     const { life } = this.node(this.leader);
-    // A run may have more to see when its end is committed: then it goes on.
+    // A run may have unconsumed events when its end is committed; it then continues.
     if (life.group.activeRuns > 0) return false;
     const ends = commandsOf(life).filter(
       ({ type }) => type === "RunComplete" || type === "RunFail",

@@ -1,4 +1,4 @@
-/** Goal: the small parts of the engine keep their own invariants: turns, queue, timers, dice, tasks. */
+/** Goal: the small parts of the engine keep their own invariants: turns, queue, timers, random numbers, tasks. */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { ActiveRun } from "../../src/machine/effects.ts";
@@ -51,7 +51,7 @@ describe("TurnQueue", () => {
         run: { workflowId: "a", runNumber: 1 },
         watchId: 0,
         turn: () => {
-          // Timers that are due are called behind the immediates.
+          // Due timers are called after the immediates.
           setTimeout(() => {
             see("timer");
             resolve();
@@ -91,7 +91,7 @@ describe("TurnQueue", () => {
     for (const name of ["a", "b", "c", "d"]) turns.enqueue(taker(name, 3));
     const iterations: string[][] = [];
     while (scheduler.iterate()) iterations.push(log.splice(0));
-    // Three turns of 2 ms pass the 5 ms; nobody gets a second turn before everybody had the first.
+    // Three turns of 2 ms exceed the 5 ms; no run gets a second turn before all have had their first.
     expect(iterations.every((iteration) => iteration.length <= 3)).toBe(true);
     expect(iterations.flat().join("")).toBe("abcdabcdabcd");
   });
@@ -176,7 +176,7 @@ describe("TimerHeap", () => {
           if (one.type === "add") {
             const { deadline } = one;
             const operation = { key: "sleep#0", deadline, attempt: 0, progress: null };
-            // The heap asks nothing of a run.
+            // The heap reads nothing from a run.
             const timer: Timer = { run: {} as Timer["run"], operation };
             naive.push(timer);
             heap.add(timer);
@@ -246,7 +246,7 @@ test("a timer far ahead is hardly late when the machine was suspended meanwhile"
   await scheduler.run();
   expect(fired).toEqual([expect.any(Number)]);
   expect(fired[0]).toBeLessThanOrEqual(13 * HOUR_MS + (7 * HOUR_MS) / 16);
-  // Without that it is on time, after few looks.
+  // Otherwise it is on time, after few checks.
   const from = scheduler.now() + suspendedMs;
   fired.length = 0;
   looks = 0;
@@ -309,14 +309,14 @@ describe("Hydration", () => {
     const hydration = new Hydration({ state, group: 1, atOnceMax: 1, onError });
     let isActive = true;
     const request = { run, through: 3, isWanted: () => isActive, onRead: () => fail("read") };
-    // The first one's is being read when it goes, the second one's has not been begun.
+    // The first run ends while its history is being read; the second read has not started.
     hydration.read(request);
     hydration.read(request);
     isActive = false;
     await new Promise((resolve) => setImmediate(resolve));
     expect(errors).toEqual([]);
 
-    // Of one that has not ended it must be there.
+    // The history of a run that has not ended must exist.
     isActive = true;
     hydration.read(request);
     await new Promise((resolve) => setImmediate(resolve));
@@ -358,7 +358,7 @@ describe("TaskGroup", () => {
   });
 });
 
-// A view would keep the slab, or the history row, that it lies in: for as long as a run waits.
+// A view would keep its slab, or its history row, in memory for as long as the run waits.
 describe("what a waiting run keeps", () => {
   const options = { field: "value", limitBytes: 1000 };
 

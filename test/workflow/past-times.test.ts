@@ -1,10 +1,10 @@
-// Goal: what was due while nobody could run it is due now: a duration until a time that is past is 0 in every call, and no error.
+// Goal: work that became due during downtime is due now: in every call, a duration until a past time is 0, not an error.
 import { runInNewContext } from "node:vm";
 import { defineGraph, defineWorkflow, RetryAfter, type WorkflowContext } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 
-/** What `body` returns, and how much time has passed for it. */
+/** Returns the result of `body`, and how much time has passed for it. */
 async function inRun(body: (ctx: WorkflowContext) => Promise<unknown>): Promise<unknown> {
   const workflow = defineWorkflow({ name: "late", version: 1 }, async (ctx) => {
     const begin = ctx.now();

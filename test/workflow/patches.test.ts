@@ -1,6 +1,6 @@
 /**
- * Goal: a marker tells runs that are under way from those that are to take the new branch, and gives each one answer for life. Method: the
- * old code runs for a while on one node; the next node has the new code and the same disk.
+ * Goal: a patch marker separates runs in progress from those that take the new branch, and gives each run one permanent answer. Method:
+ * the old code runs for a while on one node; the next node has the new code and the same disk.
  */
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -36,7 +36,7 @@ async function change(
   return { result, node, next, workflow };
 }
 
-/** The new code: `add` is what came to it. */
+/** The new code: `add` is the added part. */
 function patched(add: Body, rest: Body): Body {
   return async (ctx) => {
     const isPatched = await ctx.patched("change");

@@ -1,8 +1,7 @@
 /**
- * Goal: whatever a function does with scopes, maps, races, waits, conditions, timeouts and shields, and whenever signals, cancels,
- * crashes and changes of leadership come, every node and every replay takes one path.
- * Method: random programs on a leader whose commits, crashes and calls are made by dice; then the log is fed to a follower, at once and with
- * "replay always", and all traces are compared.
+ * Goal: whatever a function does with scopes, maps, races, waits, conditions, timeouts and shields, and whenever signals, cancels, crashes
+ * and leader changes happen, every node and every replay takes the same path. Method: random programs on a leader with random commits,
+ * crashes and calls; then the log is fed to a follower, at once and with "replay always", and all traces are compared.
  */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
@@ -53,13 +52,13 @@ const { op: anyOp } = fc.letrec<{ op: Op; ops: Op[] }>((tie) => ({
   ),
 }));
 
-/** What all parts of one call of the function share. */
+/** Shared by all parts of one call of the function. */
 interface Shared {
   readonly trace: string[];
-  /** Between two attempts of a step that fails; the longer one is long enough for the run to leave memory. */
+  /** Delay between two attempts of a failing step; the longer one is long enough for the run to be evicted. */
   readonly retryMs: 3 | 60;
   level: number;
-  /** What the dice said beside each line of the trace, and how many events there were. */
+  /** The random number at each line of the trace, and the number of events. */
   readonly rolls?: { readonly roll: number; readonly events: number }[];
 }
 
@@ -178,7 +177,7 @@ slowTest(
           });
           const scheduler = new VirtualScheduler();
           const disk = new FakeDisk();
-          // In half of the worlds a run leaves memory whenever it can, and what is applied is saved or not.
+          // In half of the worlds a run is evicted whenever possible, and applied state may or may not be saved.
           const isForgetful = dice.below(2) === 0;
           const settings = {
             replay: dice.below(2) === 0 ? "always" : "onEviction",
@@ -218,7 +217,7 @@ slowTest(
               node.log.lead();
             } else if (chance < 15 + moreCrashes) {
               await node.crash();
-              // All was told but for the last entries, if it was not saved.
+              // If the state was not saved, all but the last entries were reported.
               const told = disk.entries.length - dice.below(4);
               disk.toldIndex = Math.max(disk.appliedIndex, told);
               await node.advance(dice.below(2) * 100);

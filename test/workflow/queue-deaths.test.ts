@@ -1,6 +1,6 @@
 /**
- * Goal: whatever dies while runs wait in a queue, each begins once and no limit is exceeded. Method: one node over a log whose commits the
- * test makes: it is stopped at a moment that has a name, and behind every entry of a whole story.
+ * Goal: wherever the node crashes while runs wait in a queue, each starts once and no limit is exceeded. Method: one node over a log that
+ * the test commits by hand; it is stopped at named moments, and after every entry of a whole scenario.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -33,7 +33,7 @@ function admitsOf(node: Harness): Admitted[] {
   return commandsOf(node).filter((command): command is Admitted => command.type === "Admit");
 }
 
-/** Has a run started, and leaves its Admit uncommitted. */
+/** Starts a run, and leaves its Admit uncommitted. */
 async function untilAdmit(node: Harness): Promise<void> {
   const starting = node.start(waiter, 0, { workflowId: "a" });
   for (let left = 20; left > 0; left -= 1) {

@@ -1,6 +1,6 @@
 /**
- * Goal: rejections that nobody handled in a run's turn become warnings of that run and never end the process; those of
- * others are left to Node. Method: the test runner's own handlers are put aside for the time of a test.
+ * Goal: unhandled rejections in a run's turn become warnings of that run and never end the process; all others are left to Node. Method:
+ * the test runner's own handlers are removed during each test.
  */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -109,7 +109,7 @@ describe("unhandled rejections", () => {
     const caught = new Promise((resolve) => process.once("uncaughtException", resolve));
     void Promise.reject(new Error("nobody's"));
     expect(await caught).toMatchObject({ message: "nobody's" });
-    // Where Node was told to warn only, that is what it does; of two flags the last one counts.
+    // If a flag makes Node only warn, it only warns; of two flags the last one counts.
     const { execArgv } = process;
     process.execArgv = [...execArgv, "--unhandled-rejections=throw", "--unhandled-rejections=warn"];
     process.once("uncaughtException", (error) => seen.push(error));

@@ -1,6 +1,6 @@
 /**
- * Goal: an executor may be dropped at any point, and the function that is fed its history again goes on as if nothing had happened;
- * steps in flight are found, not begun again. Mode "replay always" and eviction.
+ * Goal: an executor may be dropped at any point, and the replayed function continues as if nothing had happened; steps in flight are not
+ * started again. Mode "replay always" and eviction.
  */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
@@ -174,7 +174,7 @@ describe("a dropped executor", () => {
       lives += 1;
       const own = lives;
       const late = async (): Promise<void> => {
-        // A foreign await beside a pending operation, which nobody can see.
+        // A non-durable await beside a pending operation, which cannot be detected.
         await new Promise<void>((resolve) => {
           if (own === 1) resume = resolve;
         });

@@ -1,7 +1,7 @@
 /**
- * Goal: replicas with the same log have the same state, however they save, restart, and take it from each other by snapshots: rows in
- * memory and on disk, and the runs that are loaded. Method: three state hosts over node stores on disks in memory apply a random log as
- * the dice say; a replica that saves every batch at once says what is right.
+ * Goal: replicas with the same log have the same state (rows in memory and on disk, and the loaded runs), however they save, restart and
+ * exchange snapshots. Method: three state hosts over node stores on in-memory disks apply a random log in random steps; a replica that
+ * saves every batch at once is the oracle.
  *
  * `SEED=… SEEDS=… npx vitest run test/workflow/replicas-random.test.ts` tries others.
  */
@@ -21,9 +21,9 @@ const SEEDS = Number(process.env["SEEDS"] ?? cases(4));
 const BATCHES = 80;
 const REPLICAS = 3;
 const MOVES_MAX = 5000;
-/** State that nobody asks for is given within this time. */
+/** Longest delay before a save that was not requested. */
 const SAVED_WITHIN_MS = 150;
-/** The log begins behind it. */
+/** The log starts after it. */
 const ORIGIN = 1;
 
 class World {
@@ -34,7 +34,7 @@ class World {
   restarts = 0;
   readonly #expected: CalmLog;
   readonly #dice: Dice;
-  /** Those whose process was killed, by their number. */
+  /** Numbers of the replicas whose process was killed. */
   readonly #dead = new Set<number>();
   #onDeath = (): void => {};
 
@@ -51,7 +51,7 @@ class World {
     }
   }
 
-  /** Whether all of the log is everywhere. */
+  /** Whether every replica has the whole log. */
   get isDone(): boolean {
     return this.replicas.every(
       ({ log }) => log.lastIndex() - ORIGIN === this.#expected.batches.length,
@@ -68,7 +68,7 @@ class World {
       this.#onDeath = () => resolve(false);
     });
     const isWhole = await Promise.race([this.#act(at).then(() => true), died]);
-    // Who takes a snapshot of one that dies would wait for ever.
+    // A replica that takes a snapshot from a crashing one would wait forever.
     if (!isWhole) this.kill(at);
     else if (!this.#dead.has(at) && dice.chance(0.3)) await this.check(this.#replica(at));
   }
@@ -108,7 +108,7 @@ class World {
     else await new Promise<void>((resolve) => this.scheduler.setTimeout(resolve, SAVED_WITHIN_MS));
   }
 
-  /** At one of the next writes, before, in or behind it. */
+  /** Before, during or after one of the next writes. */
   #killSoon(at: number): void {
     const disk = this.disks[at] as MemoryDisk;
     disk.crashAt(disk.pointsPassed + this.#dice.between(1, 12), () => {

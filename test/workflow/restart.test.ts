@@ -1,6 +1,6 @@
 /**
- * Goal: a run goes on after a crash from its last checkpoint: same result, no committed step again, timers not early.
- * Method: a process is stopped after every entry of its log and a new one opened over the same disk.
+ * Goal: after a crash a run resumes from its last checkpoint: same result, no committed step repeated, no timer early. Method: a process
+ * is stopped after every entry of its log and a new one opened over the same disk.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -75,7 +75,7 @@ async function wholeRun(): Promise<{ entries: number; trace: string[]; result: u
 const whole = await wholeRun();
 const points = Array.from({ length: whole.entries }, (_, at) => at + 1);
 
-/** What a crash leaves: state on disk, only its entries, and whether these had been told. */
+/** State after a crash: saved on disk, or only in log entries, which may have been reported. */
 const KINDS = ["saved", "not saved", "told and not saved"] as const;
 
 describe("restart", () => {
@@ -112,7 +112,7 @@ describe("restart", () => {
       for (const name of ["first", "left", "failing"]) {
         const isCommitted = committed.includes(`step:${name}#0`);
         const times = effects.get(name) ?? 0;
-        // In flight or never begun when the process stopped: at least once. Committed: once.
+        // In flight or not started when the process stopped: at least once. Committed: once.
         if (isCommitted) expect(times).toBe(1);
         else expect([1, 2]).toContain(times);
       }
@@ -216,7 +216,7 @@ describe("restart", () => {
   });
 });
 
-/** Dice differ from run to run; the shape of a trace does not. */
+/** Random numbers differ from run to run; the shape of a trace does not. */
 function withoutIds(trace: readonly string[]): string[] {
   return trace.map((line) => (line.startsWith("uuid") ? "uuid" : line));
 }

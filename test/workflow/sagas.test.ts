@@ -1,4 +1,7 @@
-/** Goal: what a saga has done is undone when it fails, whatever else happens. Method: sagas on a whole node, also one that dies half-way. */
+/**
+ * Goal: a saga's steps are undone when it fails, whatever else happens. Method: sagas on a whole node, including one that crashes
+ * half-way.
+ */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { None } from "../../src/api/messages.ts";
@@ -18,7 +21,7 @@ type Context = TypedWorkflowContext<void, None, None, None>;
 
 const ONCE = { retry: { maximumAttempts: 1 } };
 
-/** What has been done, and is not undone, by name; and in which order all of it happened. */
+/** The names that are done and not undone, and the order of all actions. */
 class World {
   readonly log: string[] = [];
 

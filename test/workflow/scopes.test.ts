@@ -1,4 +1,4 @@
-/** Goal: scopes and maps key what they do apart, end together, and are cancelled by their own timeouts. */
+/** Goal: scopes and maps give their operations separate keys, end together, and are cancelled by their own timeouts. */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -83,7 +83,7 @@ describe("scopes", () => {
         timeout: "1h",
       });
       expect(timedOut).toBeInstanceOf(ScopeTimeoutError);
-      // Who asks whether the run was cancelled is told no.
+      // The run itself does not count as cancelled.
       expect(matchesError(timedOut, CancelledError)).toBe(false);
       return [ctx.abortSignal.aborted, inTime, await outer];
     });

@@ -1,6 +1,6 @@
 /**
- * Goal: a function that is not heard any more, because its run is blocked or it has left memory, has no say in what the leader cleans up.
- * Method: leadership and the sweeps of memory come by hand.
+ * Goal: a function whose run is blocked or evicted has no influence on what the leader cleans up. Method: the test triggers leader changes
+ * and eviction sweeps by hand.
  */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";

@@ -1,11 +1,11 @@
-// Goal: runs do not notice that the node they are on was away and got its state as a snapshot. Method: three nodes put
-// together as the runtime does it, tiny logs, disks in memory, virtual time.
+// Goal: runs do not notice that their node was down and caught up by snapshot. Method: three nodes assembled as the runtime does it, tiny
+// logs, disks in memory, virtual time.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { finish } from "../support/log-node.ts";
 import { WorkflowCluster } from "../support/workflow-cluster.ts";
 
-/** What steps did to the world: how often each was begun. */
+/** Side effects of steps: how often each was started. */
 function makeWorld(): { effects: Map<string, number>; workflows: ReturnType<typeof workflowsOf> } {
   const effects = new Map<string, number>();
   return { effects, workflows: workflowsOf(effects) };
@@ -47,7 +47,7 @@ describe.each([51, 52, 53])("a node that was away (SEED=%d)", (seed) => {
     const away = leader.id === 3 ? cluster.node(2) : cluster.node(3);
     await cluster.caughtUp(away.id);
     expect(away.group.residentRuns).toBe(6);
-    // Who asks there hears of an end that came while the node was away.
+    // A caller on that node gets an end that happened while the node was down.
     const asked = { workflowId: "before-0", runNumber: 1 };
     const waiting = away.group.calls.ending(asked, {
       timeoutMs: undefined,

@@ -1,6 +1,6 @@
 /**
- * Goal: attempts end in time, are known to have begun where that matters, and say what they have done. Scenarios 27 to 35, 41, 42.
- * Method: a process is stopped in the middle of an attempt and another one opened over the same disk.
+ * Goal: attempts time out, have their start recorded where that matters, and report their progress. Scenarios 27 to 35, 41, 42. Method: a
+ * process is stopped in the middle of an attempt and another one opened over the same disk.
  */
 import { describe, expect, test } from "vitest";
 import type { StepContext, StepOptions } from "../../src/api/context.ts";
@@ -17,7 +17,7 @@ import {
   recordingLogger,
 } from "./harness.ts";
 
-/** A workflow of one step that tells what became of it. */
+/** A workflow of one step that returns the step's outcome. */
 function oneStep(fn: (step: StepContext) => unknown, options?: StepOptions) {
   return defineWorkflow({ name: "one", version: 1 }, async (ctx) => {
     try {
@@ -114,7 +114,7 @@ describe("bounds of time", () => {
     const next = await Harness.open({ workflows: [workflow], disk, scheduler });
     const told = await next.wait(next.get(workflow, "t").waitForCompletion(), 1000);
     expect(told[0]).toContain("failed after 2 attempts");
-    // It may have been carried out: nobody is to believe that it was not begun.
+    // The attempt may have run, so it must not count as not started.
     expect(told[1]).toContain("StepInterruptedError");
   });
 
@@ -434,7 +434,7 @@ describe("interruptions", () => {
     for (let kills = 0; kills < 2; kills += 1) {
       await node.advance(50);
       await node.crash();
-      // The last life takes long to load what the function awaits.
+      // The last process takes long to load what the function awaits.
       let loaded = (): void => {};
       if (kills === 1) {
         load = new Promise((resolve) => {
@@ -498,7 +498,7 @@ describe("interruptions", () => {
     expect(seen).toEqual([1, 2]);
   });
 
-  /** Its step is called behind a sleep; it tells of all attempts. */
+  /** Its step is called after a sleep, and records all attempts. */
   function lateStep(seen: number[]) {
     return defineWorkflow({ name: "late", version: 1 }, async (ctx) => {
       await ctx.sleep("10m");

@@ -1,4 +1,4 @@
-/** Goal: steps are tried as their policy says, no more and no less, and end as they must. Scenarios 18 to 42. */
+/** Goal: steps are retried exactly as their policy says, and end with the right outcome. Scenarios 18 to 42. */
 import { describe, expect, test } from "vitest";
 import type { StepContext } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -13,7 +13,7 @@ import { decodeRunEvents } from "../../src/model/run-record.ts";
 import { parseHistoryKey } from "../../src/model/state-keys.ts";
 import { Harness } from "./harness.ts";
 
-/** A run with one step that throws `failures` times; gives back when each attempt began. */
+/** A run with one step that throws `failures` times. Returns the start time of each attempt. */
 async function attempts(
   failures: number,
   retry: RetryPolicy,

@@ -1,5 +1,5 @@
-// A state host over a real node store, whose log is given by the test: entries come, state is written and told, and a snapshot of another
-// replica replaces it, when the test says so. Whatever is awaited goes through the scheduler.
+// A state host over a real node store, with a log that the test controls: it decides when entries arrive, when state is written and
+// acknowledged, and when another replica's snapshot replaces it. Every await goes through the scheduler.
 import { Machine } from "../../src/machine/machine.ts";
 import type {
   AppliedPosition,
@@ -23,12 +23,12 @@ import { ALONE, IDENTITY, part } from "../storage/values.ts";
 const TERM = 5;
 /** So few that a log is trimmed at once. */
 const TRAILING_ENTRIES = 3;
-/** Several to a state. */
+/** Several chunks per state. */
 const CHUNK_BYTES = 2048;
 
 type Given = AppliedPosition & { readonly changes: StateChanges };
 
-/** Nobody drives anything. */
+/** Nothing is dispatched. */
 const IDLE: StateListener = {
   applied: () => {},
   leads: () => {},
@@ -38,7 +38,7 @@ const IDLE: StateListener = {
   opened: () => {},
 };
 
-/** One life of a replica. */
+/** One process instance of a replica. */
 export class StoreReplica implements ReplicatedLog {
   readonly group = 1;
   readonly host: StateHost;
@@ -71,7 +71,7 @@ export class StoreReplica implements ReplicatedLog {
     });
   }
 
-  /** What is on the disk, or a new replica; what was told is delivered again. */
+  /** Opens the replica on the disk, or a new one. Entries that were reported are delivered again. */
   static async open(disk: MemoryDisk, scheduler: VirtualScheduler): Promise<StoreReplica> {
     const store = await NodeStore.open(await disk.open(), { trailingEntries: TRAILING_ENTRIES });
     if (store.identity === null) await store.initialise(IDENTITY);
@@ -118,7 +118,7 @@ export class StoreReplica implements ReplicatedLog {
     await this.#store.flush([part({ entries, hardState, toldIndex })]);
   }
 
-  /** The host hears of so many entries more, if they are there. */
+  /** Delivers up to this many more entries to the host. */
   deliver(count: number): void {
     const low = this.deliveredIndex + 1;
     const high = Math.min(low + count, this.log.lastIndex() + 1);
@@ -133,12 +133,12 @@ export class StoreReplica implements ReplicatedLog {
     );
   }
 
-  /** The host gives what it has. */
+  /** Makes the host hand over its changes. */
   want(): void {
     this.#tell([{ type: "saveWanted" }]);
   }
 
-  /** What the host has given first begins to be written, after what is being written. */
+  /** Starts writing the host's oldest changes, after the write in flight. */
   async write(): Promise<void> {
     await this.#writing;
     const next = this.#given.shift();
@@ -150,12 +150,12 @@ export class StoreReplica implements ReplicatedLog {
     this.#writing.catch((error: unknown) => this.fatal.push(error));
   }
 
-  /** The host hears of what is on disk. */
+  /** Reports finished saves to the host. */
   tell(): void {
     if (this.#untoldIndex > 0) this.#tell([{ type: "saved", appliedIndex: this.#untoldIndex }]);
   }
 
-  /** Takes what another one has on disk, if that is newer than all that is here. Returns whether it was. */
+  /** Installs another replica's saved state if it is newer than everything here. Returns whether it was. */
   async install(from: StoreReplica): Promise<boolean> {
     await this.#writing;
     if (from.log.appliedIndex <= this.log.lastIndex()) return false;
@@ -172,7 +172,7 @@ export class StoreReplica implements ReplicatedLog {
     return true;
   }
 
-  /** Everything is applied, written and told; nothing is left of what a snapshot has replaced. */
+  /** Applies, writes and reports everything, and removes the rows that a snapshot has replaced. */
   async settle(): Promise<void> {
     this.deliver(Number.POSITIVE_INFINITY);
     await this.host.appliedThrough(this.log.lastIndex());
@@ -183,7 +183,7 @@ export class StoreReplica implements ReplicatedLog {
     await sweep(this.#store);
   }
 
-  // ---- the host's side
+  // ---- called by the host
 
   open(sink: LogSink): void {
     this.#sink = sink;

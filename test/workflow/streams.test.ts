@@ -1,4 +1,4 @@
-// Goal: what a step writes while it works is read in order, once, by anybody, whatever happens to its attempts. One node on virtual time.
+// Goal: every reader gets a step's stream in order and once, whatever happens to its attempts. One node on virtual time.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { StreamOptions, StreamPart, StreamWriter } from "../../src/api/streams.ts";

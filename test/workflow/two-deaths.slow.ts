@@ -1,8 +1,7 @@
 /**
- * Goal: a run goes on although its node dies twice, wherever that is: also when it had left memory before, and all that has happened since
- * is something that no event of its history tells.
- * Method: a process is stopped after an entry of its log, the next one after another entry, for all pairs of entries. What was told, saved
- * and left to be read again is varied; or followers that have let the run go lead next. The third one has to end the run.
+ * Goal: a run resumes after its node crashes twice, at any two points, even if it was evicted before and nothing since is a history event.
+ * Method: a process is stopped after one log entry and the next process after another, for all pairs of entries. What was reported, saved
+ * and left to be read again is varied; or followers that have evicted the run lead next. The third process has to finish the run.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -12,7 +11,7 @@ import { some } from "../support/suite.ts";
 import { commandsOf, Harness } from "./harness.ts";
 
 const MINUTE = 60_000;
-/** A run that waits for so long has left memory. */
+/** A run that waits this long has been evicted. */
 const RETRY = { maximumAttempts: 20, initialInterval: "1m", maximumInterval: "1m" } as const;
 /** Attempts before this one fail. */
 const WORKS_FROM = 3;
@@ -30,7 +29,7 @@ const patient = defineWorkflow({ name: "patient", version: 1 }, async (ctx) => {
   return before + (await ctx.step("flaky", flaky, { retry: RETRY }));
 });
 
-/** Runs that wait in all the ways there are, and what they come to. */
+/** Runs that wait in every possible way, and their results. */
 const RUNS = [
   { workflow: patient, result: 11 },
   {
@@ -96,7 +95,7 @@ async function pass(scheduler: VirtualScheduler, ms: number): Promise<void> {
   await scheduler.run({ untilMs: scheduler.now() + ms });
 }
 
-/** Lets a node work until it has written so many entries, or has nothing to do; `each` is called behind each of them. */
+/** Runs a node until it has written this many entries, or is idle. `each` is called after each entry. */
 async function work(node: Harness, entries: number, each: () => void = () => {}): Promise<void> {
   const { disk, scheduler } = node;
   for (let written = 0; written < entries; written += 1) {
@@ -111,9 +110,9 @@ function isFine(node: Harness): void {
   expect([...node.fatal, ...node.blocked]).toEqual([]);
 }
 
-/** What a death leaves: state on disk or not, and whether what is not had been told. */
+/** State after a crash: saved or not, and whether the unsaved entries had been reported. */
 const KINDS = ["saved", "not saved", "told and not saved"] as const;
-/** No life of these runs writes more. */
+/** No process writes more entries for these runs. */
 const ENTRIES_MAX = 9;
 
 /** Entries that the first process and the second one write. */
@@ -179,7 +178,7 @@ describe.each(RUNS)("after two deaths a run of $workflow.name ends", ({ workflow
 });
 
 describe("an attempt that was announced while its run was out of memory", () => {
-  /** A node that dies when the run has left memory after its first attempt. */
+  /** A node that crashes once the run is evicted after its first attempt. */
   async function parked(scheduler: VirtualScheduler, disk: FakeDisk): Promise<void> {
     attempts = [];
     const node = await open(disk, scheduler);
@@ -189,7 +188,7 @@ describe("an attempt that was announced while its run was out of memory", () => 
     await node.crash();
   }
 
-  /** The next one dies when the second attempt is announced, and saves nothing. */
+  /** The next one crashes when the start of the second attempt is recorded, and saves nothing. */
   async function announced(scheduler: VirtualScheduler, disk: FakeDisk): Promise<void> {
     await pass(scheduler, MINUTE);
     const node = await open(disk, scheduler);

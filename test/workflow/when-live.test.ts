@@ -1,4 +1,4 @@
-// Goal: what a function has done "when live" happens once, however often it is replayed.
+// Goal: a `ctx.whenLive` callback runs once, however often the function is replayed.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";

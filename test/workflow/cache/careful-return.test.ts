@@ -1,4 +1,4 @@
-/** Goal: runs come back one at a time, and none waits for itself. Method: slots by hand, immediates by hand. */
+/** Goal: runs are hydrated one at a time, and none waits for itself. Method: slots and immediates by hand. */
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";

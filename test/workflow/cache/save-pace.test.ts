@@ -1,4 +1,4 @@
-/** Goal: state is given to be saved when there is enough of it, when it has waited, or when somebody asks; and never twice. */
+/** Goal: changes are saved when there are enough, after the delay, or on request, and never twice. */
 import { describe, expect, test } from "vitest";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { SavePace } from "../../../src/workflow/cache/state-host.ts";

@@ -1,6 +1,6 @@
 /**
- * Goal: what is loaded at a start is what the machine had before, for histories of any length and runs parked anywhere in
- * them, without a scan for a run of its own. Method: a machine over a state in memory, loaded again by another one.
+ * Goal: loading restores the machine as it was, for histories of any length and runs suspended anywhere in them, without a scan per run.
+ * Method: a machine over a state in memory, loaded again by another one.
  */
 import { expect, test } from "vitest";
 import { Machine } from "../../../src/machine/machine.ts";
@@ -22,7 +22,7 @@ import {
 import { shownRuns } from "../../machine/support/shown.ts";
 import { MemoryState } from "../../support/memory-state.ts";
 
-/** A disk that counts how often it is asked. */
+/** A disk that counts its reads. */
 class CountingState extends MemoryState {
   gets = 0;
   scans = 0;
@@ -100,7 +100,7 @@ test("a start of an id behind all others reads nothing; one that may be known is
   expect(reads("c", 2)).toBe(3);
   expect(reads("d", 3)).toBe(2);
   expect(reads("d\uffff", 4)).toBe(0);
-  // Behind U+FFFF in UTF-8, before it in UTF-16.
+  // After U+FFFF in UTF-8, before it in UTF-16.
   expect(reads("d\u{1f600}", 5)).toBe(0);
   expect(reads("d\uffff", 6)).toBe(2);
 });

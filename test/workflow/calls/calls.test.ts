@@ -1,4 +1,4 @@
-/** Goal: a start call has one effect whatever happens to its leader, and says honestly what it knows. */
+/** Goal: a start call is applied once whatever happens to its leader, and its error claims no more than is known. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { listRequest } from "../../../src/api/list-request.ts";
@@ -53,7 +53,7 @@ test("a run to which more comes than it can consume is described all the same", 
 });
 
 describe("reads", () => {
-  /** Its leader answers after 800 ms, and its disk each time after as long. */
+  /** Its leader answers after 800 ms, and each disk read takes as long. */
   async function slowNode(): Promise<Harness> {
     const node = await Harness.open({ workflows: [answer] });
     await node.wait((await node.start(answer, undefined, { workflowId: "w" })).waitForCompletion());
@@ -188,7 +188,7 @@ describe("start calls", () => {
   test("end as OutcomeUnknownError when the time is over and they may have happened", async () => {
     const node = await Harness.open({ workflows: [answer], manual: true });
     expect(await node.wait(call(node, { timeoutMs: 500 }))).toBe("ERR_OUTCOME_UNKNOWN");
-    // It did happen, later; the run is there for whoever asks again.
+    // It was applied after all; a later call finds the run.
     node.log.commitsAtOnce = true;
     node.log.commit();
     expect(await node.wait(node.get(answer, "w").waitForCompletion())).toBe(42);
@@ -206,7 +206,7 @@ describe("start calls", () => {
     expect(node.log.proposed).toHaveLength(1);
     node.log.drop("overloaded");
     await node.advance(50);
-    // The first attempt comes after all; the second one, tried again, is a repetition of it.
+    // The first attempt arrives after all, so the retry is a duplicate.
     node.log.proposed = [];
     if (start !== undefined) {
       node.log.append(encodeBatch(node.log.machineTimeNow(), [start.command]), null);
@@ -292,7 +292,7 @@ describe("start calls", () => {
       node.log.ledBy(2);
       const calling = call(node, { timeoutMs: 1000 });
       await node.advance(100);
-      // Nobody leads, and then the same one again: it may still answer.
+      // There is no leader, and then the same one again: it may still answer.
       node.log.ledBy(0);
       node.log.ledBy(2);
       await node.advance(100);
@@ -303,7 +303,7 @@ describe("start calls", () => {
         expect(await node.wait(calling)).toBe("started true 1");
       } else {
         node.log.ledBy(3);
-        // What the first one was given may have happened.
+        // The attempt at the first leader may have been applied.
         expect(await node.wait(calling)).toBe("ERR_OUTCOME_UNKNOWN");
         expect(asked.slice(0, 2)).toEqual([2, 3]);
       }

@@ -1,5 +1,5 @@
-// Goal: running runs are listed from memory as a scan of the disk would find them. Method: random runs in the order of their starts, many of them at
-// once, and each span that a listing may ask for.
+// Goal: listing running runs from memory gives the same rows as a disk scan. Method: random runs in start order, many with the same start
+// time, and every span that a listing may request.
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";

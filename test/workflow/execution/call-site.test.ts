@@ -20,7 +20,7 @@ describe("a call site", () => {
   });
 
   test("is none of our own frames where a source map names our files otherwise", () => {
-    // What --enable-source-maps and tsx make of the frames of dist/workflow/.
+    // The frames of dist/workflow/ as --enable-source-maps and tsx rewrite them.
     Error.prepareStackTrace = (_error, frames) => {
       const lines = frames.map((frame) => {
         const file = frame

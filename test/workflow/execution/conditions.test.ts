@@ -42,7 +42,7 @@ describe("conditions", () => {
         trace.push(`${name} at ${level}`);
       };
       const all = Promise.all([
-        // Each one's consequence decides about the others: in any other order the levels differ.
+        // Settling each one affects the others: in any other order the levels differ.
         wait(
           "first",
           () => level >= 3,

@@ -1,6 +1,6 @@
 /**
- * Goal: a function sees results in log order, one at a time, on every node alike, whatever the batches, however late.
- * Method: commits made by hand; a second node is fed the same entries; random programs against their own log.
+ * Goal: a function sees results in log order, one at a time, the same on every node, however they are batched or delayed. Method: commits
+ * made by hand; a second node is fed the same entries; random programs against their own log.
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -10,7 +10,7 @@ import { decodeCommand } from "../../../src/model/command.ts";
 import { cases } from "../../support/suite.ts";
 import { Harness } from "../harness.ts";
 
-/** Operation keys of what is proposed, in order. */
+/** Operation keys of the proposals, in order. */
 function proposedKeys(node: Harness): string[] {
   return node.log.proposed.map(({ command }) => {
     const decoded = decodeCommand(command, { group: 1, index: 0 });
@@ -94,7 +94,7 @@ describe("delivery", () => {
     expect(await node.wait(node.get(race, "r").waitForCompletion())).toBe("fast");
 
     const follower = await Harness.open({ workflows: [race], lead: false });
-    // A follower that is behind the end drops the run, so the end comes after all else is consumed.
+    // A follower drops the run when it applies the end, so the end comes after everything else is consumed.
     const end = node.disk.entries.at(-1);
     for (const { bytes } of node.disk.entries.slice(0, -1)) follower.log.append(bytes, null);
     await follower.advance(10);
@@ -196,7 +196,7 @@ describe("delivery", () => {
         });
         for (let round = 0; round < 200; round += 1) {
           await node.advance(1);
-          // Some of what is proposed commits now, in an order of its own; the rest later.
+          // Some proposals commit now, in a different order; the rest later.
           const keep = dice.next().value ?? 0;
           if (keep === 3) node.log.proposed.reverse();
           node.log.commit((_proposal, at) => !isStarted || keep === 0 || at % 2 === keep % 2);
@@ -208,7 +208,7 @@ describe("delivery", () => {
         for (const { bytes } of node.disk.entries.slice(0, -1)) follower.log.append(bytes, null);
         await follower.advance(50);
         expect(traces).toHaveLength(2);
-        // Branches that lost a race may go on after the return; a node whose run has ended does not.
+        // Branches that lost a race may continue after the return, but not on a node whose run has ended.
         const [ours = [], theirs = []] = traces;
         expect(ours.length).toBeGreaterThanOrEqual(result.length);
         expect(theirs.slice(0, result.length)).toEqual(ours.slice(0, result.length));

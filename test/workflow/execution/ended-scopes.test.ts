@@ -1,6 +1,6 @@
 /**
- * Goal: a scope says of each key whether it was made in it, also inside of what has ended; it may forget, but never denies what was made.
- * Method: random scopes, maps, handlers and leaks against the set of all keys; then what must not grow.
+ * Goal: a scope knows whether a key was created in it, also in ended scopes; it may forget, but never denies a created key. Method: random
+ * scopes, maps, handlers and leaks against the set of all keys; then checks that memory does not grow.
  */
 import { describe, expect, test } from "vitest";
 import { SeededRandom } from "../../../src/util/random.ts";
@@ -24,7 +24,7 @@ function open(parent: Scope, name = "s"): Scope {
   return parent.open({ segment, isShielded: false });
 }
 
-/** A scope that has ended, with so many steps. */
+/** An ended scope with this many steps. */
 function round(parent: Scope, steps: number): string {
   const scope = open(parent);
   for (let made = 0; made < steps; made += 1) step(scope);
@@ -54,7 +54,7 @@ describe("what was made in scopes that have ended", () => {
       } else if (scope !== root) {
         scope.end();
         ended.push(scope);
-        // What is in it goes on, now and then.
+        // Sometimes its children keep running.
         living = living.filter((other) => {
           return other !== scope && (random.below(4) > 0 || !other.path.startsWith(scope.path));
         });

@@ -1,4 +1,4 @@
-/** Goal: what listeners of abort signals throw or reject with is taken, and never the end of the process. */
+/** Goal: errors and rejections of abort listeners are caught, and never end the process. */
 import { setImmediate } from "node:timers/promises";
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
@@ -27,7 +27,7 @@ test.each<{ name: string; signal: () => AbortSignal | undefined }>([
   process.on("warning", listener);
   const given = signal();
   for (let at = 0; at < 50; at += 1) given?.addEventListener("abort", () => {});
-  // Node tells of a warning in the next tick.
+  // Node emits a warning in the next tick.
   await setImmediate();
   process.off("warning", listener);
   expect(warnings).toEqual([]);

@@ -1,5 +1,5 @@
-// Goal: a wait takes a signal only while somebody can hear of it. Method: loops that race waits on a whole node, and promises compared with
-// plain ones.
+// Goal: a wait takes a signal only while its result can still reach a listener. Method: loops that race waits on a whole node, and tracked
+// promises compared with plain ones.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { encodeBatch } from "../../../src/model/batch.ts";
@@ -21,7 +21,7 @@ function given(): Given {
   return { promise: hear(promise), resolve };
 }
 
-/** Everything that has to do with promises that are settled by now is done. */
+/** Waits until the callbacks of all settled promises have run. */
 async function settled(): Promise<void> {
   for (let turns = 0; turns < 20; turns += 1) await Promise.resolve();
 }
@@ -163,7 +163,7 @@ describe("a signal", () => {
       const log: (string | undefined)[] = [];
       for (let round = 0; round < 3; round += 1) {
         log.push(await Promise.race([mail, ctx.sleep("1h").then(() => "none")]));
-        // Here nobody listens.
+        // It has no listener here.
         await ctx.sleep("1h");
       }
       log.push(await ctx.waitForSignal<string>("mail", { timeout: "1h" }));

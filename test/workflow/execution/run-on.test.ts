@@ -1,4 +1,4 @@
-// Goal: where a step may run, and what a node is for, is checked where it is written. Method: the checks, with what people get wrong.
+// Goal: a step's `runOn` and a node's labels are validated where they are specified. Method: the checks, with common mistakes.
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { checkOptions } from "../../../src/runtime/options.ts";

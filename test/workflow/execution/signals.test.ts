@@ -1,4 +1,4 @@
-/** Goal: signals reach waits and handlers in log order, each once, whoever was there first. Scenarios 52 to 63. */
+/** Goal: signals reach waits and handlers in log order, each once, whether the signal or the wait comes first. Scenarios 52 to 63. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { type None, signal } from "../../../src/api/messages.ts";
@@ -8,7 +8,7 @@ import { commandsOf, Harness, type LogLine, recordingLogger } from "../harness.t
 
 type Context = TypedWorkflowContext<void, None, None, None>;
 
-/** A workflow of any body, so that a test can say it where it is used. */
+/** A workflow that runs any body, so that a test can define the body inline. */
 function workflowOf(body: (ctx: Context) => Promise<unknown>) {
   return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
 }
@@ -20,7 +20,7 @@ test("a signal that the workflow does not declare is refused to its sender", asy
   );
   const node = await Harness.open({ workflows: [declares] });
   const run = await node.start(declares, undefined, { workflowId: "s" });
-  // As by a handle that was made by the id alone.
+  // Like a handle that was made from the id alone.
   const sent = (run as { signal(name: string): Promise<void> }).signal("gone");
   await expect(node.wait(sent)).rejects.toMatchObject({
     code: "ERR_INVALID_ARGUMENT",
@@ -259,7 +259,7 @@ describe("handlers", () => {
         ctx.onSignal("waited", () => {});
       });
       await waited;
-      // Nobody waits any more.
+      // No wait is pending any more.
       ctx.onSignal("waited", () => {});
     });
     const node = await Harness.open({ workflows: [workflow] });

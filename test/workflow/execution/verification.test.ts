@@ -1,4 +1,4 @@
-/** Goal: what a node computes again is compared with what was committed, and what differs is reported, never hidden. */
+/** Goal: recomputed values are compared with the committed ones, and differences are reported, never hidden. */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../../src/api/context.ts";
 import { defineWorkflow } from "../../../src/api/definition.ts";
@@ -53,7 +53,7 @@ describe("recomputed values", () => {
         difference: "a number here, a number in the log",
       },
     ]);
-    // The committed value counts, and the run goes on.
+    // The committed value counts, and the run continues.
     expect(follower.events.at(-1)).toBe("completed v");
     expect(follower.blocked).toEqual([]);
   });
@@ -96,7 +96,7 @@ describe("recomputed values", () => {
     };
     await commitFirst();
     await commitFirst();
-    // Its outcome is one event too many: the run fails. What was proposed before comes before that.
+    // Its outcome is one event too many, so the run fails, after the earlier proposals.
     endSlow();
     for (let left = 2; left > 0; left -= 1) await commitFirst();
     const types = commandsOf(node).map(({ type }) => type);
