@@ -1,11 +1,11 @@
-/** The cluster of a node that is alone and listens to nobody. */
+/** Cluster administration for a single node that has no transport. */
 import type { HostAdmin } from "../api/cluster.ts";
 import { LastMemberError, MemberNotFoundError, TransferRefusedError } from "../errors/index.ts";
 import type { NodeStore } from "../storage/node-store.ts";
 import { ONLY_GROUP } from "./form.ts";
 import { leaveBounds, removalTimeout, transferBounds } from "./member-admin.ts";
 
-/** A cluster of one. */
+/** Returns the admin API of a cluster whose only member is this node. */
 export function aloneAdmin(store: NodeStore, leads: () => boolean): HostAdmin {
   const { nodeId = "", clusterId = "" } = store.identity ?? {};
   return {

@@ -1,6 +1,6 @@
 /**
- * Duties are what a node does for its group all the time: as the leader it sees to the members and to the definitions that it lacks; as
- * any member it says what it is. The latter holds for the commands that may be proposed, too: only those that all members know.
+ * Background jobs of a cluster node. The leader manages membership, watches for missing definitions and detects unresponsive nodes. Every
+ * member publishes its workflows and command level, and restricts proposals to the commands that all members know.
  */
 import { FIRST_COMMAND_LEVEL } from "../model/command-levels.ts";
 import { levelOfAll, type Members } from "../model/members.ts";
@@ -18,14 +18,13 @@ import { isConfigured } from "./peers.ts";
 import { Publisher } from "./publishing.ts";
 import { Repeating } from "./repeating.ts";
 
-/** What they stand on. */
 interface ClusterJobsOptions {
   readonly self: KnownNode;
   readonly incarnation: number;
   readonly replicaId: number;
-  /** Highest level of commands that this node knows. */
+  /** Highest command level that this node knows. */
   readonly commandLevel: number;
-  /** What this node has registered. */
+  /** Returns the workflows registered on this node. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: ClusterGroup;
   readonly replica: Pick<Replica, "status" | "steer">;
@@ -39,17 +38,17 @@ interface ClusterJobsOptions {
   readonly logger: Logger;
 }
 
-/** What all know is looked at this often, in ms: the configuration changes without a word. */
+/** Interval between checks, in ms. Configuration changes raise no event, so they are polled. */
 const CHECK_INTERVAL_MS = 100;
 
-/** The duties of one node. */
+/** Starts and stops the background jobs of one node. */
 export class ClusterJobs {
   readonly #options: ClusterJobsOptions;
   readonly #membership: Membership;
   readonly #publisher: Publisher;
   readonly #watch: DefinitionWatch;
   readonly #levels: Repeating;
-  readonly #silent: SilentNodes;
+  readonly #silent: FailureDetector;
 
   constructor(options: ClusterJobsOptions) {
     this.#options = options;
@@ -67,7 +66,7 @@ export class ClusterJobs {
       everyMs: CHECK_INTERVAL_MS,
       work: () => this.membersChanged(),
     });
-    this.#silent = new SilentNodes({
+    this.#silent = new FailureDetector({
       ...options,
       isConnected: (replicaId) => {
         const { members } = options.group.members();
@@ -88,19 +87,19 @@ export class ClusterJobs {
     this.#silent.start();
   }
 
-  /** What this node has registered is what it has. */
+  /** Starts publishing this node's workflows. Called once they are registered. */
   publish(): void {
     this.#publisher.open();
   }
 
-  /** The members, or what they know, may be others now. */
+  /** Recomputes the command level that all members know. */
   membersChanged(): void {
     const { group, replica, commandLevel } = this.#options;
     const conf = replica.status()?.confState ?? null;
     group.knownToAll(levelKnownToAll(group.members(), { conf, own: commandLevel }));
   }
 
-  /** Nothing more is done for others; the node is about to close. Idempotent. */
+  /** Stops all jobs before the node closes. Idempotent. */
   stop(): void {
     this.#membership.stop();
     this.#publisher.stop();
@@ -110,73 +109,75 @@ export class ClusterJobs {
   }
 }
 
-/** The highest level of commands that everybody knows who will see them: removed replicas are among them while they vote. */
+/** Returns the highest command level that all receivers of a command know. Removed replicas count while they are in the configuration. */
 function levelKnownToAll(
   { members, removed }: Members,
   { conf, own }: { readonly conf: ConfState | null; readonly own: number },
 ): number {
   const leaving = removed.filter(({ replicaId }) => conf === null || isConfigured(replicaId, conf));
   if (members.length > 0) return levelOfAll([...members, ...leaving]);
-  // A founder is not named yet. Who has just joined does not know yet whom.
+  // No members yet: either this node bootstrapped the cluster and is not recorded, or it has just joined and has no state.
   const isFounder = conf?.voters.length === 1 && conf.learners.length === 0;
   return isFounder ? own : FIRST_COMMAND_LEVEL;
 }
 
-// SilentNodes tells a leader of nodes that nothing is heard of any more, though nobody has closed a connection: a process that was
-// stopped, a cable that was cut, a program that spins. Steps that they had are begun again elsewhere. A new leader is also told of those
-// that had died before it led.
+// Failure detection for nodes that stop responding without closing their connection: a stopped process, a cut cable, an endless loop.
+// Their steps are restarted on other nodes. A new leader also learns of nodes that died before its term.
 
-/** What it stands on. */
-interface SilentNodesOptions {
+interface FailureDetectorOptions {
   readonly scheduler: Scheduler;
   readonly replica: Pick<Replica, "status">;
   /** Whether there is a connection to the node of a replica. */
   readonly isConnected: (replicaId: number) => boolean;
-  /** Called once for each silence. */
+  /** Called when the node of a replica is considered lost. */
   readonly lost: (replicaId: number) => void;
 }
-/** Looks in a row that find a node silent: 2 s. They are counted, not timed: this process may have been stopped itself. */
-const LOOKS_IN_VAIN = 20;
-/** The same for one without a connection, which is dialled again meanwhile. */
-const LOOKS_AWAY = 3;
+/**
+ * Consecutive checks (2 s) after which an unresponsive node is lost. Checks are counted, not timed, because this process may itself have
+ * been stopped.
+ */
+const UNRESPONSIVE_CHECKS = 20;
+/** The same limit for a disconnected node, which is redialled meanwhile. */
+const DISCONNECTED_CHECKS = 3;
 
-/** Watches the nodes of one group while this one leads. */
-class SilentNodes {
-  readonly #options: SilentNodesOptions;
-  readonly #looking: Repeating;
-  /** Looks in a row, by replica. */
+/** Detects unresponsive nodes of one group while this node leads. */
+class FailureDetector {
+  readonly #options: FailureDetectorOptions;
+  readonly #checks: Repeating;
+  /** Number of consecutive failed checks, by replica id. */
   #silent: ReadonlyMap<number, number> = new Map();
 
-  constructor(options: SilentNodesOptions) {
+  constructor(options: FailureDetectorOptions) {
     const { scheduler } = options;
     this.#options = options;
-    this.#looking = new Repeating({
+    this.#checks = new Repeating({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
-      work: () => this.#look(),
+      work: () => this.#check(),
     });
   }
 
   start(): void {
-    this.#looking.start();
+    this.#checks.start();
   }
 
   stop(): void {
-    this.#looking.stop();
+    this.#checks.stop();
   }
 
-  #look(): void {
+  #check(): void {
     const { replica, lost, isConnected } = this.#options;
     const status = replica.status();
     const silent = new Map<number, number>();
     if (status?.role === "leader") {
       for (const { id, recentlyActive, hostSilent } of status.progress) {
         if (id === status.id || (recentlyActive && hostSilent !== true)) continue;
-        const looks = (this.#silent.get(id) ?? 0) + 1;
-        silent.set(id, looks);
-        // A host is called silent when it has been so for long.
-        const isSilent = looks === LOOKS_IN_VAIN || (looks === 1 && hostSilent === true);
-        if (isSilent || (looks === LOOKS_AWAY && !isConnected(id))) lost(id);
+        const failedChecks = (this.#silent.get(id) ?? 0) + 1;
+        silent.set(id, failedChecks);
+        // `hostSilent` is set only after a timeout of its own, so one check is enough.
+        const isSilent =
+          failedChecks === UNRESPONSIVE_CHECKS || (failedChecks === 1 && hostSilent === true);
+        if (isSilent || (failedChecks === DISCONNECTED_CHECKS && !isConnected(id))) lost(id);
       }
     }
     this.#silent = silent;

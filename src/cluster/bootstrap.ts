@@ -1,12 +1,13 @@
 /**
- * Formation: how a node with an empty directory becomes part of a cluster. Of the nodes that are listed, the one with
- * the smallest id forms a cluster of itself, once all of them have said that they are empty; the others join, as does everybody
- * who hears of a cluster. A node that is told whom to join never forms one: its list says who else is let in.
+ * Bootstrap: how a node with an empty directory becomes part of a cluster. Once all listed nodes have reported that they are empty, the
+ * one with the smallest id forms a single-node cluster. The others join it, as does any node that finds an existing cluster. With
+ * `bootstrapExpect`, votes take the place of the list. A node with `join` addresses never bootstraps: its list only defines which other
+ * nodes are admitted.
  *
- * Invariants: a cluster is founded only when every listed node was seen empty, so a wiped node never founds a second one
- * beside a living one; identity and group of a node are written before anything of its replica leaves it. A crash between the two
- * is finished at the next start: whoever has an identity and no group is the founder only if nobody else is of its cluster, because
- * others are taken into a cluster by its group.
+ * Invariants: a cluster is bootstrapped from a list only when every listed node was seen empty, so a wiped node never starts a second
+ * cluster beside a live one. A node's identity and group are written before its replica sends anything. After a crash between the two
+ * writes, the next start completes the work: a node with an identity and no group bootstraps only if no other node has its cluster id,
+ * because only the group admits other nodes.
  */
 import { JoinRefusedError } from "../errors/index.ts";
 import { STORAGE_FORMAT_VERSION } from "../storage/journal/records.ts";
@@ -29,22 +30,21 @@ import {
   METHODS,
 } from "./messages.ts";
 
-/** What an empty node has to go by. */
 interface BootstrapOptions {
   readonly store: NodeStore;
   readonly transport: Transport;
   readonly self: KnownNode;
-  /** Of the directory that becomes a node now: the first to try, where a directory before this one had a later one. */
+  /** First incarnation to try for this directory. It is raised if an earlier directory of the node had a higher one. */
   readonly incarnation: number;
-  /** The nodes that form the cluster together, this one among them; empty when it only joins. */
+  /** The nodes that bootstrap the cluster together, including this one; empty if this node only joins. */
   readonly initialNodes: ReadonlyArray<{ readonly nodeId: string; readonly address: string }>;
   /** Addresses of nodes to join. */
   readonly join: readonly string[];
-  /** Addresses that are heard of while the node looks; null without discovery. */
+  /** Addresses found by discovery; null without discovery. */
   readonly candidates: CandidateSource | null;
-  /** How this node founds a cluster with nodes that it does not know beforehand; null when it does not. */
+  /** Decides on bootstrapping with nodes that are not known beforehand; null without `bootstrapExpect`. */
   readonly founding: BootstrapRounds | null;
-  /** Highest level of commands that this node knows. */
+  /** Highest command level that this node knows. */
   readonly commandLevel: number;
   readonly book: AddressBook;
   /** Called before each attempt but the first. */
@@ -54,20 +54,19 @@ interface BootstrapOptions {
   readonly abortSignal: AbortSignal;
 }
 
-/** Pause before everybody is asked again, in ms. */
-const ASK_AGAIN_MS = 100;
-/** Whoever waits for longer says so, and again. In ms. */
+/** Delay between two attempts, in ms. */
+const RETRY_DELAY_MS = 100;
+/** Time until the first warning that the node is still waiting, and between later ones, in ms. */
 const WARN_AFTER_MS = 10_000;
-const WARN_AGAIN_MS = 60_000;
-/** How long one node may take to answer, in ms. */
-const ANSWER_MS = 1000;
-/** A join waits for its commit. */
-const JOIN_MS = 5000;
+const WARN_INTERVAL_MS = 60_000;
+/** Timeout of a hello, in ms. */
+const HELLO_TIMEOUT_MS = 1000;
+/** Timeout of a join, in ms. It is longer because a join waits for its commit. */
+const JOIN_TIMEOUT_MS = 5000;
 
 /**
  * Gives an empty node its identity and its group; resolves when both are durable.
- *
- * @throws {JoinRefusedError} when the cluster does not take this node.
+ * @throws {JoinRefusedError} when the cluster refuses this node.
  * @throws the abort signal's reason.
  */
 export async function findCluster(options: BootstrapOptions): Promise<void> {
@@ -78,7 +77,7 @@ export async function findCluster(options: BootstrapOptions): Promise<void> {
     await pause(options);
     options.onRetry?.();
     if (scheduler.now() < warnAt) continue;
-    warnAt = scheduler.now() + WARN_AGAIN_MS;
+    warnAt = scheduler.now() + WARN_INTERVAL_MS;
     const discovered = options.candidates?.addresses() ?? [];
     const asked = [...join, ...initialNodes.map(({ address }) => address), ...discovered];
     const answers = Object.fromEntries(bootstrap.answers);
@@ -88,7 +87,7 @@ export async function findCluster(options: BootstrapOptions): Promise<void> {
 }
 
 class Bootstrap {
-  /** What came of asking each address last, in words. */
+  /** Latest outcome for each address, as text for the warning. */
   readonly answers: Map<string, string> = new Map();
   readonly #options: BootstrapOptions;
   #incarnation: number;
@@ -99,14 +98,16 @@ class Bootstrap {
     this.#incarnation = options.incarnation;
   }
 
-  /** One round of questions; true when the node is part of a cluster. */
+  /** Runs one round of hellos. Returns true once the node is part of a cluster. */
   async attempt(): Promise<boolean> {
     const { initialNodes, self, store } = this.#options;
     const others = initialNodes.filter(({ nodeId }) => nodeId !== self.nodeId);
     const addresses = this.#addresses(others);
     const { founding } = this.#options;
-    const wish = founding?.begin() ?? "nothing";
-    const answers = await Promise.all(addresses.map((address) => this.#hello(address, wish)));
+    const voteRequest = founding?.begin() ?? "nothing";
+    const answers = await Promise.all(
+      addresses.map((address) => this.#hello(address, voteRequest)),
+    );
     const own = store.identity?.clusterId;
     const found = addresses.find((_, at) => {
       const clusterId = answers[at]?.clusterId ?? "";
@@ -123,10 +124,12 @@ class Bootstrap {
     const isSmallest = others.every(({ nodeId }) => self.nodeId < nodeId);
     if (!isListed || !isSmallest) return false;
     const allEmpty = others.every(({ nodeId, address }) => {
-      const isIt = (answer: HelloAnswer | null | undefined): boolean =>
+      const isEmptyNode = (answer: HelloAnswer | null | undefined): boolean =>
         answer?.clusterId === "" && answer.self.nodeId === nodeId;
-      // Where discovery says where the listed nodes are, they are known by their names alone.
-      return address === "" ? answers.some(isIt) : isIt(answers[addresses.indexOf(address)]);
+      // If discovery supplies the addresses, listed nodes are matched by id alone.
+      return address === ""
+        ? answers.some(isEmptyNode)
+        : isEmptyNode(answers[addresses.indexOf(address)]);
     });
     if (!allEmpty) return false;
     await formAlone(store, self.nodeId, this.#incarnation);
@@ -136,7 +139,7 @@ class Bootstrap {
   #addresses(others: ReadonlyArray<{ readonly address: string }>): string[] {
     const { join, candidates, self, book } = this.#options;
     const listed = others.map(({ address }) => address).filter((address) => address !== "");
-    // Whoever was heard of may know this node, and not be known by its discovery.
+    // Includes nodes that have contacted this one: discovery here may not know them.
     const heard = candidates === null ? [] : [...candidates.addresses(), ...book.everywhere()];
     const all = new Set([...join, ...listed, ...heard]);
     return [...all].filter((address) => address !== self.address);
@@ -146,10 +149,10 @@ class Bootstrap {
     const { transport, self, book, logger, abortSignal } = this.#options;
     try {
       const payload = encodeHello({ self, incarnation: 0, founding });
-      const call = { payload, timeoutMs: ANSWER_MS, abortSignal };
+      const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
       const answer = decodeHelloAnswer(await transport.call({ address }, METHODS.hello, call));
       book.heard(answer.self);
-      this.answers.set(address, this.#inWords(address, answer));
+      this.answers.set(address, this.#describeAnswer(address, answer));
       return answer;
     } catch (error) {
       if (abortSignal.aborted) throw error;
@@ -159,7 +162,7 @@ class Bootstrap {
     }
   }
 
-  #inWords(address: string, { clusterId, self: { nodeId } }: HelloAnswer): string {
+  #describeAnswer(address: string, { clusterId, self: { nodeId } }: HelloAnswer): string {
     const { initialNodes, store } = this.#options;
     const listed = initialNodes.find((node) => node.address === address)?.nodeId ?? nodeId;
     if (listed !== nodeId) {
@@ -180,7 +183,7 @@ class Bootstrap {
     try {
       const { commandLevel } = this.#options;
       const payload = encodeJoin({ nodeId, incarnation, address: self.address, commandLevel });
-      const call = { payload, timeoutMs: JOIN_MS, abortSignal };
+      const call = { payload, timeoutMs: JOIN_TIMEOUT_MS, abortSignal };
       answer = decodeJoinAnswer(await transport.call({ address: target }, METHODS.join, call));
     } catch (error) {
       if (abortSignal.aborted) throw error;
@@ -189,8 +192,8 @@ class Bootstrap {
       return false;
     }
     if (answer.outcome === "refused") {
-      // The clock by which a directory before this one was made was ahead of the one here: nothing is wrong with an empty one. The
-      // same incarnation is this one's own: its join had come through, and it was removed since.
+      // A higher incarnation means that an earlier directory was created by a clock that was ahead of this one, so an empty node retries
+      // above it. An equal one is this node's own: its join succeeded, and it has been removed since.
       if (store.identity !== null || answer.incarnation <= incarnation) {
         throw new JoinRefusedError({ nodeId, reason: answer.reason });
       }
@@ -216,10 +219,7 @@ class Bootstrap {
   }
 }
 
-/**
- * An empty replica of the group. It stands where the group began, in the configuration of that time: the log, or a
- * snapshot, brings it to the present.
- */
+/** Creates an empty replica with the group's initial configuration. The log or a snapshot brings it up to date. */
 async function createReplica(store: NodeStore, replicaId: number): Promise<void> {
   const confState = {
     voters: [FIRST_REPLICA_ID],
@@ -240,16 +240,12 @@ function pause({ scheduler, abortSignal }: BootstrapOptions): Promise<void> {
     const timer = scheduler.setTimeout(() => {
       abortSignal.removeEventListener("abort", onAbort);
       resolve();
-    }, ASK_AGAIN_MS);
+    }, RETRY_DELAY_MS);
     if (abortSignal.aborted) onAbort();
     else abortSignal.addEventListener("abort", onAbort, { once: true });
   });
 }
 
-// Founding decides, round by round, whether this node founds a cluster with nodes that it did not know beforehand: when it has
-// the smallest id of all empty nodes in sight, and the words of as many as are expected, its own among them (see word.ts).
-
-/** What a Founding needs. */
 interface BootstrapRoundsOptions {
   readonly nodeId: string;
   /** Number of nodes that start together. */
@@ -258,59 +254,61 @@ interface BootstrapRoundsOptions {
   readonly scheduler: Scheduler;
 }
 
-/** One node's way to found a cluster. */
+/**
+ * Decides, round by round, whether this node bootstraps a cluster with nodes that it did not know beforehand. It does when it has the
+ * smallest id of all empty nodes in view and the expected number of votes, including its own (see {@link BootstrapVote}).
+ */
 export class BootstrapRounds {
   readonly #options: BootstrapRoundsOptions;
   #isFirst = false;
-  #isAsking = false;
-  #askedAt = 0;
+  #isRequesting = false;
+  #requestedAt = 0;
 
   constructor(options: BootstrapRoundsOptions) {
     this.#options = options;
   }
 
-  /** Begins a round of hellos; returns what they say. The first round only looks who is there. */
+  /** Starts a round of hellos and returns the request that they carry. The first round only finds out which nodes exist. */
   begin(): BootstrapRequest {
     const { nodeId, word, scheduler } = this.#options;
-    const hadAsked = this.#isAsking;
-    this.#isAsking = this.#isFirst && word.giveTo(nodeId);
-    this.#askedAt = scheduler.now();
-    if (this.#isAsking) return "asks";
+    const wasRequesting = this.#isRequesting;
+    this.#isRequesting = this.#isFirst && word.giveTo(nodeId);
+    this.#requestedAt = scheduler.now();
+    if (this.#isRequesting) return "asks";
     word.giveBack(nodeId);
-    return hadAsked ? "returns" : "nothing";
+    return wasRequesting ? "returns" : "nothing";
   }
 
-  /** Whether this node founds the cluster now, by the answers of the round. Nobody who answered has a cluster. */
+  /** Returns whether this node may bootstrap now, given the answers of the round. Requires that no answering node has a cluster. */
   mayFound(answers: readonly HelloAnswer[]): boolean {
     const { nodeId, expect, word, scheduler } = this.#options;
-    // One node may have answered at several addresses, and this one itself.
+    // A node may have answered at several addresses, and this node may have answered itself.
     const others = new Map(
       answers.filter((one) => one.self.nodeId !== nodeId).map((one) => [one.self.nodeId, one]),
     );
     const founders = [...others].filter(([, answer]) => answer.word !== "none");
     this.#isFirst = founders.every(([id]) => nodeId < id);
-    const given = founders.filter(([, answer]) => answer.word === "given");
-    const isFresh = scheduler.now() - this.#askedAt < VOTE_MS / 2;
-    const hasEnough = given.length + 1 >= expect;
-    return this.#isAsking && this.#isFirst && hasEnough && isFresh && word.spend();
+    const granted = founders.filter(([, answer]) => answer.word === "given");
+    const isFresh = scheduler.now() - this.#requestedAt < VOTE_MS / 2;
+    const hasEnough = granted.length + 1 >= expect;
+    return this.#isRequesting && this.#isFirst && hasEnough && isFresh && word.spend();
   }
 }
 
-// Word is this node's say in who founds a cluster, where the nodes do not know beforehand who the others are (`bootstrapExpect`).
-// Nodes that come up together see different ones, and each of two could be the smallest of its own view. So a founder needs the
-// words of n nodes, and each node gives its word to one founder only.
+// Nodes that start together with `bootstrapExpect` see different subsets of each other, so two could each have the smallest id in view. A
+// node therefore needs n votes to bootstrap.
 //
-// Invariant: once a word is given, nobody else gets it until it is given back, or its holder has not asked for {@link VOTE_MS}.
+// Invariant: a vote goes to no other node until it is returned, or its holder has not requested it for `VOTE_MS`.
 
-/** How long a word holds after its holder has asked for it, in ms. A founder uses no word that is older than half of it. */
+/** How long a vote is valid after its holder's last request, in ms. The holder uses no vote older than half of this. */
 export const VOTE_MS = 10_000;
 
-/** The word of one empty node. */
+/** An empty node's vote on which node bootstraps the cluster. */
 export class BootstrapVote {
   readonly #nodeId: string;
   readonly #scheduler: Scheduler;
   #holder: string | null = null;
-  #askedAt = 0;
+  #requestedAt = 0;
   #isSpent = false;
 
   constructor(nodeId: string, scheduler: Scheduler) {
@@ -318,23 +316,23 @@ export class BootstrapVote {
     this.#scheduler = scheduler;
   }
 
-  /** Whether `nodeId` has the word now. This node's own claim gives way to one with a smaller id. */
+  /** Grants the vote to `nodeId` if possible, and returns whether it did. This node's own claim yields to a smaller id. */
   giveTo(nodeId: string): boolean {
     const now = this.#scheduler.now();
-    const isFree = this.#holder === null || now - this.#askedAt >= VOTE_MS;
+    const isFree = this.#holder === null || now - this.#requestedAt >= VOTE_MS;
     const givesWay = this.#holder === this.#nodeId && nodeId < this.#nodeId;
     if (this.#isSpent || !(isFree || givesWay || this.#holder === nodeId)) return false;
     this.#holder = nodeId;
-    this.#askedAt = now;
+    this.#requestedAt = now;
     return true;
   }
 
-  /** The holder does not need it any more. */
+  /** Releases the vote if `nodeId` holds it. */
   giveBack(nodeId: string): void {
     if (this.#holder === nodeId) this.#holder = null;
   }
 
-  /** Takes the word for this node for good, just before it founds a cluster; false when somebody else has it. */
+  /** Takes the vote permanently, just before this node bootstraps. Returns false if another node holds it. */
   spend(): boolean {
     if (!this.giveTo(this.#nodeId)) return false;
     this.#isSpent = true;

@@ -1,6 +1,6 @@
 /**
- * What the cluster's work needs of the workflows of this node. They may be in another thread, so what changes is asked for by promise,
- * and what is read at once may be a moment old.
+ * The cluster layer's view of this node's workflows. They may run in another thread, so changes return promises, and synchronous reads may
+ * be slightly stale.
  */
 import type { PublishedWorkflow } from "../model/published.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
@@ -9,22 +9,25 @@ import type { WatchedGroup } from "./definition-watch.ts";
 
 /** The workflows of one group on this node. */
 export interface ClusterGroup extends WatchedGroup {
-  /** The replica that leads, as far as this node knows; 0 when it knows none. */
+  /** Replica id of the leader as this node knows it; 0 if unknown. */
   readonly leaderReplicaId: number;
-  /** All members know commands up to this level: no other ones are proposed. */
+  /** Sets the command level that all members know. Commands of a higher level are not proposed. */
   knownToAll(commandLevel: number): void;
-  /** Takes what other nodes say of steps. */
+  /** Handles step messages from other nodes. */
   readonly steps: StepDoor;
-  /** Takes a call that another node has carried here, and says what became of it. @throws {MalformedBytesError} when it is none. */
+  /** Handles a call that another node has forwarded, and returns its outcome. @throws {MalformedBytesError} when the bytes are not a call. */
   accept(command: Uint8Array): Promise<Forwarded>;
-  /** Answers a question of another node, both as bytes: see workflow/calls/query-calls.ts. @throws {MalformedBytesError} when it is none. */
+  /**
+   * Answers an encoded query from another node; see workflow/calls/query-calls.ts. @throws {MalformedBytesError} when the bytes are not a
+   * query.
+   */
   answer(question: Uint8Array): Promise<Uint8Array>;
 }
 
-/** What this node can run. */
+/** The workflow definitions that this node can run. */
 export interface Catalog {
-  /** What members say to each other of it: names and versions, ascending. */
+  /** Returns the names and versions to publish, in ascending order. */
   published(): readonly PublishedWorkflow[];
-  /** Checks the input of a start for another node: an encoded request in, an encoded answer out; see prepare-messages.ts. */
+  /** Validates the input of a start for another node. Request and answer are encoded; see remote-definitions.ts. */
   prepare(request: Uint8Array): Promise<Uint8Array>;
 }

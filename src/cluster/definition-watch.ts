@@ -1,10 +1,10 @@
 /**
- * DefinitionWatch is the leader's look at what it cannot run. Runs whose definition it lacks stand still; when another voter has that
- * definition, and all others in use that this leader has, leadership goes there. Otherwise they wait, and a warning says so.
+ * DefinitionWatch finds workflow definitions that the leader is missing; their runs are blocked. Leadership moves to a voter that has a
+ * missing one and all others in use that this leader has. Otherwise the runs wait and a warning is logged.
  *
- * Why it ends: who takes over can run strictly more of what is in use, so two nodes that each lack something of the other keep
- * things as they are. What changes under it (runs that start, nodes that come and go) moves leadership once a minute at most, by
- * machine time that is kept in the state.
+ * The transfers end because each new leader can run strictly more of what is in use: if two nodes each miss a definition of the other,
+ * leadership stays. Runs and nodes change meanwhile, so leadership moves at most once a minute of machine time, which is stored in the
+ * state.
  */
 import type { WorkflowInUse } from "../machine/active-runs.ts";
 import { isPublished, type Published, type PublishedWorkflow } from "../model/published.ts";
@@ -16,51 +16,50 @@ import type { PublishingGroup } from "./publishing.ts";
 import { Repeating } from "./repeating.ts";
 import { canLead, transferToVoter } from "./transfer.ts";
 
-/** What it asks of the group. */
+/** The part of the group that the watch uses. */
 export interface WatchedGroup extends PublishingGroup {
   workflowsInUse(): Iterable<WorkflowInUse>;
   machineTimeNow(): number;
-  /** Starts no step any more; resolves when those in flight have ended, or after `drainMs`. */
+  /** Stops starting steps. Resolves when the steps in flight have ended, or after `drainMs`. */
   drain(drainMs: number): Promise<void>;
-  /** Starts steps again. */
+  /** Ends one drain. Steps start again after the last one. */
   goOn(): void;
 }
 
-/** What it stands on. */
 export interface DefinitionWatchOptions {
   readonly nodeId: string;
   readonly incarnation: number;
   readonly group: WatchedGroup;
   readonly replica: Pick<Replica, "status" | "steer">;
-  /** What this node has registered; null while more of it is to come. */
+  /** Returns the workflows registered on this node; null while registration is incomplete. */
   readonly workflows: () => readonly PublishedWorkflow[] | null;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
 
-/** A leader looks this often, in ms. */
+/** Interval between the leader's checks, in ms. */
 const CHECK_INTERVAL_MS = 250;
-/** Only what has been lacking for so long is lacking, in ms: it may be registered in a moment. */
-const LACKING_MS = 5000;
-/** Machine time between two hand-overs for the sake of definitions, in ms. */
+/** Grace period before a definition counts as missing, in ms: it may be about to be registered. */
+const MISSING_GRACE_MS = 5000;
+/** Minimum machine time between two transfers for missing definitions, in ms. */
 const BETWEEN_TRANSFERS_MS = 60_000;
-/** Time that steps in flight get to end before leadership goes, in ms. */
+/** Time that steps in flight get to end before the transfer, in ms. */
 const DRAIN_MS = 10_000;
 
-/** A voter that could lead in this leader's place. */
+/** A voter that could take over leadership. */
 interface Candidate {
   readonly replicaId: number;
-  /** Runs in use that it has the definition of. */
+  /** Number of runs whose definition it has. */
   readonly runs: number;
   readonly match: number;
 }
 
-/** The definitions that a leader lacks, and who leads in its place. */
+/** Transfers leadership, or warns, when the leader is missing definitions. */
 export class DefinitionWatch {
   readonly #options: DefinitionWatchOptions;
-  readonly #looking: Repeating;
-  /** Since when each has been lacking, by name and version. */
-  #lackingSince = new Map<string, number>();
+  readonly #checks: Repeating;
+  /** Time since which each definition has been missing, by name and version. */
+  #missingSince = new Map<string, number>();
   readonly #warned = new Set<string>();
   #isBusy = false;
   #isStopped = false;
@@ -68,32 +67,32 @@ export class DefinitionWatch {
   constructor(options: DefinitionWatchOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#looking = new Repeating({
+    this.#checks = new Repeating({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
-      work: () => this.#look(),
+      work: () => this.#check(),
     });
   }
 
   start(): void {
-    this.#looking.start();
+    this.#checks.start();
   }
 
   stop(): void {
     this.#isStopped = true;
-    this.#looking.stop();
+    this.#checks.stop();
   }
 
-  #look(): void {
+  #check(): void {
     const { group, replica, logger } = this.#options;
     const own = this.#options.workflows();
     if (this.#isBusy) return;
     if (!group.leads || own === null) {
-      this.#lackingSince.clear();
+      this.#missingSince.clear();
       return;
     }
     const inUse = [...group.workflowsInUse()];
-    const lacking = this.#lackingForLong(inUse.filter((workflow) => !isPublished(own, workflow)));
+    const lacking = this.#missingPastGrace(inUse.filter((workflow) => !isPublished(own, workflow)));
     const status = lacking.length === 0 ? null : replica.status();
     if (status === null) return;
     const kept = inUse.filter((workflow) => isPublished(own, workflow));
@@ -113,19 +112,19 @@ export class DefinitionWatch {
       });
   }
 
-  #lackingForLong(lacking: readonly WorkflowInUse[]): WorkflowInUse[] {
+  #missingPastGrace(lacking: readonly WorkflowInUse[]): WorkflowInUse[] {
     const now = this.#options.scheduler.now();
-    const before = this.#lackingSince;
-    this.#lackingSince = new Map(
+    const before = this.#missingSince;
+    this.#missingSince = new Map(
       lacking.map((workflow) => [nameOf(workflow), before.get(nameOf(workflow)) ?? now]),
     );
-    for (const name of this.#warned) if (!this.#lackingSince.has(name)) this.#warned.delete(name);
+    for (const name of this.#warned) if (!this.#missingSince.has(name)) this.#warned.delete(name);
     return lacking.filter((workflow) => {
-      return now - (this.#lackingSince.get(nameOf(workflow)) ?? now) >= LACKING_MS;
+      return now - (this.#missingSince.get(nameOf(workflow)) ?? now) >= MISSING_GRACE_MS;
     });
   }
 
-  /** Who has something that is lacking here, and all that is in use and is not; of these, who has most of what is in use. */
+  /** Picks a voter that has a missing definition and all those in use that this node has. Prefers the one that covers the most runs. */
   #successor(
     status: Status,
     of: Readonly<Record<"lacking" | "kept" | "inUse", readonly WorkflowInUse[]>>,
@@ -158,7 +157,7 @@ export class DefinitionWatch {
     const times = group.members().members.map(({ nodeId }) => {
       return group.published(nodeId)?.handedOverAt ?? 0;
     });
-    // Never is long ago, also for a machine time that begins at 0.
+    // 0 means never, which must count as long ago even if machine time starts at 0.
     return Math.max(...times) || -Infinity;
   }
 
@@ -169,12 +168,12 @@ export class DefinitionWatch {
     const { group, replica, scheduler, logger, nodeId, incarnation } = this.#options;
     logger.info({ successor }, "leadership goes to a node that has the definitions of more runs");
     const command = { type: "MemberPublish", nodeId, incarnation, workflows } as const;
-    const remembered = await group.proposeMember({ ...command, handsOver: true });
-    if (remembered?.outcome !== "published" || this.#isStopped) return;
+    const recorded = await group.proposeMember({ ...command, handsOver: true });
+    if (recorded?.outcome !== "published" || this.#isStopped) return;
     await group.drain(DRAIN_MS);
     if (this.#isStopped) return;
     await transferToVoter({ replica, scheduler, successor });
-    // Whoever closes or leaves meanwhile has drained, too.
+    // Ends only this drain: a concurrent close or leave has its own.
     group.goOn();
   }
 

@@ -1,16 +1,16 @@
 /**
- * Forming: how an empty node gets its identity and its group. Here a node that is alone forms a cluster of itself.
+ * Forms a single-node cluster: gives an empty node its identity and its group.
  *
- * Invariant: what is there is never changed; a crash between the two steps is finished at the next start.
+ * Invariant: existing data is never changed. After a crash between the two writes, the next start completes the work.
  */
 import { randomUUID } from "node:crypto";
 import { DataDirMismatchError } from "../errors/index.ts";
 import { STORAGE_FORMAT_VERSION } from "../storage/journal/records.ts";
 import type { NodeStore } from "../storage/node-store.ts";
 
-/** The group of a cluster that has one: it holds the runs. */
+/** Id of the cluster's only group, which holds the runs. */
 export const ONLY_GROUP = 1;
-/** Replica id of a node that forms a cluster of itself. */
+/** Replica id of the node that bootstraps a cluster. */
 export const FIRST_REPLICA_ID = 1;
 
 /** @throws {DataDirMismatchError} when the data belong to another node. */

@@ -1,6 +1,8 @@
 /**
- * Greeter keeps asking where the nodes are that cannot be reached, and tells them where this one is: at the addresses that are known of
- * them, and through any other that answers. All nodes may have moved at once. Hellos also carry the reports of link-watch.ts.
+ * Address gossip. Gossip sends hellos to find unreachable nodes and to advertise this node's address, both at their known addresses and
+ * through any other node that answers, because all nodes may have moved at once. Hellos also carry the reports of link-watch.ts.
+ *
+ * AddressBook holds the addresses, MissingMembers warns about unreachable members, and PeersFile stores the addresses across restarts.
  */
 import { setMaxListeners } from "node:events";
 import { PeerUnreachableError } from "../errors/index.ts";
@@ -13,13 +15,12 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import type { LinkWatch } from "./link-watch.ts";
 import { decodeHelloAnswer, encodeHello, type KnownNode, METHODS } from "./messages.ts";
 
-/** What this node says of itself. It says it anew when others go by something that it said before. */
+/** This node's advertised address. `saidAt` is raised when other nodes still use an earlier advertisement. */
 export interface SelfStatement extends KnownNode {
   address: string;
   saidAt: number;
 }
 
-/** What it stands on. */
 interface GossipOptions {
   readonly transport: Transport;
   readonly scheduler: Scheduler;
@@ -27,34 +28,34 @@ interface GossipOptions {
   readonly self: SelfStatement;
   readonly book: AddressBook;
   readonly links: LinkWatch;
-  /** Addresses where somebody of the cluster may be. */
+  /** Returns further addresses at which nodes of the cluster may be. */
   readonly elsewhere: () => readonly string[];
-  /** Of this node's directory. */
+  /** Returns the identity of this node's data directory. */
   readonly identity: () => { readonly clusterId: string; readonly incarnation: number };
 }
 
 /** Pause between two rounds, in ms. */
 const ROUND_MS = 1000;
 
-/** Hellos of one node. */
+/** Sends the hellos of one node. */
 export class Gossip {
   readonly #options: GossipOptions;
   readonly #up = new Set<string>();
-  readonly #asking = new Set<string>();
-  /** Nodes that may be connected here and still go by an old address of this one. */
-  #untold = new Set<string>();
+  readonly #inFlight = new Set<string>();
+  /** Nodes that may be connected but still use an old address of this node. */
+  #toNotify = new Set<string>();
   readonly #missing: MissingMembers;
   readonly #stopping = new AbortController();
   #timer: TimerHandle | null = null;
   /** Called when an address has changed, and once in each round. */
   onNews: () => void = () => {};
-  /** Called when somebody says that this node was removed. */
+  /** Called when another node reports that this node was removed. */
   onRemoved: () => void = () => {};
 
   constructor(options: GossipOptions) {
     this.#options = options;
     this.#missing = new MissingMembers(options);
-    // Each hello under way has one; how many there are is bounded by the address book.
+    // Each hello in flight adds a listener. The address book bounds their number.
     setMaxListeners(0, this.#stopping.signal);
   }
 
@@ -68,19 +69,19 @@ export class Gossip {
     this.#timer = null;
   }
 
-  /** A node is connected, or is not any more. */
+  /** Records that a node has connected or disconnected. */
   isUp(nodeId: string, up: boolean): void {
     if (!up) {
       this.#up.delete(nodeId);
       return;
     }
     this.#up.add(nodeId);
-    this.#untold.add(nodeId);
+    this.#toNotify.add(nodeId);
     const address = this.#options.book.addressOf(nodeId);
-    if (this.#timer !== null && address !== undefined) void this.#ask(address);
+    if (this.#timer !== null && address !== undefined) void this.#sendHello(address);
   }
 
-  /** Nobody else is connected any more: nobody tells when those go who are no peers. */
+  /** Forgets connected nodes that are not in `peers`: the transport reports disconnects only for peers. */
   keepOnly(peers: ReadonlySet<string>): void {
     for (const nodeId of this.#up) if (!peers.has(nodeId)) this.#up.delete(nodeId);
   }
@@ -95,21 +96,21 @@ export class Gossip {
     const { self, book, scheduler } = this.#options;
     self.address = address;
     self.saidAt = Math.max(self.saidAt + 1, Math.floor(scheduler.wallMs()));
-    for (const other of book.all()) this.#untold.add(other.nodeId);
+    for (const other of book.all()) this.#toNotify.add(other.nodeId);
   }
 
-  /** Asks all nodes, also those that are connected. */
+  /** Sends a hello to all nodes, including the connected ones. */
   askAll(): void {
-    for (const { nodeId } of this.#others()) this.#askNode(nodeId);
+    for (const { nodeId } of this.#others()) this.#helloNode(nodeId);
   }
 
   #round(): void {
     const others = this.#others();
     const missing = others.filter(({ nodeId }) => !this.#up.has(nodeId));
-    const untold = others.filter(({ nodeId }) => this.#untold.has(nodeId));
-    // Without those that the book has forgotten.
-    this.#untold = new Set(untold.map(({ nodeId }) => nodeId));
-    for (const nodeId of this.#untold) this.#askNode(nodeId);
+    const toNotify = others.filter(({ nodeId }) => this.#toNotify.has(nodeId));
+    // Drops nodes that the address book has forgotten.
+    this.#toNotify = new Set(toNotify.map(({ nodeId }) => nodeId));
+    for (const nodeId of this.#toNotify) this.#helloNode(nodeId);
     const { elsewhere, scheduler, book, links } = this.#options;
     links.check();
     const members = missing.filter(({ nodeId }) => book.isMember(nodeId));
@@ -117,9 +118,9 @@ export class Gossip {
       members.map(({ nodeId }) => ({ nodeId, addresses: book.addressesOf(nodeId) })),
     );
     if (missing.length > 0 || this.#up.size === 0) {
-      // Those that are connected may have heard where the missing ones are now.
+      // Connected nodes may know the new addresses of the missing ones.
       this.askAll();
-      for (const address of elsewhere()) this.#maybeAsk(address);
+      for (const address of elsewhere()) this.#maybeSendHello(address);
     } else if (links.isAnyDown) {
       this.askAll();
     }
@@ -134,22 +135,22 @@ export class Gossip {
     return book.all().filter(({ nodeId }) => nodeId !== self.nodeId);
   }
 
-  /** Wherever it may be: its own word, the state's and the configuration's may differ. */
-  #askNode(nodeId: string): void {
-    for (const address of this.#options.book.addressesOf(nodeId)) this.#maybeAsk(address);
+  /** Sends a hello to every known address of a node: the advertised, replicated and configured ones may differ. */
+  #helloNode(nodeId: string): void {
+    for (const address of this.#options.book.addressesOf(nodeId)) this.#maybeSendHello(address);
   }
 
-  #maybeAsk(address: string): void {
+  #maybeSendHello(address: string): void {
     const isSelf = address === this.#options.self.address;
-    if (!isSelf && !this.#asking.has(address)) void this.#ask(address);
+    if (!isSelf && !this.#inFlight.has(address)) void this.#sendHello(address);
   }
 
-  async #ask(address: string): Promise<void> {
+  async #sendHello(address: string): Promise<void> {
     const { transport, self, book, links, logger } = this.#options;
-    this.#asking.add(address);
+    this.#inFlight.add(address);
     try {
       const { clusterId, incarnation } = this.#options.identity();
-      const said = self.saidAt;
+      const advertised = self.saidAt;
       const payload = encodeHello({
         self,
         incarnation,
@@ -159,65 +160,65 @@ export class Gossip {
       const call = { payload, timeoutMs: ROUND_MS, abortSignal: this.#stopping.signal };
       const answer = decodeHelloAnswer(await transport.call({ address }, METHODS.hello, call));
       this.#missing.answered(address);
-      // Another cluster has that address now; its nodes may have the names of members of this one.
+      // Another cluster has that address now. Its node ids may collide with those of this one.
       if (answer.clusterId !== "" && answer.clusterId !== clusterId) return;
       if (answer.removed && answer.clusterId === clusterId) this.onRemoved();
       if (answer.clusterId === clusterId) links.received(answer.self.nodeId, answer.links ?? null);
-      for (const known of answer.known) this.#correct(known);
-      // Not when it was told what holds no more by now.
-      if (said === self.saidAt) this.#untold.delete(answer.self.nodeId);
-      const ownVote = book.heard(answer.self, answer.incarnation) ? [answer.self] : [];
-      const news = [...ownVote, ...answer.known.filter((node) => book.heard(node))];
-      if (news.some(({ nodeId }) => nodeId !== self.nodeId)) this.onNews();
+      for (const known of answer.known) this.#supersedeStale(known);
+      // If the advertisement changed while the hello was in flight, it must be resent.
+      if (advertised === self.saidAt) this.#toNotify.delete(answer.self.nodeId);
+      const direct = book.heard(answer.self, answer.incarnation) ? [answer.self] : [];
+      const changed = [...direct, ...answer.known.filter((node) => book.heard(node))];
+      if (changed.some(({ nodeId }) => nodeId !== self.nodeId)) this.onNews();
     } catch (error) {
       this.#missing.failed(address, error);
       logger.debug({ address, err: error }, "a node did not answer a hello");
     } finally {
-      this.#asking.delete(address);
+      this.#inFlight.delete(address);
     }
   }
 
-  /** Somebody goes by an older word of this node, which its clock was ahead for: it says the new one as a newer one. */
-  #correct({ nodeId, address, saidAt }: KnownNode): void {
+  /** Supersedes an old advertisement of this node that another node still uses, because it was stamped by a clock that was ahead. */
+  #supersedeStale({ nodeId, address, saidAt }: KnownNode): void {
     const { self, book } = this.#options;
     if (nodeId !== self.nodeId || address === self.address || saidAt < self.saidAt) return;
-    // Nobody believes that, so it need not be topped.
+    // No node accepts such a time, so it need not be superseded.
     if (saidAt > SAID_AT_MAX) return;
     self.saidAt = saidAt + 1;
-    for (const other of book.all()) this.#untold.add(other.nodeId);
+    for (const other of book.all()) this.#toNotify.add(other.nodeId);
   }
 }
 
-// AddressBook knows where other nodes are: by configuration, by the members as the state has them, and by what nodes say of
-// themselves. The newest self-statement wins; addresses are hints, and never consensus data.
+// AddressBook combines three sources: the options, the members in the replicated state, and the addresses that nodes advertise. The newest
+// advertisement wins. Addresses are hints, never consensus data.
 //
-// Whoever reaches this node can say anything of itself, so it is bounded: of nodes that are neither members nor configured those
-// are forgotten that were heard of longest ago.
+// Any caller can advertise anything, so the book is bounded: of the nodes that are neither members nor configured, it evicts the least
+// recently seen.
 
-/** Nodes that are known by hearsay alone, at most. */
+/** Maximum number of nodes in the book that are neither members nor configured. */
 export const UNKNOWN_NODES_MAX = 64;
-/** Nobody says anything after this, in ms since 1970: no clock shows it. */
+/** Upper limit of an advertisement's time, in ms since 1970. No clock shows a later time. */
 export const SAID_AT_MAX = 8_640_000_000_000_000;
 /**
- * Nor so far ahead of the clock here, a hundred years: a clock that was never set shows 1970. What is said in a node's own name can
- * always be topped, because this end moves on and the last one does not.
+ * How far an advertisement may be ahead of the local clock: a hundred years, because an unset clock shows 1970. This limit advances while
+ * `SAID_AT_MAX` does not, so a node can always supersede an advertisement made in its name.
  */
 export const SAID_AHEAD_MAX_MS: number = 100 * 365 * 24 * 3_600_000;
 
-interface Place {
+interface NodeAddress {
   readonly nodeId: string;
   readonly address: string;
 }
 
-interface Said extends KnownNode {
-  /** The highest that the node itself has spoken to this one with; 0 when it has not. */
+interface Advertisement extends KnownNode {
+  /** Highest incarnation received directly from the node; 0 if none. */
   readonly incarnation: number;
 }
 
 /** Addresses by node id. */
 export class AddressBook {
-  /** What nodes have said of themselves; who was heard of longest ago comes first. */
-  readonly #said = new Map<string, Said>();
+  /** Advertisements by node id, the least recently seen first. */
+  readonly #advertisements = new Map<string, Advertisement>();
   readonly #configured = new Map<string, string>();
   readonly #wallMs: () => number;
   #members: ReadonlyMap<string, string> = new Map();
@@ -226,107 +227,111 @@ export class AddressBook {
     this.#wallMs = wallMs;
   }
 
-  /** What was configured: believed only when nothing newer is known. */
-  configured(nodes: Iterable<Place>): void {
+  /** Adds configured addresses. They rank below advertised ones. */
+  configured(nodes: Iterable<NodeAddress>): void {
     for (const { nodeId, address } of nodes) {
       if (isAddress(address)) this.#configured.set(nodeId, address);
     }
   }
 
-  /** Where the members were when they said so last, as the state has it, in place of the members before. */
-  members(members: Iterable<Place>): void {
-    const places = Array.from(members, ({ nodeId, address }) => [nodeId, address] as const);
-    this.#members = new Map(places);
+  /** Replaces the members and their addresses from the replicated state. */
+  members(members: Iterable<NodeAddress>): void {
+    const entries = Array.from(members, ({ nodeId, address }) => [nodeId, address] as const);
+    this.#members = new Map(entries);
     this.#forgetUnknownNodes();
   }
 
   /**
-   * What somebody has heard a node say; the incarnation is known only of one that speaks itself. Returns whether an address is news.
+   * Records an advertisement. The incarnation is known only if it comes directly from the node. Returns whether the node's address has
+   * changed.
    */
-  heard(node: KnownNode, spokenAs: number = 0): boolean {
+  heard(node: KnownNode, senderIncarnation: number = 0): boolean {
     const { nodeId, address, saidAt } = node;
     const saidAtMax = Math.min(SAID_AT_MAX - 1, this.#wallMs() + SAID_AHEAD_MAX_MS);
     if (saidAt === 0 || saidAt > saidAtMax || !isAddress(address)) return false;
-    const before = this.#said.get(nodeId);
-    const incarnation = Math.max(before?.incarnation ?? 0, spokenAs);
+    const before = this.#advertisements.get(nodeId);
+    const incarnation = Math.max(before?.incarnation ?? 0, senderIncarnation);
     if (before !== undefined && before.saidAt >= saidAt) {
       this.#put({ ...before, incarnation });
       return false;
     }
-    const isNews = this.addressOf(nodeId) !== address;
+    const hasChanged = this.addressOf(nodeId) !== address;
     this.#put({ ...node, incarnation });
     this.#forgetUnknownNodes();
-    return isNews;
+    return hasChanged;
   }
 
-  /** Whether the state has it as a member. */
+  /** Whether the node is a member in the replicated state. */
   isMember(nodeId: string): boolean {
     return this.#members.has(nodeId);
   }
 
-  /** Where a node is; undefined when nobody has said. */
+  /** Returns the most likely address of a node; undefined if none is known. */
   addressOf(nodeId: string): string | undefined {
     return this.addressesOf(nodeId)[0];
   }
 
-  /** Wherever a node may be, the best guess first. */
+  /** Returns all known addresses of a node, the most likely first. */
   addressesOf(nodeId: string): string[] {
-    const said = this.#said.get(nodeId)?.address;
-    const guesses = [said, this.#configured.get(nodeId), this.#members.get(nodeId)];
+    const advertised = this.#advertisements.get(nodeId)?.address;
+    const guesses = [advertised, this.#configured.get(nodeId), this.#members.get(nodeId)];
     return [...new Set(guesses.filter((one) => one !== undefined))].filter(isAddress);
   }
 
-  /** Where a node has said that it is; undefined when it has not. */
+  /** Returns the address that a node has advertised, if any. */
   saidAddressOf(nodeId: string): string | undefined {
-    return this.#said.get(nodeId)?.address;
+    return this.#advertisements.get(nodeId)?.address;
   }
 
-  /** The highest incarnation that a node itself has spoken with; 0 when it has not. */
+  /** Returns the highest incarnation received directly from a node; 0 if none. */
   incarnationOf(nodeId: string): number {
-    return this.#said.get(nodeId)?.incarnation ?? 0;
+    return this.#advertisements.get(nodeId)?.incarnation ?? 0;
   }
 
-  /** Everything known: one address for each node. */
+  /** Returns all known nodes, each with one address. */
   all(): KnownNode[] {
     const ids = new Set([
       ...this.#configured.keys(),
       ...this.#members.keys(),
-      ...this.#said.keys(),
+      ...this.#advertisements.keys(),
     ]);
     return [...ids].flatMap((nodeId) => {
       const address = this.addressOf(nodeId);
-      const saidAt = this.#said.get(nodeId)?.saidAt ?? 0;
+      const saidAt = this.#advertisements.get(nodeId)?.saidAt ?? 0;
       return address === undefined ? [] : [{ nodeId, address, saidAt }];
     });
   }
 
-  /** Where the members but this node itself have said that they are; anybody while no member is known. */
+  /** Returns the advertisements of the other members, or of all other nodes while no member is known. */
   saidByOthers(selfId: string): KnownNode[] {
     const isMember = (nodeId: string): boolean => {
       return this.#members.size === 0 || this.#members.has(nodeId);
     };
-    return [...this.#said.values()].filter(({ nodeId }) => nodeId !== selfId && isMember(nodeId));
+    return [...this.#advertisements.values()].filter(
+      ({ nodeId }) => nodeId !== selfId && isMember(nodeId),
+    );
   }
 
-  /** Wherever any node may be. */
+  /** Returns all known addresses of all nodes. */
   everywhere(): string[] {
     return this.all().flatMap(({ nodeId }) => this.addressesOf(nodeId));
   }
 
-  #put(node: Said): void {
-    this.#said.delete(node.nodeId);
-    this.#said.set(node.nodeId, node);
+  #put(node: Advertisement): void {
+    this.#advertisements.delete(node.nodeId);
+    this.#advertisements.set(node.nodeId, node);
   }
 
   #forgetUnknownNodes(): void {
-    const unknownNodes = [...this.#said.keys()].filter(
+    const unknownNodes = [...this.#advertisements.keys()].filter(
       (nodeId) => !this.#members.has(nodeId) && !this.#configured.has(nodeId),
     );
-    for (const nodeId of unknownNodes.slice(0, -UNKNOWN_NODES_MAX)) this.#said.delete(nodeId);
+    for (const nodeId of unknownNodes.slice(0, -UNKNOWN_NODES_MAX))
+      this.#advertisements.delete(nodeId);
   }
 }
 
-/** Whether a node may be there: at 0.0.0.0 everybody finds himself. */
+/** Whether an address can identify a node. 0.0.0.0 cannot: every node reaches itself there. */
 function isAddress(address: string): boolean {
   try {
     return !isUnspecified(parseAddress(address, "address").host);
@@ -335,31 +340,29 @@ function isAddress(address: string): boolean {
   }
 }
 
-// MissingMembers says which members cannot be reached, and why not: a certificate that has expired, a name that nobody finds.
-
 /** A member that is not connected. */
 interface MissingMember {
   readonly nodeId: string;
-  /** Wherever it may be. */
+  /** All of its known addresses. */
   readonly addresses: readonly string[];
 }
 
-/** Why an address was asked in vain, without its name. */
+/** Returns why a call to an address failed, without naming the address. */
 export function reasonOf(error: unknown): string {
   const reason = error instanceof PeerUnreachableError ? (error.cause ?? error) : error;
   return reason instanceof Error ? reason.message : String(reason);
 }
 
-/** Whoever is away for longer is told of, once; a restart is shorter. In ms. */
-const TELL_AFTER_MS = 10_000;
+/** A member that is unreachable for this long is logged once, in ms. A restart takes less. */
+const WARN_AFTER_MS = 10_000;
 
-/** The members that one node misses. */
+/** Logs which members are unreachable and why, such as an expired certificate or a name that does not resolve. */
 class MissingMembers {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
-  /** Since when, and whether it was told. */
+  /** When each member went missing, and whether that was logged. */
   #missing = new Map<string, { readonly since: number; isTold: boolean }>();
-  /** What came of asking an address last, in words. */
+  /** Latest outcome for each address, as text for the warning. */
   #answers = new Map<string, string>();
 
   constructor({ scheduler, logger }: { readonly scheduler: Scheduler; readonly logger: Logger }) {
@@ -367,17 +370,17 @@ class MissingMembers {
     this.#logger = logger;
   }
 
-  /** An address was asked, in vain. */
+  /** Records a failed hello. */
   failed(address: string, error: unknown): void {
     this.#answers.set(address, reasonOf(error));
   }
 
-  /** An address has answered: whoever is missing there does not send. */
+  /** Records an answered hello. If a member at that address is still missing, it sends no frames. */
   answered(address: string): void {
     this.#answers.set(address, "it answers, and sends nothing");
   }
 
-  /** All who are missing now. */
+  /** Updates the set of missing members, and warns about those that have been missing for too long. */
   look(members: readonly MissingMember[]): void {
     const now = this.#scheduler.now();
     const before = this.#missing;
@@ -390,33 +393,35 @@ class MissingMembers {
         const answer = this.#answers.get(address);
         if (answer !== undefined) answers.set(address, answer);
       }
-      if (entry.isTold || now - entry.since < TELL_AFTER_MS) continue;
+      if (entry.isTold || now - entry.since < WARN_AFTER_MS) continue;
       entry.isTold = true;
-      const told = addresses.map((address) => [address, answers.get(address) ?? "no answer yet"]);
-      const fields = { nodeId, answers: Object.fromEntries(told) };
+      const outcomes = addresses.map((address) => [
+        address,
+        answers.get(address) ?? "no answer yet",
+      ]);
+      const fields = { nodeId, answers: Object.fromEntries(outcomes) };
       this.#logger.warn(fields, "a member has not been reached for a while");
     }
     this.#answers = answers;
   }
 }
 
-// PeersFile keeps the addresses of the members beside the database, so that a node that is started again finds them although they are
-// not where its configuration says. It is a hint: seldom written, never synced, and without it nothing is wrong.
+// PeersFile stores the members' addresses beside the database, so that a restarted node finds members that are not at their configured
+// addresses. It is only a hint: rarely written, never synced, and safe to lose.
 
-/** What it stands on. */
 interface PeersFileOptions {
   readonly file: HintFile;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
 
-/** Time between two writings at least, in ms. */
+/** Minimum time between two writes, in ms. */
 const BETWEEN_WRITES_MS = 10_000;
-/** What is longer is no file of ours. */
+/** A larger file is treated as damaged. */
 const BYTES_MAX = 1024 * 1024;
 const VERSION = 1;
 
-/** The file of one node. */
+/** Reads and writes the file `PEERS`. */
 export class PeersFile {
   readonly #options: PeersFileOptions;
   #written = "";
@@ -427,7 +432,7 @@ export class PeersFile {
     this.#options = options;
   }
 
-  /** The nodes that it names; none when it is of another cluster, or damaged, which is warned of. */
+  /** Returns the stored nodes; none if the file belongs to another cluster or is damaged. Damage is logged. */
   async read(clusterId: string): Promise<KnownNode[]> {
     const { file, logger } = this.#options;
     try {
@@ -444,14 +449,14 @@ export class PeersFile {
     }
   }
 
-  /** Remembers where the members are; not at once when it has just been written. */
+  /** Stores the members' addresses, unless the file was written recently. */
   keep(clusterId: string, nodes: readonly KnownNode[]): void {
     if (this.#options.scheduler.now() - this.#writtenAt >= BETWEEN_WRITES_MS) {
       this.#write(clusterId, nodes);
     }
   }
 
-  /** Writes what is new, for the last time. */
+  /** Writes any last change and waits for the write. */
   async close(clusterId: string, nodes: readonly KnownNode[]): Promise<void> {
     this.#write(clusterId, nodes);
     await this.#writing;
@@ -459,8 +464,8 @@ export class PeersFile {
 
   #write(clusterId: string, nodes: readonly KnownNode[]): void {
     const sorted = nodes.toSorted((one, other) => (one.nodeId < other.nodeId ? -1 : 1));
-    const places = sorted.map(({ nodeId, address, saidAt }) => ({ nodeId, address, saidAt }));
-    const text = `${JSON.stringify({ version: VERSION, clusterId, nodes: places }, null, 2)}\n`;
+    const entries = sorted.map(({ nodeId, address, saidAt }) => ({ nodeId, address, saidAt }));
+    const text = `${JSON.stringify({ version: VERSION, clusterId, nodes: entries }, null, 2)}\n`;
     if (text === this.#written) return;
     const { file, logger, scheduler } = this.#options;
     this.#written = text;

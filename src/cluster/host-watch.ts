@@ -1,13 +1,13 @@
 /**
- * HostWatch sees to it that leadership does not stay where the host is silent: Raft goes on in a thread of its own while the host, the
- * thread of the user's functions, spins in one of them. It tells the core, which tells the other peers; and while this replica leads
- * it hands leadership over, to a voter that has said of its own host that it is alive.
+ * HostWatch moves leadership away from a node whose host is unresponsive. The host is the thread that runs the user's functions; Raft
+ * continues in its own thread while the host is stuck in one of them. The watch reports that to the Raft core, which reports it to the
+ * peers. If this replica leads, the watch transfers leadership to a voter that has reported a responsive host.
  *
- * Invariants: it never waits, neither for the host nor for a hand-over: the next look sees what has become of both. Leadership goes to
- * nobody who has not said in this term that his host is alive, so two silent hosts do not pass it to and fro.
+ * Invariants: it never waits for the host or for a transfer; the next check sees the outcome of both. Leadership goes only to a node that
+ * has reported a responsive host in this term, so two unresponsive hosts do not pass it back and forth.
  *
- * Hosts often fall silent together: every node calls every function, so one that spins spins everywhere, within moments. That is why a
- * leader first tells, and hands over two looks later: by then the others have told, too, and leadership stays where it is.
+ * Hosts often hang together, because every node calls every function. A leader therefore reports first and transfers two checks later. By
+ * then the others have reported too, and leadership stays where it is.
  */
 import type { Status } from "../raft/status.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -17,107 +17,107 @@ import type { Scheduler } from "../util/scheduler.ts";
 import { Repeating } from "./repeating.ts";
 import { canLead, successorOf } from "./transfer.ts";
 
-/** What it stands on. */
 export interface HostWatchOptions {
-  /** For how long the host has given no sign of life, in ms. Answers at once, whatever the host does. */
+  /** Returns the time since the host's last sign of life, in ms. Never waits for the host. */
   readonly silentForMs: () => number;
   /**
-   * A host that gives none for longer than this is silent, in ms. Above 0; Infinity: none ever is. It loses leadership two to three looks
-   * later: 500 to 750 ms, or half to three quarters of this time when it is less than a second.
+   * Time without a sign of life after which the host is unresponsive, in ms. Above 0; Infinity disables the watch. The node loses
+   * leadership two to three checks later: 500 to 750 ms, or half to three quarters of this time if it is less than a second.
    */
   readonly timeoutMs: number;
   readonly replica: Pick<Replica, "status" | "steer">;
-  /** Whether leadership may go to a voter, by its replica id. @defaultValue to each */
+  /** Whether leadership may go to a voter, by its replica id. @defaultValue true for all */
   readonly mayLead?: ((replicaId: number) => boolean) | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
 
-/** It looks this often, in ms, or more often: */
+/** Maximum interval between checks, in ms. */
 const CHECK_INTERVAL_MAX_MS = 250;
-/** so many times in the time after which a host is silent. */
-const LOOKS_MIN = 4;
-/** A host that has been silent for so many looks more does not lead. */
-const LOOKS_TO_TELL = 2;
-/** Not the first look that finds nobody is told: just then a new round of check-quorum, or a term, may have begun. */
-const LOOKS_IN_VAIN = 2;
-/** Between two hand-overs of which the first has not worked, in ms. */
+/** Minimum number of checks per timeout. */
+const CHECKS_PER_TIMEOUT_MIN = 4;
+/** Checks between reporting an unresponsive host and transferring leadership. */
+const CHECKS_BEFORE_TRANSFER = 2;
+/** Checks without a successor before a warning. One is not enough: a check-quorum round or a term may just have started. */
+const CHECKS_BEFORE_WARNING = 2;
+/** Delay before a failed transfer is retried, in ms. */
 const BETWEEN_TRANSFERS_MS = 1000;
 
-/** Keeps leadership away from a silent host. */
+/** Keeps leadership away from an unresponsive host. */
 export class HostWatch {
   readonly #options: HostWatchOptions;
   readonly #everyMs: number;
-  readonly #looking: Repeating;
+  readonly #checks: Repeating;
   #isStarted = false;
-  #lookedAt = 0;
-  /** What the core has been told; what it takes for granted at first. */
-  #told = false;
-  /** The last look was passed over because it came late. */
-  #hasPassedOver = false;
-  #handedOverAt = -Infinity;
-  /** Looks in this silence that found nobody to lead in this replica's place. */
-  #looksInVain = 0;
+  #checkedAt = 0;
+  /** The state last reported to the core, which initially assumes a responsive host. */
+  #reportedSilent = false;
+  /** True if the last check was skipped because it ran late. */
+  #hasSkipped = false;
+  #transferredAt = -Infinity;
+  /** Checks that found no successor since the host became unresponsive. */
+  #checksWithoutSuccessor = 0;
 
   constructor(options: HostWatchOptions) {
     const { scheduler, timeoutMs } = options;
     invariant(timeoutMs > 0, `Expected timeoutMs > 0, got ${timeoutMs}`);
     this.#options = options;
-    this.#everyMs = Math.min(CHECK_INTERVAL_MAX_MS, timeoutMs / LOOKS_MIN);
+    this.#everyMs = Math.min(CHECK_INTERVAL_MAX_MS, timeoutMs / CHECKS_PER_TIMEOUT_MIN);
     const everyMs = this.#everyMs;
-    this.#looking = new Repeating({ scheduler, everyMs, work: () => this.#look() });
+    this.#checks = new Repeating({ scheduler, everyMs, work: () => this.#check() });
   }
 
-  /** Begins to look. Idempotent; nothing after {@link stop}. */
+  /** Starts checking. Idempotent; does nothing after {@link stop}. */
   start(): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    this.#lookedAt = this.#options.scheduler.now();
-    this.#looking.start();
+    this.#checkedAt = this.#options.scheduler.now();
+    this.#checks.start();
   }
 
-  /** Looks no more; what the core was told last stands. Idempotent. */
+  /** Stops checking. The core keeps the last reported state. Idempotent. */
   stop(): void {
-    this.#looking.stop();
+    this.#checks.stop();
   }
 
-  #look(): void {
+  #check(): void {
     const { silentForMs, timeoutMs, scheduler } = this.#options;
     const now = scheduler.now();
-    const isLate = now - this.#lookedAt > 2 * this.#everyMs;
-    this.#lookedAt = now;
+    const isLate = now - this.#checkedAt > 2 * this.#everyMs;
+    this.#checkedAt = now;
     const silentMs = silentForMs();
     const isSilent = silentMs > timeoutMs;
-    // When this look is late the whole process may have been stopped. The host gets the time until the next one to say that it is
-    // alive; not twice in a row, so that a thread that is always late sees a silent host, too.
-    this.#hasPassedOver = isSilent && isLate && !this.#hasPassedOver;
-    if (this.#hasPassedOver) return;
-    this.#tell(isSilent);
-    if (!isSilent) this.#looksInVain = 0;
-    else if (silentMs > timeoutMs + LOOKS_TO_TELL * this.#everyMs) this.#leadNoMore(silentMs);
+    // A late check may mean that the whole process was stopped, so the host gets until the next check to respond. Two checks in a row are
+    // never skipped, so that a thread that is always late still detects an unresponsive host.
+    this.#hasSkipped = isSilent && isLate && !this.#hasSkipped;
+    if (this.#hasSkipped) return;
+    this.#report(isSilent);
+    if (!isSilent) this.#checksWithoutSuccessor = 0;
+    else if (silentMs > timeoutMs + CHECKS_BEFORE_TRANSFER * this.#everyMs)
+      this.#maybeTransfer(silentMs);
   }
 
-  #tell(isSilent: boolean): void {
-    if (isSilent === this.#told) return;
-    const isTold = this.#options.replica.steer((node) => {
+  #report(isSilent: boolean): void {
+    if (isSilent === this.#reportedSilent) return;
+    const isReported = this.#options.replica.steer((node) => {
       node.hostSilent(isSilent);
       return true;
     });
-    // Before the log is open there is no core to tell it to.
-    if (isTold === true) this.#told = isSilent;
+    // There is no core before the log is open.
+    if (isReported === true) this.#reportedSilent = isSilent;
   }
 
-  #leadNoMore(silentMs: number): void {
+  #maybeTransfer(silentMs: number): void {
     const { replica, scheduler, logger } = this.#options;
     const now = scheduler.now();
-    if (now - this.#handedOverAt < BETWEEN_TRANSFERS_MS) return;
+    if (now - this.#transferredAt < BETWEEN_TRANSFERS_MS) return;
     const status = replica.status();
-    // One that is on its way has its time from the core.
+    // A transfer in progress is timed out by the core.
     if (status === null || status.role !== "leader" || status.leadTransferee !== 0) return;
     const successor = this.#successor(status);
     const silentForMs = Math.round(silentMs);
     if (successor !== null) {
-      this.#handedOverAt = now;
+      this.#transferredAt = now;
       logger.warn(
         { silentForMs, successor },
         "the host is silent: leadership goes to another node",
@@ -127,8 +127,8 @@ export class HostWatch {
       });
       return;
     }
-    this.#looksInVain += 1;
-    if (this.#looksInVain === LOOKS_IN_VAIN) {
+    this.#checksWithoutSuccessor += 1;
+    if (this.#checksWithoutSuccessor === CHECKS_BEFORE_WARNING) {
       logger.warn(
         { silentForMs },
         "the host is silent and leadership stays: no other voter is known to be able to take it",

@@ -1,4 +1,4 @@
-/** Calls of this node's users on their way to the leader on another node. */
+/** Calls to other nodes: client calls forwarded to the leader, and step messages between the leader and its workers. */
 import { PeerMismatchError, RemoteCallError } from "../errors/index.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
@@ -7,16 +7,16 @@ import type { StepLinkAnswer, StepMethod } from "../workflow/dispatch/step-link.
 import { ONLY_GROUP } from "./form.ts";
 import { decodeForwarded, encodeGroupCall, METHODS } from "./messages.ts";
 
-/** A call, and what it goes by. */
+/** A call to forward, with its dependencies. */
 interface LeaderCall {
   readonly transport: Transport;
   readonly logger: Logger;
-  /** Encoded. */
+  /** The encoded command. */
   readonly command: Uint8Array;
   readonly abortSignal: AbortSignal;
 }
 
-/** The way to the nodes of other replicas. */
+/** Returns a link that forwards calls and queries to other nodes. */
 export function linkToLeaders(
   options: Pick<LeaderCall, "transport" | "logger">,
   nodeIdOf: (replicaId: number) => string | null,
@@ -32,7 +32,7 @@ export function linkToLeaders(
   };
 }
 
-/** Carries a call to a node that leads, and tells what became of it. Never rejects. */
+/** Forwards a call to the leader and returns its outcome. Never rejects. */
 export async function forwardTo(nodeId: string, options: LeaderCall): Promise<Forwarded> {
   const { transport, logger, command, abortSignal } = options;
   try {
@@ -46,8 +46,8 @@ export async function forwardTo(nodeId: string, options: LeaderCall): Promise<Fo
 }
 
 /**
- * Nobody there has begun it: the node was not reached, is another one than was meant, has no room, or is starting. One that has its
- * identity already and is loading its state does not know the method yet.
+ * Returns true if the remote node cannot have started the call: it was not reached, is not the intended node, is overloaded, or is
+ * starting. A node that has its identity but is still loading its state does not know the method yet.
  */
 export function isUndelivered(error: unknown): boolean {
   if (error instanceof PeerMismatchError) return true;
@@ -62,12 +62,10 @@ export function isUndelivered(error: unknown): boolean {
   );
 }
 
-// Messages about steps on their way between the leader and the nodes that run steps for it.
+/** Timeout of a step message, in ms. The sender then retries. */
+const STEP_MESSAGE_TIMEOUT_MS = 2000;
 
-/** A node that does not answer is asked again after this long, in ms. */
-const TIMEOUT_MS = 2000;
-
-/** Gives a message to a node, and tells what became of it. Never rejects. */
+/** Sends a step message to a node and returns the outcome. Never rejects. */
 export async function askAboutSteps(
   nodeId: string,
   message: { readonly method: StepMethod; readonly payload: Uint8Array },
@@ -75,7 +73,7 @@ export async function askAboutSteps(
 ): Promise<StepLinkAnswer> {
   const { method, payload } = message;
   try {
-    const call = { payload, timeoutMs: TIMEOUT_MS };
+    const call = { payload, timeoutMs: STEP_MESSAGE_TIMEOUT_MS };
     return { type: "answered", payload: await transport.call(nodeId, METHODS[method], call) };
   } catch (error) {
     logger.debug({ nodeId, method, err: error }, "a message about steps was not answered");

@@ -1,14 +1,12 @@
 /**
- * LinkWatch finds broken links: pairs of running nodes of which one cannot connect to the other. A node
- * receives messages only on connections that it has dialled, so a node that cannot be dialled
- * receives everything while no other node receives anything from it.
+ * LinkWatch finds broken links: pairs of running nodes of which one cannot connect to the other. A node receives messages only on
+ * connections that it has dialled, so a node that cannot be dialled receives everything while no other node receives anything from it.
  *
- * Each node knows the state of its own links and reports it with every hello and every answer to
- * one. Nodes of older versions send no report: their links are known from the other end.
+ * Each node knows the state of its own links and reports it with every hello and every answer to one. Nodes of older versions send no
+ * report: their links are known from the other end.
  *
- * Invariants: a link is listed only while both of its nodes are known to run, so a node that is
- * down or still opening has no broken links. Time is counted in rounds of the Greeter, because
- * this process may itself have been stopped.
+ * Invariants: a link is listed only while both of its nodes are known to run, so a node that is down or still opening has no broken links.
+ * Time is counted in gossip rounds, because this process may itself have been stopped.
  */
 import type { BrokenLink } from "../api/cluster.ts";
 import type { Logger } from "../util/logger.ts";

@@ -1,4 +1,4 @@
-/** MemberAdmin is what users can do about the members from this node: remove one, or leave. */
+/** Operator actions on the cluster: remove a member, transfer leadership, or leave. */
 import type { ClusterAdmin, LeaveOptions, TransferOptions } from "../api/cluster.ts";
 import { optionsObject } from "../api/options.ts";
 import type { CallOptions } from "../api/run.ts";
@@ -19,45 +19,47 @@ import { isConfigured } from "./peers.ts";
 import { pause, type RemovalDependencies, removeMember } from "./removal.ts";
 import { type TransferDependencies, transferLeadership, transferToVoter } from "./transfer.ts";
 
-/** Time for a removal unless the caller says another one, in ms. */
-const REMOVE_MS = 10_000;
-/** Time that steps in flight get to end when a node leaves. */
+/** Default timeout of a removal, leave or transfer, in ms. */
+const DEFAULT_TIMEOUT_MS = 10_000;
+/** Default time that steps in flight get to end before a leave or transfer. */
 const DRAIN_DEFAULT: Duration = "10s";
 
-/** How long a removal may take, in ms. @throws {InvalidArgumentError} naming what is wrong with what was given. */
+/** Validates the arguments of a removal and returns its timeout, in ms. @throws {InvalidArgumentError} naming the invalid argument. */
 export function removalTimeout(
   nodeId: string,
   options: Pick<CallOptions, "callTimeout"> | undefined,
 ): number {
   assertWellFormed(nodeId, "cluster.remove: nodeId");
-  const given = optionsObject("cluster.remove", options, { known: ["callTimeout"] });
-  return callBounds("cluster.remove", given, REMOVE_MS).timeoutMs;
+  const callOptions = optionsObject("cluster.remove", options, { known: ["callTimeout"] });
+  return callBounds("cluster.remove", callOptions, DEFAULT_TIMEOUT_MS).timeoutMs;
 }
 
-/** How long the parts of a leave may take. @throws {InvalidArgumentError} naming what is wrong with what was given. */
+/** Validates the options of a leave and returns its time limits. @throws {InvalidArgumentError} naming the invalid option. */
 export function leaveBounds(options: LeaveOptions | undefined): {
   readonly drainMs: number;
   readonly timeoutMs: number;
 } {
   const known = ["drain", "callTimeout"];
-  const { drain = DRAIN_DEFAULT, ...given } = optionsObject("cluster.leave", options, { known });
-  const { timeoutMs } = callBounds("cluster.leave", given, REMOVE_MS);
+  const { drain = DRAIN_DEFAULT, ...callOptions } = optionsObject("cluster.leave", options, {
+    known,
+  });
+  const { timeoutMs } = callBounds("cluster.leave", callOptions, DEFAULT_TIMEOUT_MS);
   return { drainMs: parseTimeLeft(drain, "cluster.leave.drain"), timeoutMs };
 }
 
-/** Where leadership is to go, and how long that may take. @throws {InvalidArgumentError} naming what is wrong with what was given. */
+/** Validates the options of a transfer and returns its target and time limits. @throws {InvalidArgumentError} naming the invalid option. */
 export function transferBounds(
   options: TransferOptions | undefined,
 ): TransferRequest & { readonly timeoutMs: number } {
   const known = ["to", "drain", "callTimeout"];
   const field = "cluster.transfer";
-  const { to, drain = DRAIN_DEFAULT, ...given } = optionsObject(field, options, { known });
+  const { to, drain = DRAIN_DEFAULT, ...callOptions } = optionsObject(field, options, { known });
   if (to !== undefined) assertWellFormed(to, `${field}.to`);
-  const { timeoutMs } = callBounds(field, given, REMOVE_MS);
+  const { timeoutMs } = callBounds(field, callOptions, DEFAULT_TIMEOUT_MS);
   return { nodeId: to ?? "", drainMs: parseTimeLeft(drain, `${field}.drain`), timeoutMs };
 }
 
-/** Changes of the members, and of who leads. */
+/** Changes the members and the leader on an operator's request. */
 export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "transfer"> {
   readonly #dependencies: LeavingDependencies & TransferDependencies;
   #leaving: Promise<void> | null = null;
@@ -66,7 +68,7 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
     this.#dependencies = dependencies;
   }
 
-  /** Whether this node is about to leave. */
+  /** Whether this node is leaving or has left. */
   get isLeaving(): boolean {
     return this.#leaving !== null;
   }
@@ -80,7 +82,7 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
     return transferLeadership(request, timeoutMs, this.#dependencies);
   }
 
-  /** Leaves the cluster; whoever calls closes the node then. */
+  /** Leaves the cluster. The caller closes the node afterwards. */
   async leave(options?: LeaveOptions): Promise<void> {
     const bounds = leaveBounds(options);
     this.#leaving ??= this.#leave(bounds);
@@ -97,38 +99,36 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
   }
 }
 
-// Leaving: a node gives its work away and is removed, by itself. First its steps end, then another one leads, then the members are
-// without it, and at last the configuration is; until then its vote is needed, and it stays.
+// A node leaves in four steps: it drains its steps, transfers leadership, is removed from the members, and is removed from the
+// configuration. It keeps running until the last step, because its vote is needed until then.
 
-/** What it stands on. */
 interface LeavingDependencies extends RemovalDependencies {
   readonly nodeId: string;
   readonly replicaId: number;
   readonly group: MemberGroup & { drain(drainMs: number): Promise<void>; goOn(): void };
   readonly replica: Pick<Replica, "status" | "steer" | "readIndex">;
-  /** Asks the others whether the configuration is without this node. */
+  /** Asks the other nodes whether this node is out of the configuration. */
   readonly askOthers: () => void;
-  /** Whether one of them has said so. */
+  /** Whether one of them has confirmed that. */
   readonly isOut: () => boolean;
 }
 
-/** How long it may take. */
+/** Time limits of a leave. */
 interface LeavingBounds {
   /** Time that steps in flight get to end, in ms. */
   readonly drainMs: number;
-  /** From then on, in ms. */
+  /** Timeout for the rest of the leave after the drain, in ms. */
   readonly timeoutMs: number;
 }
 
-/** The others are asked this often, in ms. */
-const ASK_MS = 50;
+/** Interval between queries to the other nodes, in ms. */
+const POLL_INTERVAL_MS = 50;
 
 /**
- * Takes a node out of its cluster; resolves when the configuration is without it. After a failure it goes on.
- *
+ * Removes this node from its cluster; resolves when it is out of the configuration. After a failure the node resumes starting steps.
  * @throws {LastMemberError} when it is the only member.
- * @throws {NoQuorumError} when nobody could do it in time.
- * @throws {RuntimeClosedError} when it closes meanwhile.
+ * @throws {NoQuorumError} when no leader completed the removal in time.
+ * @throws {RuntimeClosedError} when the node closes meanwhile.
  */
 async function leaveCluster(
   dependencies: LeavingDependencies,
@@ -142,14 +142,14 @@ async function leaveCluster(
   try {
     await transferToVoter({ replica, scheduler });
     await removeItself(dependencies, deadline - scheduler.now());
-    await leftConfiguration(dependencies, deadline);
+    await waitUntilOutOfConfiguration(dependencies, deadline);
   } catch (error) {
     if (!abortSignal.aborted) group.goOn();
     throw error;
   }
 }
 
-/** It is a member no more then: somebody else may have removed it, or a leave before this one that had no time for the rest. */
+/** Removes this node from the members. It may be gone already, through another caller or an earlier leave that timed out. */
 async function removeItself(dependencies: LeavingDependencies, timeoutMs: number): Promise<void> {
   try {
     await removeMember(dependencies.nodeId, timeoutMs, dependencies);
@@ -158,7 +158,7 @@ async function removeItself(dependencies: LeavingDependencies, timeoutMs: number
   }
 }
 
-async function leftConfiguration(
+async function waitUntilOutOfConfiguration(
   { replica, replicaId, scheduler, askOthers, isOut, abortSignal }: LeavingDependencies,
   deadline: number,
 ): Promise<void> {
@@ -172,6 +172,6 @@ async function leftConfiguration(
       throw new NoQuorumError({ group: ONLY_GROUP, found });
     }
     askOthers();
-    await pause(scheduler, { pauseMs: ASK_MS, abortSignal });
+    await pause(scheduler, { pauseMs: POLL_INTERVAL_MS, abortSignal });
   }
 }

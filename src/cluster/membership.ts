@@ -1,9 +1,9 @@
 /**
- * Membership is the leader's work on who belongs to the group: it takes nodes in, and moves the configuration of the consensus
- * core towards the members that the state names, one change at a time. A new replica is a learner until it has caught up.
+ * Membership reconciles the Raft configuration with the members in the replicated state, one change at a time, and keeps the member
+ * records up to date. A new replica is a learner until it has caught up.
  *
- * It runs on every node and does something only while this node leads. Everything it needs is state, so a new leader goes on
- * where the old one stood.
+ * It runs on every node but acts only on the leader. All of its input is replicated state, so a new leader continues where the old one
+ * stopped.
  */
 import type { MemberResult } from "../machine/effects.ts";
 import type { MemberChange, MemberJoin, MemberLeave } from "../model/command.ts";
@@ -19,32 +19,31 @@ import type { KnownNode } from "./messages.ts";
 import { Repeating } from "./repeating.ts";
 import { isCaughtUp, successorOf } from "./transfer.ts";
 
-/** What it asks of the group. */
+/** The part of the group that membership changes use. */
 export interface MemberGroup {
   readonly leads: boolean;
   members(): Members;
-  /** Null when this node does not lead, or not for long enough. */
+  /** Resolves to null if this node does not lead, or loses leadership before the result is known. */
   proposeMember(command: MemberChange): Promise<MemberResult | null>;
 }
 
-/** What it stands on. */
 export interface MembershipOptions {
   readonly self: KnownNode;
   readonly incarnation: number;
   readonly replicaId: number;
-  /** Highest level of commands that this node knows. */
+  /** Highest command level that this node knows. */
   readonly commandLevel: number;
   readonly group: MemberGroup;
   readonly replica: Pick<Replica, "status" | "steer">;
-  /** Others are removed; null when anyone may stay. */
+  /** Nodes that may stay; all others are removed. Null if any node may stay. */
   readonly onlyListed: ReadonlySet<string> | null;
-  /** Where a node says that it is; undefined when it has not said. */
+  /** Returns the address that a node has advertised, if any. */
   readonly saidAddressOf: (nodeId: string) => string | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
 
-/** The leader looks at the members this often, in ms. */
+/** Interval between the leader's checks, in ms. */
 const CHECK_INTERVAL_MS = 50;
 /**
  * A learner has caught up when it has what was committed this many checks ago, which is a second.
@@ -53,10 +52,10 @@ const CHECK_INTERVAL_MS = 50;
  */
 const CATCH_UP_CHECKS = 20;
 
-/** The members of one group, as their leader sees to them. */
+/** Manages the members of one group while this node leads. */
 export class Membership {
   readonly #options: MembershipOptions;
-  readonly #looking: Repeating;
+  readonly #checks: Repeating;
   #isBusy = false;
   /** The commit index at the latest checks of this leader, the oldest first. */
   #commits: readonly number[] = [];
@@ -64,28 +63,28 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#looking = new Repeating({
+    this.#checks = new Repeating({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
-      work: () => this.#look(),
+      work: () => this.#check(),
     });
   }
 
   start(): void {
-    this.#looking.start();
+    this.#checks.start();
   }
 
   stop(): void {
-    this.#looking.stop();
+    this.#checks.stop();
   }
 
-  #look(): void {
+  #check(): void {
     const { group, logger } = this.#options;
     if (!group.leads && this.#commits.length > 0) this.#commits = [];
     if (!group.leads || this.#isBusy) return;
-    const command = this.#missing(group.members());
+    const command = this.#nextCorrection(group.members());
     if (command === null) {
-      this.#moveConfiguration();
+      this.#reconcileConfiguration();
       return;
     }
     this.#isBusy = true;
@@ -95,49 +94,50 @@ export class Membership {
       },
       (error: unknown) => {
         this.#isBusy = false;
-        logger.error({ err: error }, "a change of the members was not proposed");
+        logger.error({ err: error }, "failed to propose a membership change");
       },
     );
   }
 
   /**
-   * What the state should say and does not: this node itself, when it formed the group; addresses that have changed; that
-   * somebody is a member no more, who is not listed and would have to be.
+   * Returns the next correction to the member records, if any: add this node if it bootstrapped the group, update a changed address, or
+   * remove a member that a strict policy does not list.
    */
-  #missing({ members, lastReplicaId }: Members): MemberJoin | MemberLeave | null {
+  #nextCorrection({ members, lastReplicaId }: Members): MemberJoin | MemberLeave | null {
     const { self, incarnation, replicaId, commandLevel } = this.#options;
     const { saidAddressOf, onlyListed } = this.#options;
     const type = "MemberJoin";
-    // The founder is the first; a leader that is no member later has been removed.
+    // Only the very first member adds itself. A later leader that is not a member has been removed.
     if (lastReplicaId === 0) {
       const { nodeId, address } = self;
       return { type, nodeId, incarnation, address, replicaId, commandLevel };
     }
     for (const member of members) {
-      const said = member.nodeId === self.nodeId ? self.address : saidAddressOf(member.nodeId);
-      if (said !== undefined && said !== member.address) {
-        return { ...member, type, address: said, replicaId: 0 };
+      const advertised =
+        member.nodeId === self.nodeId ? self.address : saidAddressOf(member.nodeId);
+      if (advertised !== undefined && advertised !== member.address) {
+        return { ...member, type, address: advertised, replicaId: 0 };
       }
     }
-    const stranger = members.find(({ nodeId }) => onlyListed?.has(nodeId) === false);
-    return stranger === undefined ? null : { ...stranger, type: "MemberLeave" };
+    const unlisted = members.find(({ nodeId }) => onlyListed?.has(nodeId) === false);
+    return unlisted === undefined ? null : { ...unlisted, type: "MemberLeave" };
   }
 
-  #moveConfiguration(): void {
+  #reconcileConfiguration(): void {
     const { group, replica, logger } = this.#options;
     const { members } = group.members();
-    const wanted = new Set(members.map(({ replicaId }) => replicaId));
+    const desired = new Set(members.map(({ replicaId }) => replicaId));
     const status = replica.status();
     if (status === null) return;
     this.#commits = [...this.#commits.slice(-CATCH_UP_CHECKS), status.commit];
-    const changes = nextChanges(status, wanted, this.#commits[0] ?? status.commit);
+    const changes = nextChanges(status, desired, this.#commits[0] ?? status.commit);
     if (changes.length === 0) return;
     const isItself = changes.some(({ type, peerId }) => type === "remove" && peerId === status.id);
-    const successor = isItself ? successorOf(status, ({ id }) => wanted.has(id)) : null;
+    const successor = isItself ? successorOf(status, ({ id }) => desired.has(id)) : null;
     if (isItself && successor === null) return;
-    logger.info({ changes, successor }, "the configuration is moved towards the members");
+    logger.info({ changes, successor }, "changing the Raft configuration to match the members");
     replica.steer((node) => {
-      // A leader that is to leave hands over first.
+      // A leader that is being removed transfers leadership first.
       if (successor !== null) node.transferLeader(successor);
       else node.proposeConfChange({ transition: "auto", changes, context: NO_BYTES });
     });
@@ -145,53 +145,53 @@ export class Membership {
 }
 
 /**
- * The next step from the configuration in force to the replicas that are wanted; empty when there is none to be made now.
- * A learner is promoted once it has caught up with `recentCommit`.
+ * Returns the next change from the current configuration towards the desired replicas; empty if none can be made now. A learner is
+ * promoted once it has caught up with `recentCommit`.
  */
 function nextChanges(
   status: Status,
-  wanted: ReadonlySet<number>,
+  desired: ReadonlySet<number>,
   recentCommit: number,
 ): ConfChangeSingle[] {
   const { confState, progress, applied, pendingConfIndex } = status;
   const { voters, learners, votersOutgoing } = confState;
-  // One change at a time. A busy leader never has applied all that is committed: to wait for that would be to wait for a quiet moment.
+  // One change at a time. This does not wait until everything committed is applied, because a busy leader never gets there.
   if (votersOutgoing.length > 0 || applied < pendingConfIndex) return [];
-  for (const peerId of wanted) {
+  for (const peerId of desired) {
     if (!voters.includes(peerId) && !learners.includes(peerId)) {
       return [{ type: "addLearner", peerId }];
     }
   }
-  const leavers = voters.filter((peerId) => !wanted.has(peerId) && peerId !== status.id);
+  const leavers = voters.filter((peerId) => !desired.has(peerId) && peerId !== status.id);
   if (leavers.length > 1 && !isQuorumActive(status)) return [];
-  // Of several the dead go first: while the living still vote there is a quorum for every change that follows.
+  // Remove dead voters first: while the live ones still vote, every later change has a quorum.
   const gone = leavers.find((peerId) => !isActive(peerId, status)) ?? leavers[0];
   for (const learner of progress) {
     const { id, isLearner, recentlyActive } = learner;
-    if (!isLearner || !wanted.has(id)) continue;
+    if (!isLearner || !desired.has(id)) continue;
     if (!isCaughtUp(learner, { commit: recentCommit }) || !recentlyActive) continue;
-    // It takes the place of one that leaves in the same change: between two changes the quorum would be larger than before,
-    // and a node that loses its disk once more in that moment would leave the group without one for ever.
+    // Promote and remove in the same change. Between two separate changes the quorum would be larger, and another lost disk at that moment
+    // would cost the group its quorum permanently.
     const change: ConfChangeSingle = { type: "addVoter", peerId: id };
     return gone === undefined ? [change] : [change, { type: "remove", peerId: gone }];
   }
-  const idle = learners.find((peerId) => !wanted.has(peerId));
+  const idle = learners.find((peerId) => !desired.has(peerId));
   if (idle !== undefined) return [{ type: "remove", peerId: idle }];
-  // Those that take somebody's place come before those leave, so that the group does not shrink meanwhile.
+  // Promote replacements before removing voters, so that the group does not shrink meanwhile.
   const isWaiting = progress.some(
-    ({ id, isLearner, recentlyActive }) => isLearner && wanted.has(id) && recentlyActive,
+    ({ id, isLearner, recentlyActive }) => isLearner && desired.has(id) && recentlyActive,
   );
   if (isWaiting) return [];
-  const leaving = gone ?? voters.find((peerId) => !wanted.has(peerId));
+  const leaving = gone ?? voters.find((peerId) => !desired.has(peerId));
   if (leaving === undefined) return [];
-  // While others are dead its vote may be what keeps the group alive: it stays until one of them is back, or removed, too.
+  // While other voters are down, the quorum may need this one. It stays until one of them returns or is removed too.
   if (!isQuorumActive(status, { without: leaving })) return [];
   return [{ type: "remove", peerId: leaving }];
 }
 
 /**
- * Whether so many voters, all or all but one, have answered since the last round of check-quorum that they are a quorum of themselves: then
- * the round tells who lives. Just behind it nobody has.
+ * Whether a quorum of the voters, optionally without one, has responded since the last check-quorum round. Only then does `recentlyActive`
+ * show which are alive: right after a round it is false for all.
  */
 function isQuorumActive(status: Status, { without = 0 }: { without?: number } = {}): boolean {
   const voters = status.confState.voters.filter((peerId) => peerId !== without);
@@ -202,7 +202,7 @@ function isActive(peerId: number, { id, progress }: Status): boolean {
   return peerId === id || progress.some((one) => one.id === peerId && one.recentlyActive);
 }
 
-/** Those beside whom a strict policy leaves nobody; null when others may stay. */
+/** Returns the nodes that a strict policy allows; null under other policies. */
 export function listedOnly(cluster: {
   readonly policy: "open" | "restricted" | "strict";
   readonly initialNodes: ReadonlyArray<{ readonly nodeId: string }>;

@@ -1,4 +1,4 @@
-/** What nodes ask each other, to bytes and back. */
+/** Requests and responses between nodes, and their encoding. */
 import { raftwork } from "../gen/raftwork.js";
 import { commandLevelFromWire } from "../model/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
@@ -20,15 +20,15 @@ export const METHODS = {
   ask: "ask",
 } as const;
 
-/** Where a node is, as somebody knows it. */
+/** A node and its last known address. */
 export interface KnownNode {
   readonly nodeId: string;
   readonly address: string;
-  /** When that node said so, in ms since 1970 by its own clock; 0 for what was only configured. */
+  /** When the node advertised the address, in ms since 1970 by its own clock; 0 if the address was only configured. */
   readonly saidAt: number;
 }
 
-/** What a caller wants of the other node's {@link Word}. */
+/** Whether a hello requests or returns the receiver's bootstrap vote. */
 export type BootstrapRequest = "nothing" | "asks" | "returns";
 
 /** The state of a node's connections to its peers, by node id. */
@@ -41,42 +41,42 @@ export interface LinkReport {
   readonly running: string[];
 }
 
-/** Who asks. */
+/** A hello request, which identifies the caller. */
 export interface Hello {
   readonly self: KnownNode;
-  /** Of the caller's directory; 0 while it is empty. */
+  /** Incarnation of the caller's directory; 0 while it is empty. */
   readonly incarnation: number;
-  /** Whether an empty caller asks for the word of the node that it calls, or gives it back. */
+  /** Whether an empty caller requests the receiver's bootstrap vote, or returns it. */
   readonly founding: BootstrapRequest;
   /** Missing from older versions, and from a node that is still opening. */
   readonly links?: LinkReport | null;
 }
 
-/** Who answers, and whom it knows. */
+/** The response to a hello: the responder and the nodes that it knows. */
 export interface HelloAnswer {
   /** "" while the node is empty. */
   readonly clusterId: string;
   readonly incarnation: number;
   readonly self: KnownNode;
   readonly known: readonly KnownNode[];
-  /** The caller's directory was of this cluster, and is no more. */
+  /** True if the caller's directory was removed from this cluster. */
   readonly removed: boolean;
-  /** Whether the caller has the word of the node that answers; `none`: that has no part in founding a cluster. */
+  /** Whether the caller holds the responder's bootstrap vote; `none` if the responder does not vote. */
   readonly word: "none" | "kept" | "given";
   /** Missing from older versions. */
   readonly links?: LinkReport | null;
 }
 
-/** A node wants to be a member. */
+/** A node's request to become a member. */
 export interface JoinRequest {
   readonly nodeId: string;
   readonly incarnation: number;
   readonly address: string;
-  /** Highest level of commands that it knows. */
+  /** Highest command level that the node knows. */
   readonly commandLevel: number;
 }
 
-/** What a join led to. `again`: ask again, at the leader when its address is known. */
+/** Outcome of a join. `again`: retry, at the leader if its address is known. */
 export type JoinAnswer =
   | {
       readonly outcome: "joined";
@@ -88,29 +88,32 @@ export type JoinAnswer =
   | {
       readonly outcome: "refused";
       readonly reason: string;
-      /** Of a directory that the cluster knows and was refused for: one that is empty is taken in with a later one. Else 0. */
+      /**
+       * If the refusal is due to the incarnation, the newest one that the cluster knows: an empty node can retry with a higher one.
+       * Otherwise 0.
+       */
       readonly incarnation: number;
     };
 
-/** What the removal of a member led to; "unknown": it may have happened, or may yet. */
+/** Outcome of a removal. `unknown`: it may have happened, or may still happen. */
 export type LeaveAnswer = "left" | "again" | "notFound" | "last" | "unknown";
 
-/** Leadership is to move. */
+/** A request to transfer leadership. */
 export interface TransferRequest {
-  /** Where to; "" for the node that is furthest. */
+  /** The target; "" for the most up-to-date node. */
   readonly nodeId: string;
-  /** Time that steps in flight get to end before, in ms. */
+  /** Time that steps in flight get to end before the transfer, in ms. */
   readonly drainMs: number;
 }
 
-/** Who leads then, or why that did not work. `again`: ask again, at whoever leads. */
+/** The new leader, or why the transfer failed. `again`: retry at the current leader. */
 export type TransferAnswer =
   | { readonly outcome: "leads"; readonly nodeId: string }
   | { readonly outcome: "again" }
   | { readonly outcome: "notFound" }
   | { readonly outcome: "refused"; readonly reason: string };
 
-/** A member says what it is and what it can run. */
+/** A member's command level and the workflows that it can run. */
 export interface PublishRequest {
   readonly nodeId: string;
   readonly incarnation: number;
@@ -118,7 +121,7 @@ export interface PublishRequest {
   readonly workflows: readonly PublishedWorkflow[];
 }
 
-/** What became of it. */
+/** Outcome of a publish request. */
 export type PublishAnswer = "published" | "again";
 
 const LEAVE_OUTCOMES: readonly LeaveAnswer[] = ["left", "again", "notFound", "last", "unknown"];
@@ -129,8 +132,8 @@ const TRANSFER_OUTCOMES: ReadonlyArray<TransferAnswer["outcome"]> = [
   "refused",
 ];
 const PUBLISH_OUTCOMES: readonly PublishAnswer[] = ["published", "again"];
-const FOUNDING: readonly BootstrapRequest[] = ["nothing", "asks", "returns"];
-const WORDS: ReadonlyArray<HelloAnswer["word"]> = ["none", "kept", "given"];
+const BOOTSTRAP_REQUESTS: readonly BootstrapRequest[] = ["nothing", "asks", "returns"];
+const VOTE_ANSWERS: ReadonlyArray<HelloAnswer["word"]> = ["none", "kept", "given"];
 const JOIN_OUTCOMES: readonly JoinAnswer["outcome"][] = ["joined", "again", "refused"];
 const FORWARDED: readonly Forwarded["type"][] = [
   "applied",
@@ -142,17 +145,17 @@ const FORWARDED: readonly Forwarded["type"][] = [
   "failed",
 ];
 
-/** A hello's bytes. */
+/** Encodes a hello. */
 export function encodeHello(hello: Hello): Uint8Array {
-  const founding = FOUNDING.indexOf(hello.founding);
+  const founding = BOOTSTRAP_REQUESTS.indexOf(hello.founding);
   return raftwork.HelloRequest.encode({ ...hello, founding }).finish();
 }
 
-/** Reads a hello. @throws {MalformedBytesError} */
+/** Decodes a hello. @throws {MalformedBytesError} */
 export function decodeHello(encoded: Uint8Array): Hello {
   const wire = decodeWith("HelloRequest", () => raftwork.HelloRequest.decode(encoded));
   const incarnation = uint64(wire.incarnation, "HelloRequest.incarnation");
-  const founding = choice(FOUNDING, wire.founding, "HelloRequest.founding");
+  const founding = choice(BOOTSTRAP_REQUESTS, wire.founding, "HelloRequest.founding");
   return {
     self: knownFromWire(wire.self ?? {}),
     incarnation,
@@ -161,13 +164,13 @@ export function decodeHello(encoded: Uint8Array): Hello {
   };
 }
 
-/** The bytes of an answer to a hello. */
+/** Encodes the answer to a hello. */
 export function encodeHelloAnswer(answer: HelloAnswer): Uint8Array {
-  const word = WORDS.indexOf(answer.word);
+  const word = VOTE_ANSWERS.indexOf(answer.word);
   return raftwork.HelloAnswer.encode({ ...answer, known: [...answer.known], word }).finish();
 }
 
-/** Reads an answer to a hello. @throws {MalformedBytesError} */
+/** Decodes the answer to a hello. @throws {MalformedBytesError} */
 export function decodeHelloAnswer(encoded: Uint8Array): HelloAnswer {
   const wire = decodeWith("HelloAnswer", () => raftwork.HelloAnswer.decode(encoded));
   return {
@@ -176,17 +179,17 @@ export function decodeHelloAnswer(encoded: Uint8Array): HelloAnswer {
     self: knownFromWire(wire.self ?? {}),
     known: (wire.known ?? []).map(knownFromWire),
     removed: wire.removed ?? false,
-    word: choice(WORDS, wire.word, "HelloAnswer.word"),
+    word: choice(VOTE_ANSWERS, wire.word, "HelloAnswer.word"),
     links: linksFromWire(wire.links),
   };
 }
 
-/** A join's bytes. */
+/** Encodes a join request. */
 export function encodeJoin(request: JoinRequest): Uint8Array {
   return raftwork.JoinRequest.encode(request).finish();
 }
 
-/** Reads a join. @throws {MalformedBytesError} */
+/** Decodes a join request. @throws {MalformedBytesError} */
 export function decodeJoin(encoded: Uint8Array): JoinRequest {
   const wire = decodeWith("JoinRequest", () => raftwork.JoinRequest.decode(encoded));
   return {
@@ -197,7 +200,7 @@ export function decodeJoin(encoded: Uint8Array): JoinRequest {
   };
 }
 
-/** The bytes of an answer to a join. */
+/** Encodes the answer to a join. */
 export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
   const outcome = JOIN_OUTCOMES.indexOf(answer.outcome);
   switch (answer.outcome) {
@@ -217,7 +220,7 @@ export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
   }
 }
 
-/** Reads an answer to a join. @throws {MalformedBytesError} */
+/** Decodes the answer to a join. @throws {MalformedBytesError} */
 export function decodeJoinAnswer(encoded: Uint8Array): JoinAnswer {
   const wire = decodeWith("JoinAnswer", () => raftwork.JoinAnswer.decode(encoded));
   const outcome = choice(JOIN_OUTCOMES, wire.outcome, "JoinAnswer.outcome");
@@ -240,34 +243,34 @@ export function decodeJoinAnswer(encoded: Uint8Array): JoinAnswer {
   }
 }
 
-/** The bytes of a removal. */
+/** Encodes a removal request. */
 export function encodeLeave(nodeId: string): Uint8Array {
   return raftwork.LeaveRequest.encode({ nodeId }).finish();
 }
 
-/** Reads whom to remove. @throws {MalformedBytesError} */
+/** Decodes a removal request into the id of the node to remove. @throws {MalformedBytesError} */
 export function decodeLeave(encoded: Uint8Array): string {
   const wire = decodeWith("LeaveRequest", () => raftwork.LeaveRequest.decode(encoded));
   return name(wire.nodeId, "LeaveRequest.nodeId");
 }
 
-/** The bytes of an answer to a removal. */
+/** Encodes the outcome of a removal. */
 export function encodeLeaveAnswer(answer: LeaveAnswer): Uint8Array {
   return raftwork.LeaveAnswer.encode({ outcome: LEAVE_OUTCOMES.indexOf(answer) }).finish();
 }
 
-/** Reads what a removal led to. @throws {MalformedBytesError} */
+/** Decodes the outcome of a removal. @throws {MalformedBytesError} */
 export function decodeLeaveAnswer(encoded: Uint8Array): LeaveAnswer {
   const wire = decodeWith("LeaveAnswer", () => raftwork.LeaveAnswer.decode(encoded));
   return choice(LEAVE_OUTCOMES, wire.outcome, "LeaveAnswer.outcome");
 }
 
-/** The bytes of a request for another leader. */
+/** Encodes a leadership transfer request. */
 export function encodeTransfer(request: TransferRequest): Uint8Array {
   return raftwork.TransferRequest.encode(request).finish();
 }
 
-/** Reads a request for another leader. @throws {MalformedBytesError} */
+/** Decodes a leadership transfer request. @throws {MalformedBytesError} */
 export function decodeTransfer(encoded: Uint8Array): TransferRequest {
   const wire = decodeWith("TransferRequest", () => raftwork.TransferRequest.decode(encoded));
   return {
@@ -276,15 +279,15 @@ export function decodeTransfer(encoded: Uint8Array): TransferRequest {
   };
 }
 
-/** The bytes of an answer to it. */
+/** Encodes the outcome of a transfer. */
 export function encodeTransferAnswer(answer: TransferAnswer): Uint8Array {
   const outcome = TRANSFER_OUTCOMES.indexOf(answer.outcome);
-  const said =
+  const detail =
     answer.outcome === "leads" ? answer.nodeId : answer.outcome === "refused" ? answer.reason : "";
-  return raftwork.TransferAnswer.encode({ outcome, text: said }).finish();
+  return raftwork.TransferAnswer.encode({ outcome, text: detail }).finish();
 }
 
-/** Reads an answer to it. @throws {MalformedBytesError} */
+/** Decodes the outcome of a transfer. @throws {MalformedBytesError} */
 export function decodeTransferAnswer(encoded: Uint8Array): TransferAnswer {
   const wire = decodeWith("TransferAnswer", () => raftwork.TransferAnswer.decode(encoded));
   const outcome = choice(TRANSFER_OUTCOMES, wire.outcome, "TransferAnswer.outcome");
@@ -293,13 +296,13 @@ export function decodeTransferAnswer(encoded: Uint8Array): TransferAnswer {
   return { outcome };
 }
 
-/** What a member says of itself, as bytes. */
+/** Encodes a publish request. */
 export function encodePublish(request: PublishRequest): Uint8Array {
   const workflows = publishedToWire(request.workflows);
   return raftwork.PublishRequest.encode({ ...request, workflows }).finish();
 }
 
-/** Reads what a member says of itself. @throws {MalformedBytesError} */
+/** Decodes a publish request. @throws {MalformedBytesError} */
 export function decodePublish(encoded: Uint8Array): PublishRequest {
   const wire = decodeWith("PublishRequest", () => raftwork.PublishRequest.decode(encoded));
   return {
@@ -310,24 +313,24 @@ export function decodePublish(encoded: Uint8Array): PublishRequest {
   };
 }
 
-/** The bytes of an answer to it. */
+/** Encodes the outcome of a publish request. */
 export function encodePublishAnswer(answer: PublishAnswer): Uint8Array {
   const outcome = PUBLISH_OUTCOMES.indexOf(answer);
   return raftwork.PublishAnswer.encode({ outcome }).finish();
 }
 
-/** Reads an answer to it. @throws {MalformedBytesError} */
+/** Decodes the outcome of a publish request. @throws {MalformedBytesError} */
 export function decodePublishAnswer(encoded: Uint8Array): PublishAnswer {
   const wire = decodeWith("PublishAnswer", () => raftwork.PublishAnswer.decode(encoded));
   return choice(PUBLISH_OUTCOMES, wire.outcome, "PublishAnswer.outcome");
 }
 
-/** The bytes of a call on its way to the leader. */
+/** Encodes a call that is forwarded to the leader. */
 export function encodeGroupCall(call: { group: number; command: Uint8Array }): Uint8Array {
   return raftwork.GroupCall.encode(call).finish();
 }
 
-/** Reads a call on its way to the leader; `command` is a view. @throws {MalformedBytesError} */
+/** Decodes a forwarded call; `command` is a view of the input. @throws {MalformedBytesError} */
 export function decodeGroupCall(encoded: Uint8Array): { group: number; command: Uint8Array } {
   const wire = decodeWith("GroupCall", () => raftwork.GroupCall.decode(encoded));
   return {
@@ -336,7 +339,7 @@ export function decodeGroupCall(encoded: Uint8Array): { group: number; command: 
   };
 }
 
-/** What became of a call, as bytes. */
+/** Encodes the outcome of a forwarded call. */
 export function encodeForwarded(forwarded: Forwarded): Uint8Array {
   const { type, ...rest } = forwarded;
   const outcome = FORWARDED.indexOf(type);
@@ -344,7 +347,7 @@ export function encodeForwarded(forwarded: Forwarded): Uint8Array {
   return raftwork.GroupCallAnswer.encode({ ...rest, outcome, failure }).finish();
 }
 
-/** Reads what became of a call. @throws {MalformedBytesError} */
+/** Decodes the outcome of a forwarded call. @throws {MalformedBytesError} */
 export function decodeForwarded(encoded: Uint8Array): Forwarded {
   const wire = decodeWith("GroupCallAnswer", () => raftwork.GroupCallAnswer.decode(encoded));
   const type = choice(FORWARDED, wire.outcome, "GroupCallAnswer.outcome");

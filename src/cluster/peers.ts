@@ -1,12 +1,12 @@
-/** With whom this node exchanges frames. */
+/** Selects the nodes with which this node exchanges frames. */
 import type { Members } from "../model/members.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Peer } from "../transport/transport.ts";
 import type { AddressBook } from "./gossip.ts";
 
 /**
- * The members, and whoever else is known: the state of a node that was away does not name those who have joined since, one of
- * whom may lead. Not those who have left, once the configuration is without them: until then it needs their votes.
+ * Returns the members and all other known nodes: after an absence, this node's state is missing those that joined since, and one of them
+ * may lead. Removed nodes are excluded once they are out of the configuration; until then their votes are needed.
  */
 export function peersOf(options: {
   readonly selfId: string;
@@ -35,7 +35,7 @@ export function peersOf(options: {
   });
 }
 
-/** Whether a replica is of the configuration, in whatever part; false when that is not known. */
+/** Whether a replica is a voter or learner in the configuration; false if the configuration is unknown. */
 export function isConfigured(replicaId: number, conf: ConfState | null): boolean {
   if (conf === null) return false;
   const { voters, votersOutgoing, learners } = conf;

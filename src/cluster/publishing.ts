@@ -1,6 +1,6 @@
 /**
- * Publishing: each member says which workflows it can run and which commands it knows, whenever the state says something else. The
- * leader puts that into the log, so that every node knows it, and a new leader does too.
+ * Publishing: each member reports its workflows and its command level whenever the replicated state differs from them. The leader writes
+ * the report to the log, so that every node, including a future leader, knows it.
  */
 import type { Published, PublishedWorkflow } from "../model/published.ts";
 import { CallerMismatchError, nameDifference } from "../transport/identity.ts";
@@ -17,35 +17,34 @@ import {
 } from "./messages.ts";
 import { Repeating } from "./repeating.ts";
 
-/** What is asked of the group. */
+/** The part of the group that publishing uses. */
 export interface PublishingGroup extends MemberGroup {
   published(nodeId: string): Published | undefined;
 }
 
-/** What it stands on. */
 export interface PublisherOptions {
   readonly nodeId: string;
   readonly incarnation: number;
   readonly commandLevel: number;
-  /** What this node can run now. */
+  /** Returns the workflows that this node can currently run. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: PublishingGroup;
   readonly transport: Transport;
-  /** The node that leads, when it is another one and known. */
+  /** Returns the leader's node id, if it is known and remote. */
   readonly leaderNodeId: () => string | null;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
 
-/** A node looks this often whether the state says of it what is true, in ms. */
+/** Interval between comparisons with the replicated state, in ms. */
 const CHECK_INTERVAL_MS = 100;
-/** How long the leader may take to answer, in ms. */
-const ANSWER_MS = 5000;
+/** Timeout of a publish request, in ms. */
+const PUBLISH_TIMEOUT_MS = 5000;
 
-/** Sees to it that the state says of this node what is true. */
+/** Keeps this node's entry in the replicated state up to date. */
 export class Publisher {
   readonly #options: PublisherOptions;
-  readonly #looking: Repeating;
+  readonly #checks: Repeating;
   readonly #stopping = new AbortController();
   #isOpen = false;
   #isBusy = false;
@@ -53,35 +52,33 @@ export class Publisher {
   constructor(options: PublisherOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#looking = new Repeating({
+    this.#checks = new Repeating({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
-      work: () => this.#look(),
+      work: () => this.#check(),
     });
   }
 
-  /**
-   * From now on what this node has registered is what it has: until then nobody knows what else it is about to register. Idempotent.
-   */
+  /** Starts publishing. Until this call, registration may be incomplete. Idempotent. */
   open(): void {
     if (this.#isOpen || this.#stopping.signal.aborted) return;
     this.#isOpen = true;
-    this.#looking.start();
+    this.#checks.start();
   }
 
-  /** Whether what this node has registered is what it has. */
+  /** Whether publishing has started, so the registered workflows count as complete. */
   get isOpen(): boolean {
     return this.#isOpen;
   }
 
   stop(): void {
     this.#stopping.abort(new Error("the node closes"));
-    this.#looking.stop();
+    this.#checks.stop();
   }
 
-  #look(): void {
+  #check(): void {
     const { group, logger, nodeId } = this.#options;
-    if (this.#isBusy || !isNews(this.#request(), group)) return;
+    if (this.#isBusy || !needsPublishing(this.#request(), group)) return;
     this.#isBusy = true;
     this.#publish().then(
       () => {
@@ -89,7 +86,7 @@ export class Publisher {
       },
       (error: unknown) => {
         this.#isBusy = false;
-        logger.debug({ nodeId, err: error }, "what this node can run was not published yet");
+        logger.debug({ nodeId, err: error }, "failed to publish this node's workflows; retrying");
       },
     );
   }
@@ -104,7 +101,7 @@ export class Publisher {
     const leader = leaderNodeId();
     if (leader === null) return;
     const payload = encodePublish(request);
-    const call = { payload, timeoutMs: ANSWER_MS, abortSignal: this.#stopping.signal };
+    const call = { payload, timeoutMs: PUBLISH_TIMEOUT_MS, abortSignal: this.#stopping.signal };
     decodePublishAnswer(await transport.call(leader, METHODS.publish, call));
   }
 
@@ -115,9 +112,8 @@ export class Publisher {
 }
 
 /**
- * Takes it from the member itself alone: from another one it would replace what that one can run.
- *
- * @throws {CallerMismatchError} when the request is of another node than the caller, or of another cluster.
+ * Checks that a member publishes only for itself. Otherwise it could overwrite another member's workflows.
+ * @throws {CallerMismatchError} when the request names another node than the caller, or the caller is of another cluster.
  */
 export function assertOwn(
   { nodeId, incarnation }: PublishRequest,
@@ -127,7 +123,7 @@ export function assertOwn(
   if (difference !== null) throw new CallerMismatchError(difference);
 }
 
-/** Puts into the log what a member says of itself, if this node leads. */
+/** Handles a publish request: writes it to the log if this node leads. */
 export async function takePublish(
   request: PublishRequest,
   group: PublishingGroup,
@@ -135,25 +131,25 @@ export async function takePublish(
   if (!group.leads) return "again";
   const { nodeId, incarnation, commandLevel, workflows } = request;
   const member = group.members().members.find((one) => one.nodeId === nodeId);
-  // It is about to be named, or is a member no more.
+  // The node is not recorded as a member yet, or has been removed.
   if (member?.incarnation !== incarnation) return "again";
   if (member.commandLevel !== commandLevel) {
     await group.proposeMember({ ...member, type: "MemberJoin", replicaId: 0, commandLevel });
   }
-  if (isNewsOfWorkflows(request, group)) {
+  if (haveWorkflowsChanged(request, group)) {
     await group.proposeMember({ type: "MemberPublish", nodeId, incarnation, workflows });
   }
-  return isNews(request, group) ? "again" : "published";
+  return needsPublishing(request, group) ? "again" : "published";
 }
 
-function isNews(request: PublishRequest, group: PublishingGroup): boolean {
+function needsPublishing(request: PublishRequest, group: PublishingGroup): boolean {
   const { nodeId, incarnation, commandLevel } = request;
   const member = group.members().members.find((one) => one.nodeId === nodeId);
   if (member?.incarnation !== incarnation) return false;
-  return member.commandLevel !== commandLevel || isNewsOfWorkflows(request, group);
+  return member.commandLevel !== commandLevel || haveWorkflowsChanged(request, group);
 }
 
-function isNewsOfWorkflows(
+function haveWorkflowsChanged(
   { nodeId, incarnation, workflows }: PublishRequest,
   group: PublishingGroup,
 ): boolean {

@@ -1,6 +1,6 @@
 /**
- * Elsewhere is what other nodes have registered and this one has not: so that a run of it can be started here. The schema of its input
- * is there, too, so the input is checked there before anything is written.
+ * Remote definitions: lets this node start runs of workflows that only other nodes have registered. The input schema is on those nodes
+ * too, so one of them validates the input (a prepare request) before anything is written.
  */
 import type { CallBounds } from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
@@ -38,38 +38,36 @@ export interface WorkflowVersion {
   readonly version: number;
 }
 
-/** A start whose input has been checked where the definition is. */
+/** A start whose input was validated by a node that has the definition. */
 export interface PreparedStart {
-  /** What the schema has made of it; an encoded payload. */
+  /** The schema's output, as an encoded payload. */
   readonly input: Uint8Array;
   readonly runTimeoutMs: number;
   readonly retentionMs: number | null;
-  /** Where its runs wait to begin; null when they do not. */
+  /** Queue of the workflow's runs; null if it has none. */
   readonly queue: string | null;
-  /** What is left of the call's time, in ms. */
+  /** Time left until the call's deadline, in ms. */
   readonly leftMs: number;
 }
 
-/** What other nodes have registered, as far as they have published it. */
+/** The definitions that other nodes have published. */
 export interface RemoteDefinitions {
   versionsOf(name: string): readonly number[];
   /**
-   * Lets a node that has the definition check an encoded input.
-   *
-   * @throws {ValidationError} when it does not fit the schema there.
-   * @throws {PayloadTooLargeError} @throws {UnserializableValueError} when what the schema makes of it cannot be kept.
-   * @throws {WorkflowNotRegisteredError} when nobody has it any more.
-   * @throws {PeerUnreachableError} @throws {CallTimeoutError} when none that has it answers.
+   * Has an encoded input validated by a node that has the definition.
+   * @throws {ValidationError} when the input does not match the schema there.
+   * @throws {PayloadTooLargeError} @throws {UnserializableValueError} when the schema's output cannot be stored.
+   * @throws {WorkflowNotRegisteredError} when no node has the definition any more.
+   * @throws {PeerUnreachableError} @throws {CallTimeoutError} when no node that has it answers.
    */
   prepare(workflow: WorkflowVersion, input: Uint8Array, bounds: CallBounds): Promise<PreparedStart>;
 }
 
-/** What members have published. */
+/** Read access to the members and their published workflows. */
 export interface PublishedGroup extends Pick<MemberGroup, "members"> {
   published(nodeId: string): Published | undefined;
 }
 
-/** What it stands on. */
 export interface RemoteRegistryOptions {
   readonly nodeId: string;
   readonly group: PublishedGroup;
@@ -100,19 +98,19 @@ export class RemoteRegistry implements RemoteDefinitions {
     const deadline = scheduler.now() + timeoutMs;
     const payload = encodePrepare({ ...workflow, input });
     let failure: unknown = new WorkflowNotRegisteredError(workflow);
-    const asked = this.#others().filter((nodeId) =>
+    const candidates = this.#others().filter((nodeId) =>
       versionsAt(nodeId, workflow.name, this.#options.group).includes(workflow.version),
     );
-    for (const [at, nodeId] of asked.entries()) {
-      // One that does not answer leaves time for those behind it.
-      const shareMs = Math.max(1, (deadline - scheduler.now()) / (asked.length - at));
+    for (const [at, nodeId] of candidates.entries()) {
+      // Split the remaining time, so that an unresponsive node leaves some for the next ones.
+      const shareMs = Math.max(1, (deadline - scheduler.now()) / (candidates.length - at));
       try {
         const call = { payload, timeoutMs: shareMs, abortSignal };
         const answer = decodePrepareAnswer(await transport.call(nodeId, METHODS.prepare, call));
         const leftMs = Math.max(0, deadline - scheduler.now());
         if (answer.type === "prepared") return { ...answer, leftMs };
         if (answer.type === "invalid") failure = new ValidationError({ ...answer, field: "input" });
-        // Another one may have larger limits.
+        // Another node may have larger limits.
         if (answer.type === "refused") failure = errorOf(answer.failure);
       } catch (error) {
         if (abortSignal?.aborted === true) throw error;
@@ -123,7 +121,7 @@ export class RemoteRegistry implements RemoteDefinitions {
     throw failure;
   }
 
-  /** Those first that can be reached. */
+  /** Returns the other members, connected ones first. */
   #others(): string[] {
     const { isConnected } = this.#options;
     return othersOf(this.#options).sort(
@@ -150,23 +148,22 @@ function versionsAt(nodeId: string, name: string, group: PublishedGroup): readon
   return workflows.find((one) => one.name === name)?.versions ?? [];
 }
 
-/** What this node can run, of values up to so many bytes. */
+/** Returns the catalog of this node's registry. Prepared inputs are limited to `payloadBytesMax`. */
 export function localCatalog(options: {
   readonly registry: Registry;
   readonly payloadBytesMax: number;
 }): Catalog {
   return {
     published: () => options.registry.published(),
-    prepare: async (request) => takePrepare(request, options),
+    prepare: async (request) => handlePrepare(request, options),
   };
 }
 
 /**
- * Checks the input of a start for another node.
- *
- * @throws {MalformedBytesError} when the bytes are none.
+ * Validates the input of a start for another node.
+ * @throws {MalformedBytesError} when the bytes are not a prepare request.
  */
-async function takePrepare(
+async function handlePrepare(
   encoded: Uint8Array,
   { registry, payloadBytesMax: limitBytes }: { registry: Registry; payloadBytesMax: number },
 ): Promise<Uint8Array> {
@@ -182,11 +179,11 @@ async function takePrepare(
       decodePayload(input, field),
       (valid) => valid,
     );
-    const made = encodePayload(value, { field, limitBytes });
+    const output = encodePayload(value, { field, limitBytes });
     const rest = { runTimeoutMs, retentionMs, queue: queue?.name ?? null };
-    answer = { type: "prepared", input: made, ...rest };
+    answer = { type: "prepared", input: output, ...rest };
   } catch (error) {
-    // Whoever started it is told what is wrong, as where it is registered.
+    // The caller gets the same error as on a node that has the definition.
     answer =
       error instanceof ValidationError
         ? { type: "invalid", issues: error.issues }
@@ -195,9 +192,9 @@ async function takePrepare(
   return encodePrepareAnswer(answer);
 }
 
-// What is asked of a node that has a definition before a run of it is started elsewhere, to bytes and back.
+// ---- prepare messages and their encoding
 
-/** An input to be checked. */
+/** A request to validate an input. */
 export interface PrepareRequest {
   readonly name: string;
   readonly version: number;
@@ -205,7 +202,7 @@ export interface PrepareRequest {
   readonly input: Uint8Array;
 }
 
-/** What became of it. */
+/** Outcome of a prepare request. */
 export type PrepareAnswer =
   | {
       readonly type: "prepared";
@@ -213,21 +210,21 @@ export type PrepareAnswer =
       readonly input: Uint8Array;
       /** 0 for none. */
       readonly runTimeoutMs: number;
-      /** Null for what the leader's options say. */
+      /** Null to use the leader's default. */
       readonly retentionMs: number | null;
-      /** Where runs of the workflow wait to begin; null when they do not. */
+      /** Queue of the workflow's runs; null if it has none. */
       readonly queue: string | null;
     }
   | { readonly type: "notRegistered" }
   | { readonly type: "invalid"; readonly issues: readonly ValidationIssue[] }
-  /** What the schema has made of it cannot be kept, or it threw. */
+  /** The schema threw, or its output cannot be stored. */
   | { readonly type: "refused"; readonly failure: Failure };
 
-/** Issues of one input that are told to another node: an answer has to fit a frame. */
+/** Maximum number of validation issues in an answer, which must fit into a frame. */
 const ISSUES_MAX = 256;
-/** Characters of the words of one issue, and of its path. */
-const WORDS_MAX = 1024;
-const HALF = /\p{Surrogate}/gu;
+/** Maximum length of an issue's message and of its path, in characters. */
+const ISSUE_TEXT_MAX = 1024;
+const LONE_SURROGATE = /\p{Surrogate}/gu;
 const OUTCOMES: readonly PrepareAnswer["type"][] = [
   "prepared",
   "notRegistered",
@@ -235,12 +232,12 @@ const OUTCOMES: readonly PrepareAnswer["type"][] = [
   "refused",
 ];
 
-/** The bytes of a request. */
+/** Encodes a prepare request. */
 export function encodePrepare(request: PrepareRequest): Uint8Array {
   return raftwork.PrepareRequest.encode(request).finish();
 }
 
-/** Reads a request; `input` is a view. @throws {MalformedBytesError} */
+/** Decodes a prepare request; `input` is a view of the bytes. @throws {MalformedBytesError} */
 export function decodePrepare(encoded: Uint8Array): PrepareRequest {
   const wire = decodeWith("PrepareRequest", () => raftwork.PrepareRequest.decode(encoded));
   return {
@@ -250,7 +247,7 @@ export function decodePrepare(encoded: Uint8Array): PrepareRequest {
   };
 }
 
-/** The bytes of an answer. */
+/** Encodes the answer to a prepare request. */
 export function encodePrepareAnswer(answer: PrepareAnswer): Uint8Array {
   const outcome = OUTCOMES.indexOf(answer.type);
   if (answer.type === "refused") {
@@ -262,24 +259,24 @@ export function encodePrepareAnswer(answer: PrepareAnswer): Uint8Array {
   return raftwork.PrepareAnswer.encode({ outcome, ...rest, issues }).finish();
 }
 
-/** As many as are told, and how many there are beside them: an input of a million items may have as many issues. */
+/** Returns the first issues and a count of the rest: an input of a million items may have as many issues. */
 function issueRecords(issues: readonly ValidationIssue[]): ValidationIssue[] {
-  const told = issues.slice(0, ISSUES_MAX).map(issueRecord);
-  const untold = issues.length - told.length;
-  return untold === 0 ? told : [...told, { message: `${untold} more issues`, path: "" }];
+  const sent = issues.slice(0, ISSUES_MAX).map(issueRecord);
+  const omitted = issues.length - sent.length;
+  return omitted === 0 ? sent : [...sent, { message: `${omitted} more issues`, path: "" }];
 }
 
 function issueRecord({ message, path }: ValidationIssue): ValidationIssue {
-  return { message: told(message), path: told(path) };
+  return { message: issueText(message), path: issueText(path) };
 }
 
-/** The words of a schema and the keys of an input may have half a character in them, which every decoder would refuse. */
-function told(words: string): string {
-  const cut = words.length > WORDS_MAX ? `${words.slice(0, WORDS_MAX)}…` : words;
-  return cut.replace(HALF, "\ufffd");
+/** Truncates text and replaces lone surrogates. Schema messages and input keys may contain them, and decoders refuse them. */
+function issueText(words: string): string {
+  const cut = words.length > ISSUE_TEXT_MAX ? `${words.slice(0, ISSUE_TEXT_MAX)}…` : words;
+  return cut.replace(LONE_SURROGATE, "\ufffd");
 }
 
-/** Reads an answer. @throws {MalformedBytesError} */
+/** Decodes the answer to a prepare request. @throws {MalformedBytesError} */
 export function decodePrepareAnswer(encoded: Uint8Array): PrepareAnswer {
   const wire = decodeWith("PrepareAnswer", () => raftwork.PrepareAnswer.decode(encoded));
   const type = choice(OUTCOMES, wire.outcome, "PrepareAnswer.outcome");

@@ -1,4 +1,7 @@
-/** Removing a member, from any node: at the leader, as soon as there is one, until the call's time is over. */
+/**
+ * Removal of members. Any node accepts the request and forwards it to the leader, retrying until the call's deadline. A removed node
+ * learns of its removal from the answers to its hellos.
+ */
 import {
   JoinRefusedError,
   LastMemberError,
@@ -26,24 +29,23 @@ import {
 } from "./messages.ts";
 import { isConfigured } from "./peers.ts";
 
-/** What a removal stands on. */
 export interface RemovalDependencies {
   readonly group: MemberGroup;
   readonly replica: Pick<Replica, "readIndex">;
   readonly transport: Transport;
   readonly scheduler: Scheduler;
-  /** The node that leads, when it is another one and known. */
+  /** Returns the leader's node id, if it is known and remote. */
   readonly leaderNodeId: () => string | null;
-  /** The node closes: nobody is asked any more. */
+  /** Aborted when the node closes, which ends the retries. */
   readonly abortSignal: AbortSignal;
 }
 
-/** Whoever is asked, asks again after so long when nobody led, in ms. */
-const AGAIN_MS = 50;
+/** Delay before a retry, in ms. */
+const RETRY_DELAY_MS = 50;
 
 /**
- * Removes a member here, if this node leads and a majority hears it: a removal that is in the log of a leader without one is carried out
- * when the others come back, long after its caller was told that it failed.
+ * Handles a removal if this node leads and a majority confirms that. Without the confirmation, the entry could commit when the others
+ * return, long after the caller saw the removal fail.
  */
 export async function takeLeave(
   nodeId: string,
@@ -54,18 +56,17 @@ export async function takeLeave(
   if (member === undefined) return "notFound";
   const { replicaId } = member;
   const result = await group.proposeMember({ type: "MemberLeave", nodeId, replicaId });
-  // The term may have ended under it: then the next leader may commit it all the same.
+  // The term may have ended meanwhile, and the next leader may still commit the entry.
   if (result === null) return "unknown";
   if (result.outcome === "last") return "last";
   return result.outcome === "left" ? "left" : "notFound";
 }
 
 /**
- * Removes a member, wherever the leader is.
- *
+ * Removes a member through the current leader.
  * @throws {MemberNotFoundError} when there is no such member.
  * @throws {LastMemberError} when it is the only one.
- * @throws {NoQuorumError} when nobody could do it in time.
+ * @throws {NoQuorumError} when no leader completed the removal in time.
  * @throws {RuntimeClosedError} when this node closes meanwhile.
  */
 export async function removeMember(
@@ -82,7 +83,7 @@ export async function removeMember(
       const found = `did not say in time whether node ${JSON.stringify(nodeId)} is removed; it may be, call again`;
       throw new NoQuorumError({ group: ONLY_GROUP, found: mayHaveLeft ? found : undefined });
     }
-    const answer = await ask(nodeId, left, dependencies);
+    const answer = await requestRemoval(nodeId, left, dependencies);
     if (answer === "left") return;
     if (abortSignal.aborted) throw new RuntimeClosedError();
     if (answer === "last") throw new LastMemberError({ nodeId });
@@ -91,11 +92,11 @@ export async function removeMember(
       throw new MemberNotFoundError({ nodeId });
     }
     mayHaveLeft ||= answer === "unknown";
-    await pause(scheduler, { pauseMs: AGAIN_MS, abortSignal });
+    await pause(scheduler, { pauseMs: RETRY_DELAY_MS, abortSignal });
   }
 }
 
-/** Whether a majority answers this replica before it finds that there is none. */
+/** Returns whether a majority confirms this replica's read index request. */
 export function hearsMajority(replica: Pick<Replica, "readIndex">): Promise<boolean> {
   return replica.readIndex().then(
     () => true,
@@ -103,7 +104,7 @@ export function hearsMajority(replica: Pick<Replica, "readIndex">): Promise<bool
   );
 }
 
-/** A while, or until the node closes. */
+/** Resolves after `pauseMs`, or when the signal aborts. */
 export function pause(
   scheduler: Scheduler,
   { pauseMs, abortSignal }: { readonly pauseMs: number; readonly abortSignal: AbortSignal },
@@ -119,13 +120,13 @@ export function pause(
   });
 }
 
-async function ask(
+async function requestRemoval(
   nodeId: string,
   timeoutMs: number,
   { group, replica, scheduler, transport, leaderNodeId, abortSignal }: RemovalDependencies,
 ): Promise<LeaveAnswer> {
-  /** What was asked, or false when the call's time is over. */
-  const inTime = async (asked: Promise<boolean>): Promise<boolean> => {
+  /** Returns the promise's result, or false after the timeout. */
+  const withTimeout = async (asked: Promise<boolean>): Promise<boolean> => {
     const waiting = new AbortController();
     const isOver = pause(scheduler, { pauseMs: timeoutMs, abortSignal: waiting.signal });
     const answer = await Promise.race([asked, isOver.then(() => false)]);
@@ -133,7 +134,7 @@ async function ask(
     return answer;
   };
   if (group.leads) {
-    return takeLeave(nodeId, { group, isHeard: () => inTime(hearsMajority(replica)) });
+    return takeLeave(nodeId, { group, isHeard: () => withTimeout(hearsMajority(replica)) });
   }
   const leader = leaderNodeId();
   if (leader === null) return "again";
@@ -142,24 +143,24 @@ async function ask(
     const call = { payload, timeoutMs: Math.ceil(timeoutMs), abortSignal };
     return decodeLeaveAnswer(await transport.call(leader, METHODS.leave, call));
   } catch (error) {
-    // The leader may have done it before the connection broke.
+    // The leader may have removed the member before the connection broke.
     return isUndelivered(error) ? "again" : "unknown";
   }
 }
 
-// Nodes that were removed: they are told when they ask, and their directories are refused. A node goes on until the
-// configuration is without it, because until then its vote may be needed.
+// Removed nodes: the answer to a hello reports the removal, and the directory is refused from then on. A node keeps running until it is
+// out of the configuration, because its vote may be needed until then.
 
-/** How long a node that starts waits to be told that it was removed, in ms. */
-const ANSWER_MS = 300;
+/** Timeout of the hellos with which a starting node checks whether it was removed, in ms. */
+const HELLO_TIMEOUT_MS = 300;
 
-/** What a removed node's users get. */
+/** Returns the error with which a removed node fails. */
 export function removedError(nodeId: string): JoinRefusedError {
   const reason = "the node was removed; its directory must be emptied";
   return new JoinRefusedError({ nodeId, reason });
 }
 
-/** Whether who asks was a member with this directory, and is no part of the group any more. */
+/** Whether the caller's directory was a member and is now out of both the members and the configuration. */
 export function hasLeft(
   { self, incarnation }: Hello,
   members: Members | null,
@@ -167,26 +168,25 @@ export function hasLeft(
 ): boolean {
   if (members === null || conf === null) return false;
   const { nodeId } = self;
-  const isIt = (one: { nodeId: string; incarnation: number }): boolean =>
+  const isCaller = (one: { nodeId: string; incarnation: number }): boolean =>
     one.nodeId === nodeId && one.incarnation === incarnation;
-  const left = members.members.some(isIt) ? undefined : members.removed.find(isIt);
+  const left = members.members.some(isCaller) ? undefined : members.removed.find(isCaller);
   return left !== undefined && !isConfigured(left.replicaId, conf);
 }
 
-/** What a node that starts knows of itself and others. */
+/** Inputs of the removal check at startup. */
 interface StartingNode {
   readonly transport: Transport;
   readonly self: KnownNode;
   readonly incarnation: number;
   readonly clusterId: string;
-  /** Wherever others may be. */
+  /** Addresses at which other nodes may be. */
   readonly addresses: readonly string[];
   readonly abortSignal: AbortSignal;
 }
 
 /**
- * Asks those who are configured whether this directory is still of the cluster. Nobody needs to answer.
- *
+ * Asks the known nodes whether this directory was removed from the cluster. Passes if none answers.
  * @throws {JoinRefusedError} when the node was removed.
  */
 export async function refuseRemoved(node: StartingNode): Promise<void> {
@@ -197,7 +197,7 @@ export async function refuseRemoved(node: StartingNode): Promise<void> {
   );
   const answers = await Promise.allSettled(
     asked.map(async (address) => {
-      const call = { payload, timeoutMs: ANSWER_MS, abortSignal };
+      const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
       return decodeHelloAnswer(await transport.call({ address }, METHODS.hello, call));
     }),
   );

@@ -1,7 +1,7 @@
-/** Repeating does something again and again until it is stopped. */
+/** A periodic timer on top of the scheduler. */
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
-/** Work that is done every so often. */
+/** Calls a function at an interval until it is stopped. */
 export class Repeating {
   readonly #scheduler: Scheduler;
   readonly #everyMs: number;
@@ -15,7 +15,7 @@ export class Repeating {
     this.#work = options.work;
   }
 
-  /** The first time after one pause. */
+  /** Schedules the first call one interval from now. */
   start(): void {
     if (this.#isStopped) return;
     this.#timer = this.#scheduler.setTimeout(() => {
@@ -24,7 +24,7 @@ export class Repeating {
     }, this.#everyMs);
   }
 
-  /** Not once more. Idempotent. */
+  /** Stops permanently. Idempotent. */
   stop(): void {
     this.#isStopped = true;
     if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);

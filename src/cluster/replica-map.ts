@@ -1,6 +1,6 @@
 /**
- * ReplicaMap says which node a replica id stands for: by the members as the state has them, and by the nodes that messages of
- * a replica have come from. The latter serves replicas that have no state yet.
+ * ReplicaMap maps replica ids to node ids, from the members in the replicated state and from the senders of received messages. The latter
+ * serves replicas that have no state yet.
  */
 import type { Members } from "../model/members.ts";
 import type { Message } from "../raft/types.ts";
@@ -11,23 +11,23 @@ export class ReplicaMap {
   #members = new Map<number, string>();
   readonly #seen = new Map<number, string>();
 
-  /** The members have changed. Those who have left may be of the configuration still. */
+  /** Replaces the members. Removed ones are included, because they may still be in the configuration. */
   update({ members, removed }: Members): void {
     const all = [...removed, ...members];
     this.#members = new Map(all.map(({ replicaId, nodeId }) => [replicaId, nodeId]));
   }
 
-  /** A message of a replica has come from a node. */
+  /** Records the node from which a replica's message came. */
   seen(replicaId: number, nodeId: string): void {
     if (this.#seen.get(replicaId) !== nodeId) this.#seen.set(replicaId, nodeId);
   }
 
-  /** The node of a replica; null for 0, and when nothing is known of it. */
+  /** Returns the node id of a replica; null for 0 and for unknown replicas. */
   nodeIdOf(replicaId: number): string | null {
     return this.#members.get(replicaId) ?? this.#seen.get(replicaId) ?? null;
   }
 
-  /** Messages by the nodes that they are for; those to replicas that nobody knows are left out. */
+  /** Groups messages by target node. Messages to unknown replicas are dropped. */
   byNode(group: number, messages: readonly Message[]): Map<string, GroupMessage[]> {
     const byNode = new Map<string, GroupMessage[]>();
     for (const message of messages) {

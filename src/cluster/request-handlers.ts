@@ -1,4 +1,7 @@
-/** Reception answers what other nodes ask of this one: where it is, whether they may join or leave, calls for the leader. */
+/**
+ * Handlers for the requests of other nodes: hellos, joins, removals, transfers, forwarded calls and step messages. Includes the checks
+ * that a joining node must pass.
+ */
 import { JoinRefusedError, RuntimeClosedError } from "../errors/index.ts";
 import { levelOfAll, type Member, type Members } from "../model/members.ts";
 import type { ConfState } from "../raft/types.ts";
@@ -37,7 +40,6 @@ import { assertOwn, takePublish } from "./publishing.ts";
 import { hasLeft, hearsMajority, takeLeave } from "./removal.ts";
 import { takeTransfer } from "./transfer.ts";
 
-/** What it stands on. */
 interface RequestHandlersOptions {
   readonly self: KnownNode;
   readonly store: Pick<NodeStore, "groups" | "identity">;
@@ -45,7 +47,7 @@ interface RequestHandlersOptions {
   readonly book: AddressBook;
   readonly links: LinkWatch;
   readonly policy: MembershipPolicy;
-  /** Nodes that the configuration of this node lists. */
+  /** Node ids in this node's `initialNodes`. */
   readonly listed: readonly string[];
   readonly logger: Logger;
   readonly scheduler: Scheduler;
@@ -54,16 +56,16 @@ interface RequestHandlersOptions {
   readonly members: () => Members | null;
   /** Null before the log is open. */
   readonly configuration: () => ConfState | null;
-  /** "" when nobody is known to lead. */
+  /** Returns "" if the leader is unknown. */
   readonly leaderAddress: () => string;
-  /** Null when this node has no part in founding a cluster with others that it does not know yet. */
+  /** This node's bootstrap vote; null without `bootstrapExpect`. */
   readonly word: BootstrapVote | null;
   readonly duplicateIdCheck: DuplicateIdCheck;
-  /** Somebody is somewhere else now. */
+  /** Called when a node's address has changed. */
   readonly onNews: () => void;
 }
 
-/** The answers of one node. */
+/** Registers and runs the request handlers of one node. */
 export class RequestHandlers {
   readonly #options: RequestHandlersOptions;
 
@@ -71,13 +73,13 @@ export class RequestHandlers {
     this.#options = options;
   }
 
-  /** Answers hellos from now on: nodes that form a cluster have nothing else yet. */
+  /** Starts answering hellos, the only request that a bootstrapping node can handle. */
   answerHellos(): void {
     const { transport, store, book, links, self, members, configuration, onNews } = this.#options;
     transport.handle(METHODS.hello, (payload, { from }) => {
       const caller = decodeHello(payload);
       const own = store.identity?.clusterId;
-      // One of another cluster may have the name of a member of this one.
+      // A node of another cluster may have the same id as a member of this one.
       const isForeign = own !== undefined && from.clusterId !== "" && from.clusterId !== own;
       if (!isForeign && book.heard(caller.self, caller.incarnation)) onNews();
       if (from.clusterId === own) links.received(caller.self.nodeId, caller.links ?? null);
@@ -91,7 +93,7 @@ export class RequestHandlers {
     });
   }
 
-  /** Whether the caller has this node's word now. */
+  /** Applies the caller's vote request, and returns whether it holds this node's bootstrap vote. */
   #voteFor({ founding, self }: Hello): HelloAnswer["word"] {
     const { word, store } = this.#options;
     if (word === null || store.groups.length > 0) return "none";
@@ -99,7 +101,7 @@ export class RequestHandlers {
     return founding === "asks" && word.giveTo(self.nodeId) ? "given" : "kept";
   }
 
-  /** Answers everything from now on. */
+  /** Starts handling all other requests. */
   open(group: ClusterGroup, replica: Pick<Replica, "readIndex" | "status" | "steer">): void {
     const { transport, catalog, scheduler, self } = this.#options;
     transport.handle(METHODS.prepare, (payload) => catalog.prepare(payload));
@@ -150,22 +152,19 @@ export class RequestHandlers {
   }
 }
 
-// Joining, on the side of those who are asked: the leader takes a node in, or says why not.
-
-/** What the answer depends on. */
 interface JoinDependencies {
   readonly group: MemberGroup;
   readonly policy: MembershipPolicy;
-  /** Nodes that the configuration of this node lists. */
+  /** Node ids in this node's `initialNodes`. */
   readonly listed: readonly string[];
   readonly clusterId: string;
-  /** "" when it is not known. */
+  /** "" if the leader is unknown. */
   readonly leaderAddress: string;
   readonly known: () => readonly KnownNode[];
   readonly duplicateIdCheck: Pick<DuplicateIdCheck, "of">;
 }
 
-/** Takes a node in, or says why not. */
+/** Handles a join: admits the node, refuses it with a reason, or has it retry. */
 export async function takeJoin(
   request: JoinRequest,
   dependencies: JoinDependencies,
@@ -176,20 +175,22 @@ export async function takeJoin(
     return refused(`policy ${JSON.stringify(policy)} lists other nodes`);
   }
   const { members } = group.members();
-  // The founder is named first.
+  // The node that bootstrapped the cluster must be recorded first.
   if (!group.leads || members.length === 0) return { outcome: "again", leaderAddress };
-  const living = duplicateIdCheck.of(request, group.members());
-  if (living === "unsure") return { outcome: "again", leaderAddress: "" };
-  if (living !== null) {
-    return refused(`a living node at ${living.address} has this id; give each node one of its own`);
+  const duplicate = duplicateIdCheck.of(request, group.members());
+  if (duplicate === "unsure") return { outcome: "again", leaderAddress: "" };
+  if (duplicate !== null) {
+    return refused(
+      `a living node at ${duplicate.address} has this id; give each node one of its own`,
+    );
   }
   const command = { ...request, type: "MemberJoin", replicaId: 0 } as const;
   const result = await group.proposeMember(command);
   switch (result?.outcome) {
     case "joined":
     case "known": {
-      const places = new Map(known().map((node) => [node.nodeId, node]));
-      const others = group.members().members.map((member) => placeOf(member, places));
+      const byId = new Map(known().map((node) => [node.nodeId, node]));
+      const others = group.members().members.map((member) => knownNodeOf(member, byId));
       return { outcome: "joined", clusterId, replicaId: result.replicaId, known: others };
     }
     case "stale":
@@ -209,14 +210,17 @@ function refused(reason: string, incarnation: number = 0): JoinAnswer {
   return { outcome: "refused", reason, incarnation };
 }
 
-/** The newest directory of a node that was refused for it. */
+/** Returns the highest incarnation of the node among current and removed members. */
 function newestOf({ nodeId }: JoinRequest, group: MemberGroup): number {
   const { members, removed } = group.members();
   const known = [...members, ...removed].filter((one) => one.nodeId === nodeId);
   return Math.max(0, ...known.map((one) => one.incarnation));
 }
 
-/** Refuses a node in which an older version was installed than all members have: they may use commands that it does not know. */
+/**
+ * Returns the error for a node whose version is older than that of all members, which may use commands that it does not know. Otherwise
+ * null.
+ */
 export function tooOldRefusal(node: {
   readonly nodeId: string;
   readonly commandLevel: number;
@@ -227,54 +231,53 @@ export function tooOldRefusal(node: {
   return new JoinRefusedError({ nodeId, reason: tooOld(commandLevel, members) });
 }
 
-/** Why a node of this level is not taken in. */
+/** Returns the reason for refusing a node of this command level. */
 function tooOld(commandLevel: number, members: readonly Member[]): string {
   const inUse = levelOfAll(members);
   return `its version knows commands up to level ${commandLevel}, and the cluster uses those of level ${inUse}; install a newer version`;
 }
 
-function placeOf({ nodeId, address }: Member, places: ReadonlyMap<string, KnownNode>): KnownNode {
-  return places.get(nodeId) ?? { nodeId, address, saidAt: 0 };
+function knownNodeOf({ nodeId, address }: Member, byId: ReadonlyMap<string, KnownNode>): KnownNode {
+  return byId.get(nodeId) ?? { nodeId, address, saidAt: 0 };
 }
 
-// Namesakes finds out when two living nodes have the same id: an environment that was copied, or a host name that is the same everywhere. The
-// second one would take the place of the first, which is at work. A node that lost its disk has the id of a dead one, and that it is dead
-// may come out a little later than its next life asks to join: so long the answer waits.
+// Two live nodes can have the same id, through a copied environment or an identical host name. The second would then replace the first
+// while that is working. A node that lost its disk also joins with a member's id, possibly before its old process is detected as dead, so
+// the answer is delayed until that is clear.
 
-/** What it stands on. */
 interface DuplicateIdCheckOptions {
   readonly scheduler: Pick<Scheduler, "now">;
-  /** Whether a member can be reached where it was. */
+  /** Whether a member is reachable at its known address. */
   readonly isAlive: (nodeId: string) => boolean;
 }
 
-/** Who is alive for so long after a namesake has asked first is no former life of it, in ms. */
+/** A member still alive this long after the first join with its id is a different node, not the joiner's earlier process. In ms. */
 const DEAD_WITHIN_MS = 15_000;
-/** Who has not asked for so long begins anew, in ms. */
+/** The wait starts over if the joiner has not retried for this long, in ms. */
 const FORGOTTEN_AFTER_MS = 5000;
 
-/** Those who asked while a member of their name was alive. */
+/** Detects joins that use the id of a live member. */
 export class DuplicateIdCheck {
   readonly #options: DuplicateIdCheckOptions;
-  readonly #asked = new Map<string, { incarnation: number; since: number; last: number }>();
+  readonly #pendingJoins = new Map<string, { incarnation: number; since: number; last: number }>();
 
   constructor(options: DuplicateIdCheckOptions) {
     this.#options = options;
   }
 
-  /** The living member that has this node's id; "unsure" while it may be a former life, null when there is none. */
+  /** Returns the live member that has the joiner's id; "unsure" while that may be the joiner's earlier process; null if there is none. */
   of({ nodeId, incarnation }: JoinRequest, { members }: Members): Member | "unsure" | null {
     const { isAlive, scheduler } = this.#options;
     const member = members.find((one) => one.nodeId === nodeId);
     if (member === undefined || member.incarnation === incarnation || !isAlive(nodeId)) {
-      this.#asked.delete(nodeId);
+      this.#pendingJoins.delete(nodeId);
       return null;
     }
     const now = scheduler.now();
-    const before = this.#asked.get(nodeId);
-    const goesOn = before?.incarnation === incarnation && now - before.last < FORGOTTEN_AFTER_MS;
-    const since = goesOn ? before.since : now;
-    this.#asked.set(nodeId, { incarnation, since, last: now });
+    const before = this.#pendingJoins.get(nodeId);
+    const isRetry = before?.incarnation === incarnation && now - before.last < FORGOTTEN_AFTER_MS;
+    const since = isRetry ? before.since : now;
+    this.#pendingJoins.set(nodeId, { incarnation, since, last: now });
     return now - since < DEAD_WITHIN_MS ? "unsure" : member;
   }
 }

@@ -1,8 +1,8 @@
 /**
- * SnapshotLink lets snapshots go by the transport: the core's message is the header, and chunks are cut into parts that the
- * transport takes, because one row may be larger than its parts.
+ * Sends snapshots over the transport. The core's message is the header. Chunks are split into parts, because one row may be larger than
+ * the transport accepts.
  *
- * Each part begins with a byte: 1 when it ends its chunk, else 0. Invariant: what comes out is chunk by chunk what went in.
+ * Each part starts with a flag byte: 1 if it ends its chunk, otherwise 0. Invariant: the receiver gets exactly the chunks that were sent.
  */
 import { MalformedBytesError, SnapshotFailedError } from "../errors/index.ts";
 import { raftwork } from "../gen/raftwork.js";
@@ -14,7 +14,7 @@ import { confStateRecord, decodeConfState } from "../storage/journal/records.ts"
 import type { IncomingSnapshot, Transport } from "../transport/transport.ts";
 import { invariant } from "../util/assert.ts";
 
-/** More than any chunk has: a limit on what a broken sender can make a receiver keep. */
+/** Larger than any real chunk. Limits how much a faulty sender can make the receiver buffer. */
 const CHUNK_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Sends a snapshot to a node. Settles as `SendSnapshot` demands. */
@@ -36,10 +36,9 @@ export function sendSnapshotTo(
 }
 
 /**
- * Gives a snapshot that came in to its replica; `replicaOf` gives null for a group that is not here.
- *
- * @throws {MalformedBytesError} when its bytes are not what they should be.
- * @throws {SnapshotFailedError} when the replica prefers another one, or there is none.
+ * Passes an incoming snapshot to its replica. `replicaOf` returns null for a group that this node does not host.
+ * @throws {MalformedBytesError} when the bytes are malformed.
+ * @throws {SnapshotFailedError} when the replica prefers another snapshot, or there is no replica.
  */
 export async function receiveSnapshot(
   incoming: Pick<IncomingSnapshot, "header" | "chunks">,
@@ -81,7 +80,7 @@ function decodeOffer(encoded: Uint8Array): { group: number; message: Message } {
         index: uint64(offer.index, "offer.index"),
         term: uint64(offer.indexTerm, "offer.indexTerm"),
         confState: decodeConfState(offer.confState),
-        // The message outlives the frame.
+        // Copied, because the message outlives the frame.
         data: new Uint8Array(bytes(offer.header, "offer.header")),
       },
     }),
@@ -104,7 +103,7 @@ async function* partsOf(
   }
 }
 
-/** The chunks from number `from` on; the transport gives them from the beginning. */
+/** Reassembles the chunks from number `from` on. The transport always delivers from the first. */
 async function* chunksOf(
   parts: AsyncIterable<Uint8Array>,
   from: number,

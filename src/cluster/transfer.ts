@@ -1,4 +1,7 @@
-/** Moving leadership, from any node: at the leader, as soon as there is one, until the call's time is over. */
+/**
+ * Leadership transfer. Any node accepts the request and forwards it to the leader, retrying until the call's deadline. The leader picks a
+ * successor, drains its steps and transfers.
+ */
 import {
   MemberNotFoundError,
   NoQuorumError,
@@ -20,7 +23,7 @@ import {
 } from "./messages.ts";
 import { pause } from "./removal.ts";
 
-/** What a leader needs to give its place away. */
+/** Dependencies of a transfer on the leader. */
 interface TransferParts {
   readonly nodeId: string;
   readonly group: WatchedGroup;
@@ -28,25 +31,25 @@ interface TransferParts {
   readonly scheduler: Scheduler;
 }
 
-/** What a transfer stands on, on whatever node. */
+/** Dependencies of a transfer requested on any node. */
 export interface TransferDependencies extends TransferParts {
   readonly transport: Transport;
-  /** The node that leads, when it is another one and known. */
+  /** Returns the leader's node id, if it is known and remote. */
   readonly leaderNodeId: () => string | null;
-  /** The node closes: nobody is asked any more. */
+  /** Aborted when the node closes, which ends the retries. */
   readonly abortSignal: AbortSignal;
 }
 
-/** Whoever is asked, asks again after so long when nobody led, in ms. */
-const AGAIN_MS = 50;
+/** Delay before a retry, in ms. */
+const RETRY_DELAY_MS = 50;
 /**
  * How long the leader waits for a successor to be ready, in ms. A healthy follower looks unresponsive for one round trip after each
  * election and each quorum check.
  */
 const SUCCESSOR_WAIT_MS = 500;
-const NOBODY = "no other voter answers and has caught up";
+const NO_SUCCESSOR = "no other voter answers and has caught up";
 
-/** Hands leadership over if this node has it: steps in flight get their time first. */
+/** Handles a transfer request if this node leads. Drains the steps in flight first. */
 export async function takeTransfer(
   request: TransferRequest,
   parts: TransferParts,
@@ -58,13 +61,13 @@ export async function takeTransfer(
   if (!group.leads || status?.role !== "leader") return { outcome: "again" };
   if (to === nodeId) return { outcome: "leads", nodeId };
   const { members } = group.members();
-  const wanted = members.find((member) => member.nodeId === to);
-  if (to !== "" && wanted === undefined) return { outcome: "notFound" };
-  const successor = wanted?.replicaId ?? successorOf(status, (one) => canLead(one, status));
-  const reason = successor === null ? NOBODY : whyNot(successor, status);
+  const target = members.find((member) => member.nodeId === to);
+  if (to !== "" && target === undefined) return { outcome: "notFound" };
+  const successor = target?.replicaId ?? successorOf(status, (one) => canLead(one, status));
+  const reason = successor === null ? NO_SUCCESSOR : refusalReason(successor, status);
   if (successor === null || reason !== null) {
-    if (scheduler.now() >= deadline) return { outcome: "refused", reason: reason ?? NOBODY };
-    await new Promise<void>((resolve) => scheduler.setTimeout(resolve, AGAIN_MS));
+    if (scheduler.now() >= deadline) return { outcome: "refused", reason: reason ?? NO_SUCCESSOR };
+    await new Promise<void>((resolve) => scheduler.setTimeout(resolve, RETRY_DELAY_MS));
     return takeTransfer(request, parts, deadline);
   }
   await group.drain(drainMs);
@@ -76,7 +79,7 @@ export async function takeTransfer(
   const leader = replica.status()?.leader ?? 0;
   const leading = members.find(({ replicaId }) => replicaId === leader);
   if (leading === undefined) return { outcome: "again" };
-  // Somebody else may have been elected meanwhile, who is no worse when any node would do.
+  // Another node may have been elected meanwhile, which is fine if no target was named.
   if (leader === successor || (to === "" && leader !== status.id)) {
     return { outcome: "leads", nodeId: leading.nodeId };
   }
@@ -84,11 +87,10 @@ export async function takeTransfer(
 }
 
 /**
- * Moves leadership to a node, to the one that is furthest when `nodeId` is "". Gives the node that leads then.
- *
+ * Transfers leadership to a node, or to the most up-to-date one if `nodeId` is "". Returns the new leader's node id.
  * @throws {MemberNotFoundError} when there is no such member.
- * @throws {TransferRefusedError} when it cannot lead now.
- * @throws {NoQuorumError} when nobody could do it in time.
+ * @throws {TransferRefusedError} when the target cannot lead now.
+ * @throws {NoQuorumError} when no leader completed the transfer in time.
  * @throws {RuntimeClosedError} when this node closes meanwhile.
  */
 export async function transferLeadership(
@@ -103,14 +105,14 @@ export async function transferLeadership(
   for (;;) {
     const leader = group.leads ? dependencies.nodeId : leaderNodeId();
     first ??= leader;
-    // Its answer was lost, or it has died: leadership has moved all the same.
+    // The old leader's answer was lost, or it died. Either way leadership has moved.
     if (nodeId === "" && leader !== null && leader !== first) return leader;
     const leftMs = deadline - scheduler.now();
     if (leftMs <= 0) {
       const found = "did not hand its leadership over in time";
       throw new NoQuorumError({ group: ONLY_GROUP, found });
     }
-    const answer = await ask(request, leftMs, dependencies);
+    const answer = await requestTransfer(request, leftMs, dependencies);
     if (answer.outcome === "leads") return answer.nodeId;
     if (abortSignal.aborted) throw new RuntimeClosedError();
     if (answer.outcome === "notFound") throw new MemberNotFoundError({ nodeId });
@@ -118,11 +120,11 @@ export async function transferLeadership(
       const { reason } = answer;
       throw new TransferRefusedError({ nodeId: nodeId === "" ? null : nodeId, reason });
     }
-    await pause(scheduler, { pauseMs: AGAIN_MS, abortSignal });
+    await pause(scheduler, { pauseMs: RETRY_DELAY_MS, abortSignal });
   }
 }
 
-async function ask(
+async function requestTransfer(
   request: TransferRequest,
   timeoutMs: number,
   dependencies: TransferDependencies,
@@ -135,13 +137,13 @@ async function ask(
     const call = { payload: encodeTransfer(request), timeoutMs: Math.ceil(timeoutMs), abortSignal };
     return decodeTransferAnswer(await transport.call(leader, METHODS.transfer, call));
   } catch {
-    // Asked again, whoever leads then says how it is.
+    // The retry gets the outcome from the node that leads then.
     return { outcome: "again" };
   }
 }
 
-/** Why a replica cannot lead in this leader's place now; null when it can. */
-function whyNot(replicaId: number, status: Status): string | null {
+/** Returns why a replica cannot take over leadership now; null if it can. */
+function refusalReason(replicaId: number, status: Status): string | null {
   const progress = status.progress.find(({ id }) => id === replicaId);
   if (progress === undefined) return "it is no voter yet";
   if (canLead(progress, status)) return null;
@@ -149,13 +151,13 @@ function whyNot(replicaId: number, status: Status): string | null {
   return progress.recentlyActive ? "it has not caught up" : "it does not answer";
 }
 
-// Handing leadership over: to whom, and how long that may take.
+// ---- choosing a successor, and the transfer itself
 
-/** A transfer that takes longer has failed: the others elect somebody, in ms. */
+/** A transfer that takes longer counts as failed, in ms. If this node then closes, the others hold an election. */
 const LEADER_TRANSFER_MS = 250;
-/** It is looked at this often, in ms. */
+/** Interval between checks of a transfer in progress, in ms. */
 const CHECK_INTERVAL_MS = 5;
-/** Who is behind by no more entries than this has caught up. */
+/** A peer that lags by at most this many entries has caught up. */
 const CAUGHT_UP_ENTRIES = 256;
 
 /**
@@ -169,7 +171,7 @@ export function isCaughtUp(
   return state === "replicate" && commit - match <= CAUGHT_UP_ENTRIES;
 }
 
-/** Whether a peer could lead in this leader's place at once: a voter that answers and has caught up, and not one with a silent host. */
+/** Whether a peer could take over leadership at once: an active voter that has caught up and has not reported an unresponsive host. */
 export function canLead(progress: ProgressStatus, status: Status): boolean {
   const { id, isLearner, recentlyActive, hostSilent } = progress;
   const isVoter = status.confState.voters.includes(id) && !isLearner;
@@ -178,8 +180,8 @@ export function canLead(progress: ProgressStatus, status: Status): boolean {
 }
 
 /**
- * Who is furthest of those that may lead in this leader's place, one with a silent host only when there is no other one; null when there is
- * nobody, or it is being handed over.
+ * Returns the most up-to-date active voter that passes `mayLead`, preferring those without an unresponsive host. Returns null if there is
+ * none, or a transfer is in progress.
  */
 export function successorOf(
   status: Status,
@@ -191,17 +193,19 @@ export function successorOf(
       const { id, isLearner, recentlyActive } = progress;
       return id !== status.id && !isLearner && recentlyActive && mayLead(progress);
     })
-    .sort((one, other) => silence(one) - silence(other) || other.match - one.match);
+    .sort(
+      (one, other) => unresponsiveRank(one) - unresponsiveRank(other) || other.match - one.match,
+    );
   return best?.id ?? null;
 }
 
-function silence({ hostSilent }: ProgressStatus): number {
+function unresponsiveRank({ hostSilent }: ProgressStatus): number {
   return hostSilent === true ? 1 : 0;
 }
 
 /**
- * Hands leadership over when this replica has it, to the one that is furthest unless another one is named. Resolves when another one
- * leads, or when that takes too long.
+ * Transfers leadership if this replica leads, to `successor` or to the most up-to-date voter. Resolves when another node leads, or after a
+ * timeout.
  */
 export async function transferToVoter(parts: {
   readonly replica: Pick<Replica, "status" | "steer">;

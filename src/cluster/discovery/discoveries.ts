@@ -1,18 +1,16 @@
-/**
- * Discoveries joins the lists of several sources into one. A source that fails is told of and keeps its last list; the others go on.
- */
+/** Discoveries merges the lists of several sources. A source that fails is logged and does not affect the others. */
 import type { Logger } from "../../util/logger.ts";
 import type { DiscoveringNode, Discovery } from "./source.ts";
 
-/** What a node's part in its cluster needs of discovery. */
+/** The view of discovery that a ClusterNode needs. */
 export interface CandidateSource {
   /** Starts discovery once this node listens. Called again when the node's address changes. */
   begin(self: DiscoveringNode): void;
-  /** Addresses at which somebody may be. */
+  /** Returns the addresses at which nodes may be. */
   addresses(): readonly string[];
 }
 
-/** Addresses that come from elsewhere, as from another thread. */
+/** Addresses that are supplied from outside, such as from another thread. */
 export class KnownCandidates implements CandidateSource {
   readonly #begin: (self: DiscoveringNode) => void;
   #addresses: readonly string[] = [];
@@ -35,7 +33,7 @@ export class KnownCandidates implements CandidateSource {
   }
 }
 
-/** The sources of one node. */
+/** The discovery sources of one node. */
 export class Discoveries implements CandidateSource {
   readonly #sources: readonly Discovery[];
   readonly #logger: Logger;
@@ -45,7 +43,7 @@ export class Discoveries implements CandidateSource {
   /** Shared with the sources, which see a new address in it. Null until they are started. */
   #self: { readonly nodeId: string; address: string } | null = null;
   #hasEnded = false;
-  /** Called when a source knows others than before. */
+  /** Called when the peers of a source have changed. */
   onChange: () => void = () => {};
 
   constructor(sources: readonly Discovery[], logger: Logger) {
@@ -66,7 +64,7 @@ export class Discoveries implements CandidateSource {
     return [...new Set(this.#sources.flatMap((source) => this.#peersOf(source)))];
   }
 
-  /** Ends all sources. Idempotent. */
+  /** Stops all sources. Idempotent. */
   async end(): Promise<void> {
     if (this.#self === null || this.#hasEnded) return;
     this.#hasEnded = true;

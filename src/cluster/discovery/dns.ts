@@ -1,8 +1,8 @@
 /**
- * DnsDiscovery asks name servers where the nodes are: SRV records name hosts and ports, A and AAAA records the hosts alone.
+ * DnsDiscovery finds nodes in DNS: SRV records give hosts and ports, A and AAAA records only hosts.
  *
- * A name that begins with "_" is queried as SRV. Other names are looked up by the system, with /etc/hosts and search domains.
- * Node's resolver applies no search domains to SRV names, so this module does, in the order of resolv.conf(5).
+ * A name that starts with "_" is queried as SRV. Other names are looked up by the system, with /etc/hosts and search domains. Node's
+ * resolver applies no search domains to SRV names, so this module does, in the order of resolv.conf(5).
  */
 import { lookup, Resolver } from "node:dns/promises";
 import { readFile } from "node:fs/promises";
@@ -23,11 +23,11 @@ export interface DnsDiscoveryOptions {
   readonly logger: Logger;
 }
 
-/** A server that says nothing is asked again after this, in ms, and twice at most. */
-const ANSWER_MS = 2000;
+/** Timeout of one try of a query, in ms. A query is tried at most twice. */
+const QUERY_TIMEOUT_MS = 2000;
 const RESOLV_CONF = "/etc/resolv.conf";
 
-/** Nodes by the answers of name servers. */
+/** Finds nodes by polling DNS. */
 export class DnsDiscovery implements Discovery {
   readonly #options: DnsDiscoveryOptions;
   readonly #readResolvConf: () => Promise<string>;
@@ -43,12 +43,12 @@ export class DnsDiscovery implements Discovery {
   ) {
     this.#options = options;
     this.#readResolvConf = readResolvConf;
-    this.#resolver = new Resolver({ timeout: ANSWER_MS, tries: 2 });
+    this.#resolver = new Resolver({ timeout: QUERY_TIMEOUT_MS, tries: 2 });
     if (options.servers.length > 0) this.#resolver.setServers(options.servers);
   }
 
   async start(): Promise<void> {
-    await this.#look();
+    await this.#refresh();
   }
 
   peers(): readonly Candidate[] {
@@ -66,11 +66,11 @@ export class DnsDiscovery implements Discovery {
     return Promise.resolve();
   }
 
-  /** Asks once, then again after each pause. A question that fails leaves the last list as it is. */
-  async #look(): Promise<void> {
+  /** Queries DNS and schedules the next refresh. A failed query keeps the last list. */
+  async #refresh(): Promise<void> {
     const { name, scheduler, refreshMs, logger } = this.#options;
     try {
-      this.#list.set(await this.#ask(name));
+      this.#list.set(await this.#query(name));
       this.#hasWarned = false;
     } catch (error) {
       if (!this.#isStopped && !this.#hasWarned) {
@@ -80,11 +80,11 @@ export class DnsDiscovery implements Discovery {
     }
     if (this.#isStopped) return;
     this.#timer = scheduler.setTimeout(() => {
-      void this.#look();
+      void this.#refresh();
     }, refreshMs);
   }
 
-  #ask(name: string): Promise<readonly Candidate[]> {
+  #query(name: string): Promise<readonly Candidate[]> {
     return name.startsWith("_") ? this.#services(name) : this.#hosts(name);
   }
 
@@ -114,10 +114,10 @@ export class DnsDiscovery implements Discovery {
     }));
   }
 
-  /** Addresses of both families, as far as there are any. */
+  /** Returns the IPv4 and IPv6 addresses of a name. One family is enough. */
   async #resolve(name: string): Promise<Array<{ address: string }>> {
-    const asked = [this.#resolver.resolve4(name), this.#resolver.resolve6(name)];
-    const answers = await Promise.allSettled(asked);
+    const queries = [this.#resolver.resolve4(name), this.#resolver.resolve6(name)];
+    const answers = await Promise.allSettled(queries);
     const found = answers.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
     const failed = answers.find((one) => one.status === "rejected");
     if (found.length === 0 && failed !== undefined) throw failed.reason;
@@ -134,7 +134,7 @@ function readSystemConf(): Promise<string> {
 function searchOrder(name: string, resolvConf: string): string[] {
   if (name.endsWith(".")) return [name];
   const lines = resolvConf.split("\n").map((line) => line.trim().split(/\s+/));
-  // Of several settings the last one counts.
+  // If a setting is repeated, the last one applies.
   const domains = lines.findLast(([word]) => word === "search" || word === "domain")?.slice(1);
   const options = lines.filter(([word]) => word === "options").flat();
   const ndots = options.findLast((word) => /^ndots:\d+$/.test(word))?.slice("ndots:".length);

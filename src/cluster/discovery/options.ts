@@ -1,4 +1,4 @@
-/** Options of discovery: what users give, what it means after it has been checked, and the sources that it makes. */
+/** Discovery options: their public types, their validation, and the sources that they create. */
 import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { parseAddress } from "../../transport/address.ts";
@@ -10,51 +10,54 @@ import { KubernetesDiscovery } from "./kubernetes.ts";
 import { MdnsDiscovery } from "./mdns.ts";
 import type { Candidate, Discovery } from "./source.ts";
 
-/** Addresses that are known beforehand. */
+/** A fixed list of addresses. */
 export interface StaticDiscoveryOptions {
   type: "static";
-  /** As `host:port`. */
+  /** Addresses as `host:port`. */
   addresses: readonly string[];
 }
 
-/** Nodes by the records of a name in DNS. */
+/** Finds nodes by the DNS records of a name. */
 export interface DnsDiscoveryChoice {
   type: "dns";
-  /** One that begins with "_" has SRV records, as `_raft._tcp.raftwork.shop.svc`; others have A and AAAA records. */
+  /**
+   * DNS name. A name that starts with "_", such as `_raft._tcp.raftwork.shop.svc`, is queried for SRV records; others for A and AAAA
+   * records.
+   */
   name: string;
-  /** Port of the nodes; needed unless SRV records name it. */
+  /** Port of the nodes. Required unless SRV records supply it. */
   port?: number | undefined;
-  /** Pause between two questions. @defaultValue 5 s */
+  /** Interval between queries. @defaultValue 5 s */
   refresh?: Duration | undefined;
   /** Name servers, as `10.0.0.2` or `10.0.0.2:53`. @defaultValue those of the system */
   servers?: readonly string[] | undefined;
 }
 
-/** Nodes of the same network, by multicast DNS. */
+/** Finds nodes on the same network by multicast DNS. */
 export interface MdnsDiscoveryChoice {
   type: "mdns";
-  /** Name that all nodes of the cluster give. @defaultValue `cluster.name` */
+  /** Cluster name, the same on all nodes. @defaultValue `cluster.name` */
   cluster?: string | undefined;
   /** Name of the service in multicast DNS. @defaultValue "raftwork" */
   service?: string | undefined;
-  /** IPv4 address of the interface to look at, or several. @defaultValue all */
+  /** IPv4 address of the interface to use, or several. @defaultValue all */
   interface?: string | readonly string[] | undefined;
   /** UDP port. @defaultValue 5353 */
   port?: number | undefined;
 }
 
-/** Nodes behind a Kubernetes service, by its EndpointSlices; needs the package `@kubernetes/client-node`. */
+/** Finds the nodes of a Kubernetes service by its EndpointSlices. Requires the package `@kubernetes/client-node`. */
 export interface KubernetesDiscoveryChoice {
   type: "kubernetes";
   /** The headless service of the nodes. */
   service: string;
-  /** @defaultValue that of this pod */
+  /** Namespace of the service. @defaultValue that of this pod */
   namespace?: string | undefined;
   /** Name of the service's port for the nodes. @defaultValue "raft" */
   port?: string | undefined;
 }
 
-/** DNS of the service on Kubernetes, multicast DNS elsewhere. */
+/** Uses the DNS records of the service on Kubernetes, and multicast DNS elsewhere. */
 export interface AutoDiscoveryChoice {
   type: "auto";
   /** Name of the cluster for multicast DNS. @defaultValue `cluster.name` */
@@ -72,12 +75,12 @@ export type DiscoveryChoice =
   | AutoDiscoveryChoice
   | Discovery;
 
-/** What the sources need beside their options. */
+/** Dependencies of the sources. */
 interface SourceParts {
   readonly logger: Logger;
 }
 
-/** Makes one source; checked already. */
+/** Creates a source from validated options. */
 export type OpenDiscovery = (parts: SourceParts) => Promise<Discovery>;
 
 const METHODS = ["start", "peers", "subscribe", "stop"] as const;
@@ -90,58 +93,57 @@ const KEYS = {
   auto: ["type", "cluster", "service"],
 } as const;
 
-/** Where a choice stands, and the name that the cluster has. */
-interface Place {
+/** Context for validating one choice: its option path, the cluster name and the environment. */
+interface ChoiceContext {
   readonly field: string;
   readonly clusterName: string | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 /**
- * Checks `cluster.discovery`: one choice or several.
- *
- * @throws {InvalidArgumentError} naming the option, what is accepted and what was given.
+ * Validates `cluster.discovery`: one choice or several.
+ * @throws {InvalidArgumentError} naming the option, the accepted values and the value found.
  */
 export function checkDiscovery(
-  given: DiscoveryChoice | readonly DiscoveryChoice[] | undefined,
-  place: Omit<Place, "field">,
+  input: DiscoveryChoice | readonly DiscoveryChoice[] | undefined,
+  context: Omit<ChoiceContext, "field">,
 ): OpenDiscovery[] {
-  if (given === undefined) return [];
+  if (input === undefined) return [];
   const field = "cluster.discovery";
-  if (!Array.isArray(given)) return [checkChoice(given as DiscoveryChoice, { ...place, field })];
-  if (given.length === 0) refuse(field, "at least one source, or not given", given);
-  const choices = Array.from(given as readonly DiscoveryChoice[]);
-  return choices.map((one, at) => checkChoice(one, { ...place, field: `${field}[${at}]` }));
+  if (!Array.isArray(input)) return [checkChoice(input as DiscoveryChoice, { ...context, field })];
+  if (input.length === 0) refuse(field, "at least one source, or not given", input);
+  const choices = Array.from(input as readonly DiscoveryChoice[]);
+  return choices.map((one, at) => checkChoice(one, { ...context, field: `${field}[${at}]` }));
 }
 
-function checkChoice(given: DiscoveryChoice, place: Place): OpenDiscovery {
-  const { field } = place;
-  if (typeof given !== "object" || given === null) {
-    refuse(field, "an object with a type, or with start, peers, subscribe and stop", given);
+function checkChoice(input: DiscoveryChoice, context: ChoiceContext): OpenDiscovery {
+  const { field } = context;
+  if (typeof input !== "object" || input === null) {
+    refuse(field, "an object with a type, or with start, peers, subscribe and stop", input);
   }
-  if (!("type" in given)) return () => Promise.resolve(checkOwn(given, field));
-  const type = oneOf(`${field}.type`, given.type, ["static", "dns", "mdns", "kubernetes", "auto"]);
-  optionsObject(field, given, { known: KEYS[type] });
-  switch (given.type) {
+  if (!("type" in input)) return () => Promise.resolve(checkOwn(input, field));
+  const type = oneOf(`${field}.type`, input.type, ["static", "dns", "mdns", "kubernetes", "auto"]);
+  optionsObject(field, input, { known: KEYS[type] });
+  switch (input.type) {
     case "static":
-      return checkStatic(given, field);
+      return checkStatic(input, field);
     case "dns":
-      return checkDns(given, field);
+      return checkDns(input, field);
     case "mdns":
-      return checkMdns(given, place);
+      return checkMdns(input, context);
     case "kubernetes":
-      return checkKubernetes(given, field);
+      return checkKubernetes(input, field);
     default:
-      return checkAuto(given, place);
+      return checkAuto(input, context);
   }
 }
 
-function checkOwn(given: Discovery, field: string): Discovery {
-  const missing = METHODS.filter((method) => typeof given[method] !== "function");
+function checkOwn(input: Discovery, field: string): Discovery {
+  const missing = METHODS.filter((method) => typeof input[method] !== "function");
   if (missing.length > 0) {
     refuse(field, `an object with the methods ${METHODS.join(", ")}`, `none of ${missing.join()}`);
   }
-  return given;
+  return input;
 }
 
 function checkStatic({ addresses }: StaticDiscoveryOptions, field: string): OpenDiscovery {
@@ -161,46 +163,52 @@ function checkStatic({ addresses }: StaticDiscoveryOptions, field: string): Open
   return () => Promise.resolve(source);
 }
 
-function checkDns(given: DnsDiscoveryChoice, field: string): OpenDiscovery {
-  const name = checkText(`${field}.name`, given.name);
-  const port = given.port === undefined ? null : checkPort(`${field}.port`, given.port);
+function checkDns(input: DnsDiscoveryChoice, field: string): OpenDiscovery {
+  const name = checkText(`${field}.name`, input.name);
+  const port = input.port === undefined ? null : checkPort(`${field}.port`, input.port);
   if (port === null && !name.startsWith("_")) {
     refuse(`${field}.port`, "the port of the nodes: only names of SRV records tell it", port);
   }
-  const refreshMs = Math.max(1, parseDuration(given.refresh ?? "5s", `${field}.refresh`));
-  const servers = checkTexts(`${field}.servers`, given.servers ?? []);
+  const refreshMs = Math.max(1, parseDuration(input.refresh ?? "5s", `${field}.refresh`));
+  const servers = checkTexts(`${field}.servers`, input.servers ?? []);
   const options = { name, port, refreshMs, servers, scheduler: systemScheduler };
   return (parts) => Promise.resolve(new DnsDiscovery({ ...options, ...parts }));
 }
 
-function checkMdns(given: MdnsDiscoveryChoice, { field, clusterName }: Place): OpenDiscovery {
-  const cluster = checkText(`${field}.cluster`, given.cluster ?? clusterName);
-  const service = checkText(`${field}.service`, given.service ?? "raftwork");
-  const chosen = typeof given.interface === "string" ? [given.interface] : given.interface;
+function checkMdns(
+  input: MdnsDiscoveryChoice,
+  { field, clusterName }: ChoiceContext,
+): OpenDiscovery {
+  const cluster = checkText(`${field}.cluster`, input.cluster ?? clusterName);
+  const service = checkText(`${field}.service`, input.service ?? "raftwork");
+  const chosen = typeof input.interface === "string" ? [input.interface] : input.interface;
   const interfaces = checkTexts(`${field}.interface`, chosen ?? []);
-  const port = checkPort(`${field}.port`, given.port ?? MDNS_PORT);
+  const port = checkPort(`${field}.port`, input.port ?? MDNS_PORT);
   const options = { cluster, service, interfaces, port, scheduler: systemScheduler };
   return (parts) => Promise.resolve(new MdnsDiscovery({ ...options, ...parts }));
 }
 
-function checkKubernetes(given: KubernetesDiscoveryChoice, field: string): OpenDiscovery {
-  const service = checkText(`${field}.service`, given.service);
-  const port = checkText(`${field}.port`, given.port ?? "raft");
-  const { namespace: own } = given;
+function checkKubernetes(input: KubernetesDiscoveryChoice, field: string): OpenDiscovery {
+  const service = checkText(`${field}.service`, input.service);
+  const port = checkText(`${field}.port`, input.port ?? "raft");
+  const { namespace: own } = input;
   const namespace = own === undefined ? null : checkText(`${field}.namespace`, own);
   const options = { service, namespace, port, scheduler: systemScheduler };
   return (parts) => KubernetesDiscovery.open({ ...options, ...parts });
 }
 
-function checkAuto({ cluster, service }: AutoDiscoveryChoice, place: Place): OpenDiscovery {
-  const isOnKubernetes = place.environment["KUBERNETES_SERVICE_HOST"] !== undefined;
-  const name = `_raft._tcp.${checkText(`${place.field}.service`, service ?? "raftwork")}`;
-  const taken: DiscoveryChoice = isOnKubernetes
+function checkAuto(
+  { cluster, service }: AutoDiscoveryChoice,
+  context: ChoiceContext,
+): OpenDiscovery {
+  const isOnKubernetes = context.environment["KUBERNETES_SERVICE_HOST"] !== undefined;
+  const name = `_raft._tcp.${checkText(`${context.field}.service`, service ?? "raftwork")}`;
+  const selected: DiscoveryChoice = isOnKubernetes
     ? { type: "dns", name }
     : { type: "mdns", cluster, service };
-  const open = checkChoice(taken, place);
+  const open = checkChoice(selected, context);
   return (parts) => {
-    parts.logger.info({ discovery: taken }, "how other nodes are looked for");
+    parts.logger.info({ discovery: selected }, "how other nodes are looked for");
     return open(parts);
   };
 }

@@ -1,25 +1,22 @@
-/**
- * Discovery is where a node hears of others that may be there. It only names candidates: who is a member, and whether a
- * cluster is formed, is decided by asking them.
- */
+/** The interface of discovery sources. A source only lists candidates: membership and bootstrap are decided by contacting them. */
 
-/** A node that may be there. */
+/** A possible node of the cluster. */
 export interface Candidate {
   /** `host:port`, an IPv6 address in brackets. */
   readonly address: string;
-  /** Not every source knows it. */
+  /** Node id, if the source knows it. */
   readonly nodeId?: string | undefined;
 }
 
-/** The node that looks, as others reach it. */
+/** The local node, as other nodes reach it. */
 export interface DiscoveringNode {
   readonly nodeId: string;
-  /** The current address. It changes when the node took it from a network interface, and that gets another one. */
+  /** The current address. If it was taken from a network interface, it changes with that interface's address. */
   readonly address: string;
 }
 
 /**
- * A source of candidates. The built-in ones are chosen by `type`; any object with these methods is taken, too.
+ * A source of candidates. The built-in sources are chosen by `type`; any object with these methods is accepted too.
  *
  * @example
  * const registry: Discovery = {
@@ -30,27 +27,27 @@ export interface DiscoveringNode {
  * };
  */
 export interface Discovery {
-  /** Begins to look, and to be found. Called once, when the node listens. */
+  /** Starts finding other nodes and announcing this one. Called once, when the node listens. */
   start(self: DiscoveringNode): Promise<void>;
-  /** The nodes that are known now, this one among them or not. */
+  /** Returns the nodes that are currently known. The list may include this node. */
   peers(): readonly Candidate[];
   /** Calls `changed` after each change of `peers()`, until the returned function is called. */
   subscribe(changed: () => void): () => void;
-  /** Ends all of it. Called once. */
+  /** Stops the source. Called once. */
   stop(): Promise<void>;
 }
 
-/** The last list of a source, and who wants to hear of changes. */
+/** The latest list of a source, and its subscribers. */
 export class CandidateList {
   #candidates: readonly Candidate[] = [];
   readonly #listeners = new Set<() => void>();
 
-  /** What is known now. */
+  /** The current list. */
   get candidates(): readonly Candidate[] {
     return this.#candidates;
   }
 
-  /** Replaces the list; listeners hear of it when it differs. */
+  /** Replaces the list, and notifies the subscribers if it has changed. */
   set(candidates: readonly Candidate[]): void {
     const byAddress = new Map(candidates.map((one) => [one.address, one]));
     const sorted = [...byAddress.values()].sort((a, b) => (a.address < b.address ? -1 : 1));
@@ -59,7 +56,7 @@ export class CandidateList {
     for (const listener of this.#listeners) listener();
   }
 
-  /** Returns what ends the subscription. */
+  /** Returns a function that unsubscribes. */
   subscribe(changed: () => void): () => void {
     this.#listeners.add(changed);
     return () => {
