@@ -1,10 +1,11 @@
 /**
- * AppliedState is how far a replica's host is: what it has applied, what of that it has given to be saved, and whether it was asked to.
+ * Tracks the state machine's progress. Deliveries passes committed entries to the sink. AppliedState records what the sink has applied,
+ * how much of that it has submitted for saving, and whether a save was requested.
  *
- * State with another configuration is asked for at once: it decides who may lead after a restart of all; were it late on most disks, those
- * that have it might not be enough.
+ * After a configuration change, a save is requested at once. The saved configuration decides which nodes can lead after a full restart,
+ * and if most disks had an old one, too few nodes might have the new one.
  *
- * Invariants: saved <= given <= applied; what follows from a state that is replaced, or is about to be, is left alone.
+ * Invariants: saved <= submitted <= applied. Reports about a state that was replaced, or is about to be, are ignored.
  */
 import type { AppliedPosition } from "../model/replicated-log.ts";
 import type { StateChanges } from "../model/state-reader.ts";
@@ -20,7 +21,6 @@ import type { Saves } from "./saves.ts";
 import type { Snapshots } from "./snapshots.ts";
 import type { StorageWork } from "./storage-work.ts";
 
-/** What it stands on. */
 interface AppliedStateParts {
   readonly store: Pick<GroupStore, "appliedIndex" | "generation">;
   readonly snapshots: Pick<Snapshots<unknown>, "isSwitching">;
@@ -29,23 +29,23 @@ interface AppliedStateParts {
   readonly work: StorageWork;
   readonly saves: Saves;
   readonly outbox: Outbox;
-  /** Asks for a pass over the group. */
+  /** Schedules a pass over the group. */
   readonly schedule: () => void;
-  /** Asks for a save even if none is due. */
+  /** Requests a save even if none is due. */
   readonly forceSave: () => void;
 }
 
-/** The state of one group as its host has it. */
+/** Apply and save progress of one group's state machine. */
 export class AppliedState {
   readonly #parts: AppliedStateParts;
   #index: number;
-  #givenIndex: number;
-  #isWanted = false;
+  #submittedIndex: number;
+  #isSaveRequested = false;
 
   constructor(parts: AppliedStateParts) {
     this.#parts = parts;
     this.#index = parts.store.appliedIndex;
-    this.#givenIndex = this.#index;
+    this.#submittedIndex = this.#index;
   }
 
   /** Everything through this index is applied. */
@@ -53,9 +53,9 @@ export class AppliedState {
     return this.#index;
   }
 
-  /** The host has applied more. Returns what the core is told. */
+  /** Records a new applied index. Returns the responses to pass to the core. */
   applied({ appliedIndex, generation }: AppliedPosition): readonly Message[] {
-    if (!this.#isOfNow(generation)) return [];
+    if (!this.#isCurrentGeneration(generation)) return [];
     const { deliveries, confs, work } = this.#parts;
     invariant(
       appliedIndex >= this.#index,
@@ -66,29 +66,29 @@ export class AppliedState {
     return deliveries.appliedThrough(appliedIndex);
   }
 
-  /** The host gives state to be saved. */
+  /** Queues state that the sink has submitted for saving. */
   given(change: AppliedPosition & { readonly changes: StateChanges }): void {
     const { appliedIndex, generation } = change;
-    if (!this.#isOfNow(generation)) return;
+    if (!this.#isCurrentGeneration(generation)) return;
     invariant(
       appliedIndex <= this.#index,
       () => `state of ${appliedIndex}, applied is ${this.#index}`,
     );
-    this.#givenIndex = appliedIndex;
-    this.#isWanted = false;
+    this.#submittedIndex = appliedIndex;
+    this.#isSaveRequested = false;
     this.#parts.work.save(change, this.#parts.confs.at(appliedIndex));
   }
 
-  /** Asks the host for its state, unless all of it is on its way. */
+  /** Requests the sink's state, unless all of it is already submitted or requested. */
   want(): void {
-    if (this.#isWanted || this.#givenIndex >= this.#index) return;
-    this.#isWanted = true;
+    if (this.#isSaveRequested || this.#submittedIndex >= this.#index) return;
+    this.#isSaveRequested = true;
     const { outbox, schedule } = this.#parts;
     outbox.push({ type: "saveWanted" });
     schedule();
   }
 
-  /** Resolves when what is applied now is on disk, and asks for it. */
+  /** Requests a save, and resolves when everything applied so far is on disk. */
   flushed(): Promise<void> {
     const { saves, forceSave } = this.#parts;
     const index = this.#index;
@@ -100,25 +100,23 @@ export class AppliedState {
     });
   }
 
-  /** The state is that of a snapshot now. */
+  /** Called when a snapshot has replaced the state. */
   replaced(index: number): void {
     this.#index = index;
-    this.#givenIndex = index;
-    this.#isWanted = false;
+    this.#submittedIndex = index;
+    this.#isSaveRequested = false;
   }
 
-  #isOfNow(generation: number): boolean {
+  #isCurrentGeneration(generation: number): boolean {
     const { store, snapshots } = this.#parts;
     return generation >= store.generation && !snapshots.isSwitching;
   }
 }
 
-// Deliveries are the committed entries that the sink was given: in index order, each once, and the core hears of them
-// when the sink has answered.
-//
-// Invariant: a change of the configuration is in force in the core before anything behind it is looked at.
+// Invariants: the sink gets committed entries in index order, each once. The core learns that they are applied only when the sink reports
+// it. A configuration change takes effect in the core before any later entry is processed.
 
-/** Committed entries of one group on their way to its sink. */
+/** Delivers the committed entries of one group to its sink. */
 export class Deliveries {
   readonly #confs: ConfHistory;
   readonly #proposals: ProposalQueue;
@@ -131,12 +129,12 @@ export class Deliveries {
     this.#outbox = outbox;
   }
 
-  /** Whether the sink has answered everything that it was given. */
+  /** Whether the sink has applied every delivered entry. */
   get isAnswered(): boolean {
     return this.#applying.isEmpty;
   }
 
-  /** Takes a storage-apply message of the core. */
+  /** Handles a storage-apply message of the core. */
   deliver(node: RawNode, message: Message): void {
     let lastIndex = 0;
     for (const entry of message.entries) {
@@ -146,7 +144,7 @@ export class Deliveries {
     this.#applying.push(lastIndex, message.responses);
   }
 
-  /** The sink has applied everything through an index. Returns what the core is told. */
+  /** Called when the sink has applied everything through `index`. Returns the responses to pass to the core. */
   appliedThrough(index: number): readonly Message[] {
     return this.#applying.takeThrough(index).flat();
   }

@@ -1,25 +1,24 @@
 /**
- * ConfHistory knows which configuration held at which applied index, for as long as that state is not on disk.
+ * ConfHistory records the configuration at each applied index until the state of that index is on disk.
  *
- * The core applies configuration entries when they are committed, the state machine may be behind: state is
- * saved with the configuration of its own index, never with a newer one.
- * Invariant: indexes ascend; the first one holds at the index that is on disk.
+ * The core applies a configuration entry when it is committed, but the state machine may lag. State is saved with the configuration of its
+ * own index, never with a newer one. Invariant: indexes ascend, and the first configuration is that of the index on disk.
  */
 import type { ConfState } from "../raft/types.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
 
-/** Whether no other peer than this one has a vote. */
+/** Whether this replica is the only voter. */
 export function isAlone(replicaId: number, { voters, votersOutgoing }: ConfState): boolean {
   return voters.length === 1 && votersOutgoing.length === 0 && voters[0] === replicaId;
 }
 
-/** Configurations of one group by the index that brought them. */
+/** Configurations of one group, by the index at which they took effect. */
 export class ConfHistory {
   #states: { readonly index: number; readonly confState: ConfState }[];
 
   readonly #replicaId: number;
 
-  /** `confState` holds at the applied index of this replica's state on disk. */
+  /** `confState` is the configuration at the applied index on disk. */
   constructor(
     { appliedIndex, replicaId }: { readonly appliedIndex: number; readonly replicaId: number },
     confState: ConfState,
@@ -28,36 +27,36 @@ export class ConfHistory {
     this.#replicaId = replicaId;
   }
 
-  /** Whether no other peer has a vote. */
+  /** Whether this replica is the only voter. */
   get isAlone(): boolean {
     return isAlone(this.#replicaId, this.newest);
   }
 
-  /** Index of the newest change, or that on disk when there is none since. */
+  /** Index of the newest change, or the index on disk if there has been none since. */
   get newestIndex(): number {
     return this.#states.at(-1)?.index ?? 0;
   }
 
-  /** A snapshot at `index` brought `confState`: what was before it is gone. */
+  /** Replaces the history with the configuration of a snapshot at `index`. */
   replaced(index: number, confState: ConfState): void {
     this.#states = [{ index, confState }];
   }
 
-  /** An entry at `index` brought `confState`. */
+  /** Records the configuration that results from the entry at `index`. */
   push(index: number, confState: ConfState): void {
     const last = this.#states.at(-1);
     invariant(last !== undefined && index > last.index, `configuration ${index} out of order`);
     this.#states.push({ index, confState });
   }
 
-  /** The configuration that is in force in the core. */
+  /** The core's current configuration. */
   get newest(): ConfState {
     const last = this.#states.at(-1);
     invariant(last !== undefined, "a group has a configuration");
     return last.confState;
   }
 
-  /** The configuration that holds at `index`. */
+  /** Returns the configuration at `index`. */
   at(index: number): ConfState {
     for (let at = this.#states.length - 1; at >= 0; at -= 1) {
       const state = this.#states[at];
@@ -66,7 +65,7 @@ export class ConfHistory {
     throw new InvariantError(`no configuration is known at index ${index}`);
   }
 
-  /** State through `index` is on disk: what was replaced before it is not needed any more. */
+  /** Called when state through `index` is on disk. Drops the configurations that were superseded by then. */
   savedThrough(index: number): void {
     for (
       let next = this.#states[1];

@@ -1,88 +1,90 @@
 /**
- * Many runs whose steps were committed together would go on together: all compute, then all wait for the disk. A flush that begins when half
- * of them have proposed makes two crowds of them, and while one computes the other one is being written. One that is alone need not wait
- * for anybody.
+ * Decides when a flush starts early. Runs that were committed together would all compute, then all wait for the disk. A flush that starts
+ * when half of them have proposed makes two batches: one computes while the other is written. A single run never waits.
  *
- * Two crowds are twice as many flushes, messages and wake-ups: on three nodes that share two processors, an eighth of all work. Where threads
- * wait for processors there is nothing to be won by computing while the disk writes, and the crowd is one.
+ * Two batches cost twice the flushes, messages and wake-ups (an eighth of all work with three nodes on two processors). Where threads wait
+ * for processors, overlapping computation with writes gains nothing, so there is one batch.
  */
 
 import type { RunQueue } from "../util/contention.ts";
 import { Contention } from "../util/contention.ts";
 
-/** Fewest commands that begin a flush early when there are many. */
+/** Minimum number of commands that start an early flush under load. */
 export const EARLY_COMMANDS_MIN = 16;
-/** A flush of no more commands than this is followed by one that begins with the first command. */
+/** After a flush of at most this many commands, the next one starts with the first command. */
 const SOLO_COMMANDS_MAX = 2;
-/** Part of its time that a thread waits for a processor. Two crowds are one above it; on two processors one node has 0.02 to 0.14, three have 0.27 to 0.41. */
+/**
+ * Share of its time that the thread may wait for a processor before the two batches merge. On two processors, one node measures 0.02 to
+ * 0.14, and three nodes 0.27 to 0.41.
+ */
 const WAITED_SHARE_MAX = 0.2;
 
-/** So many commands begin a flush when there are `commands` in circulation. */
+/** Returns how many waiting commands start a flush when `commands` are in circulation. */
 export function earlyCommands(commands: number): number {
   return commands <= SOLO_COMMANDS_MAX ? 1 : Math.max(EARLY_COMMANDS_MIN, Math.ceil(commands / 2));
 }
 
-/** What crowds stand on. */
 export interface FlushBatchesOptions {
   readonly now: () => number;
-  /** Tells how long this thread waits for processors; null where the system does not. @defaultValue it is taken not to wait */
+  /** Opens the measurement of this thread's wait for processors; returns null if the system has none. @defaultValue assumes no waiting */
   readonly openRunQueue?: (() => RunQueue | null) | undefined;
 }
 
-/** The two crowds of a host: how many commands each has. */
+/** Sizes the flush batches of one log host. */
 export class FlushBatches {
   readonly #options: FlushBatchesOptions;
-  /** Undefined as long as there was no crowd. */
+  /** Undefined until the first large flush. */
   #contention: Contention | null | undefined;
-  #isOne = false;
-  #early = EARLY_COMMANDS_MIN;
+  #isSingleBatch = false;
+  #earlyThreshold = EARLY_COMMANDS_MIN;
   #flushed = 0;
 
   constructor(options: FlushBatchesOptions) {
     this.#options = options;
   }
 
-  /** Whether so many commands begin a flush before the event loop's turn is over. */
+  /** Whether `waiting` commands are enough to start a flush before the current event loop turn ends. */
   isEnough(waiting: number): boolean {
-    return waiting >= this.#early;
+    return waiting >= this.#earlyThreshold;
   }
 
-  /** A flush with so many commands begins. */
+  /** Called when a flush of `commands` commands starts. */
   flushed(commands: number): void {
     this.#flushed = commands;
-    if (commands >= EARLY_COMMANDS_MIN) this.#look();
-    this.#early = this.#earlyOf(commands);
+    if (commands >= EARLY_COMMANDS_MIN) this.#measureContention();
+    this.#earlyThreshold = this.#thresholdFor(commands);
   }
 
   /**
-   * A flush has landed. True when few commands wait while those who will make many more have just been answered: they wait for about as
-   * many of these, so that the two crowds stay equally large, or become one. At most until the turns that the answers begin are over.
+   * Called when a flush has completed. Returns true if the next flush should wait: few commands are queued, and the runs that were just
+   * answered will propose many more. Waiting keeps the two batches equal in size, or merges them. It lasts at most until the turns of
+   * those runs have ended.
    */
   holdsBack(waiting: number): boolean {
     if (waiting === 0 || this.#flushed < EARLY_COMMANDS_MIN) return false;
-    const early = this.#earlyOf(this.#flushed + waiting);
+    const early = this.#thresholdFor(this.#flushed + waiting);
     if (waiting >= early) return false;
-    this.#early = early;
+    this.#earlyThreshold = early;
     return true;
   }
 
-  /** Looks at contention no more. Idempotent. */
+  /** Stops measuring contention. Idempotent. */
   close(): void {
     this.#contention?.close();
     this.#contention = null;
   }
 
-  #earlyOf(commands: number): number {
+  #thresholdFor(commands: number): number {
     const early = earlyCommands(commands);
-    return this.#isOne && early > 1 ? Infinity : early;
+    return this.#isSingleBatch && early > 1 ? Infinity : early;
   }
 
-  #look(): void {
+  #measureContention(): void {
     if (this.#contention === undefined) {
       const runQueue = this.#options.openRunQueue?.() ?? null;
       this.#contention = runQueue && new Contention(runQueue);
     }
     const waitedShare = this.#contention?.look(this.#options.now()) ?? null;
-    if (waitedShare !== null) this.#isOne = waitedShare > WAITED_SHARE_MAX;
+    if (waitedShare !== null) this.#isSingleBatch = waitedShare > WAITED_SHARE_MAX;
   }
 }

@@ -1,10 +1,10 @@
-/** HostFigures is what a Raft host has counted, as plain values: it may go to another thread. */
+/** Metrics of a log host, as plain values that can be sent to another thread. */
 import type { Spread } from "../util/distribution.ts";
 
 /** Snapshots since the node was opened. */
 export interface SnapshotCounts {
   readonly sent: number;
-  /** Also those that were declined because others were on their way. */
+  /** Includes snapshots that were declined because others were in flight. */
   readonly sendsFailed: number;
   readonly received: number;
   readonly receivesFailed: number;
@@ -13,11 +13,11 @@ export interface SnapshotCounts {
 /** Another replica as the leader sees it. */
 export interface PeerLag {
   readonly replicaId: number;
-  /** Entries of the log that it has not confirmed. */
+  /** Number of log entries that it has not acknowledged. */
   readonly entries: number;
 }
 
-/** What one replica has to say. */
+/** Metrics of one replica. */
 export interface ReplicaFigures {
   /** The last log entry that is known to be committed. */
   readonly commitIndex: number;
@@ -26,8 +26,8 @@ export interface ReplicaFigures {
   readonly snapshots: SnapshotCounts;
 }
 
-/** What a host has to say. */
+/** Metrics of a log host and one of its replicas. */
 export interface HostFigures extends ReplicaFigures {
-  /** How long the disk took for each write of the log. */
+  /** Durations of the log flushes. */
   readonly flushes: Spread;
 }

@@ -1,67 +1,69 @@
 /**
- * Contact is the time until which a leader may begin steps: until then nobody else can have been elected because of its silence. Each
- * round of heartbeats that a majority has answered renews it, by the least patience that the majority has said.
+ * Leader lease: the time during which the leader may start steps, because no follower can have timed out and elected another leader. Each
+ * heartbeat round that a majority acknowledges renews it by the election timeout that the majority has promised.
  *
- * Invariants: it is reckoned from the moment at which the question was asked, so that answers that waited in a socket while this process
- * stood still prove nothing; it lasts an election timeout, or as long as was said if that is more.
+ * Invariants: the lease counts from the start of the round, so responses that waited in a socket while this process was stopped do not
+ * extend it. It lasts the minimum election timeout, or the promised one if that is longer.
  */
 import type { Scheduler } from "../util/scheduler.ts";
 
-/** What Contact needs. */
 export interface LeaderLeaseOptions {
   readonly clock: Pick<Scheduler, "now">;
   readonly tickMs: number;
-  /** The least patience of a peer, in ticks. */
+  /** Minimum election timeout of a peer, in ticks. */
   readonly electionTicks: number;
-  /** The largest patience of a peer, in ticks. */
+  /** Maximum election timeout of a peer, in ticks. */
   readonly electionTicksMax: number;
 }
 
-/** The contact of one replica with the majority of its group. */
+/** The leader lease of one replica. */
 export class LeaderLease {
   readonly #options: LeaderLeaseOptions;
-  readonly #leastMs: number;
-  /** Beginning of the newest answered round, in ms. */
-  #askedAt = -Infinity;
-  #until = -Infinity;
-  /** Rounds that began until then, in ms, give an election timeout and no more. */
+  readonly #minimumMs: number;
+  /** Start of the newest acknowledged round, in ms. */
+  #roundStartedAt = -Infinity;
+  #expiresAt = -Infinity;
+  /** Rounds that started at or before this time, in ms, grant only the minimum election timeout. */
   #doubtedAt = -Infinity;
 
   constructor(options: LeaderLeaseOptions) {
     this.#options = options;
-    this.#leastMs = options.tickMs * options.electionTicks;
+    this.#minimumMs = options.tickMs * options.electionTicks;
   }
 
-  /** Time that is left, in ms; below 0 when contact is lost. */
+  /** Remaining time, in ms; negative once the lease has expired. */
   get leftMs(): number {
-    return this.#until - this.#options.clock.now();
+    return this.#expiresAt - this.#options.clock.now();
   }
 
-  /** This node was elected just now, so a majority follows it. Doubts of earlier terms are over. */
+  /** Starts the lease when this node is elected. Clears the doubts of earlier terms. */
   elected(): void {
     this.#doubtedAt = -Infinity;
-    this.#askedAt = this.#options.clock.now();
-    this.#until = this.#askedAt + this.#leastMs;
-  }
-
-  /** A majority has answered a question of `askedAt`, and stands by this leader for so many ticks from then. */
-  answered(askedAt: number, promisedTicks: number): void {
-    this.#askedAt = Math.max(this.#askedAt, askedAt);
-    const promisedMs = askedAt > this.#doubtedAt ? promisedTicks * this.#options.tickMs : 0;
-    this.#until = Math.max(this.#until, askedAt + Math.max(this.#leastMs, promisedMs));
+    this.#roundStartedAt = this.#options.clock.now();
+    this.#expiresAt = this.#roundStartedAt + this.#minimumMs;
   }
 
   /**
-   * A connection broke. The node behind it may take this leader for dead and elect another one before its patience is over. So until a
-   * round that begins from now on is answered, contact lasts an election timeout and no more.
+   * Renews the lease: a majority has acknowledged the round that started at `askedAt`, and supports this leader for `promisedTicks` from
+   * then.
+   */
+  answered(askedAt: number, promisedTicks: number): void {
+    this.#roundStartedAt = Math.max(this.#roundStartedAt, askedAt);
+    const promisedMs = askedAt > this.#doubtedAt ? promisedTicks * this.#options.tickMs : 0;
+    this.#expiresAt = Math.max(this.#expiresAt, askedAt + Math.max(this.#minimumMs, promisedMs));
+  }
+
+  /**
+   * Called when a connection breaks. The node at the other end may consider this leader dead and elect another before its promised
+   * timeout. Until a later round is acknowledged, the lease therefore lasts only the minimum election timeout.
    */
   doubt(): void {
     this.#doubtUntil(this.#options.clock.now());
   }
 
   /**
-   * Leadership is being handed over. The successor may get the request late, after it was given up here, and is elected all the same: so
-   * for the longest patience from now on, contact lasts an election timeout and no more.
+   * Called during a leadership transfer. The successor may receive the request after this node has given up on it, and still be elected.
+   * For the next maximum election timeout, the lease therefore lasts only the minimum one.
    */
   handingOver(): void {
     const { clock, tickMs, electionTicksMax } = this.#options;
@@ -70,6 +72,6 @@ export class LeaderLease {
 
   #doubtUntil(ms: number): void {
     this.#doubtedAt = Math.max(this.#doubtedAt, ms);
-    this.#until = Math.min(this.#until, this.#askedAt + this.#leastMs);
+    this.#expiresAt = Math.min(this.#expiresAt, this.#roundStartedAt + this.#minimumMs);
   }
 }

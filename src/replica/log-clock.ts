@@ -1,21 +1,20 @@
 /**
- * The log clock of a group: the time that batches bear (DESIGN.md section 4).
+ * The log clock of a group: the time that batches carry.
  *
- * It goes on by the monotonic clock from the newest batch this node has received, is slewed to the wall clock
- * by at most 500 ppm, and follows a wall clock that is far ahead in one jump.
- * Invariants: readings never run backwards, and no reading is below a batch that was observed.
+ * It advances with the monotonic clock from the newest batch that this node has received, slews towards the wall clock by at most 500 ppm,
+ * and jumps to a wall clock that is far ahead. Invariants: readings never run backwards, and no reading is below the time of an observed
+ * batch.
  */
 import type { Scheduler } from "../util/scheduler.ts";
 
-/** Share of the elapsed time by which the clock is drawn to the wall clock: 500 ppm, what NTP slews by. */
+/** Maximum correction towards the wall clock, as a share of the elapsed time: 500 ppm, as in NTP. */
 const SLEW_RATIO = 500e-6;
 
-/** What a log clock stands on. */
 export interface LogClockOptions {
   readonly scheduler: Scheduler;
-  /** A wall clock further ahead than this, in ms, is followed in one jump. @defaultValue 1000 */
+  /** If the wall clock is further ahead than this, in ms, the clock jumps to it. @defaultValue 1000 */
   readonly clockSkewMaxMs?: number | undefined;
-  /** Told of a jump, in ms. */
+  /** Called with the size of each jump, in ms. */
   readonly onJump?: ((jumpMs: number) => void) | undefined;
 }
 
@@ -29,7 +28,7 @@ export class LogClock {
   /** Monotonic time of the last reading. */
   #readAt: number;
 
-  /** A cold start: the larger of the machine time that is known and the wall clock. */
+  /** Starts at the later of the known machine time and the wall clock. */
   constructor(options: LogClockOptions, machineTime: number) {
     this.#scheduler = options.scheduler;
     this.#clockSkewMaxMs = options.clockSkewMaxMs ?? 1000;
@@ -38,7 +37,7 @@ export class LogClock {
     this.#reading = Math.max(machineTime, options.scheduler.wallMs());
   }
 
-  /** The time a batch made now bears, in whole ms. */
+  /** Returns the time for a new batch, in whole ms. */
   now(): number {
     const monotonic = this.#scheduler.now();
     const elapsed = Math.max(0, monotonic - this.#readAt);
@@ -55,7 +54,7 @@ export class LogClock {
     return Math.floor(this.#reading);
   }
 
-  /** Takes note of a batch of another leader; the clock goes on from it. */
+  /** Advances the clock to the time of another leader's batch, if that is later. */
   observe(machineTime: number): void {
     if (machineTime > this.now()) this.#reading = machineTime;
   }

@@ -1,11 +1,11 @@
 /**
- * LogHost drives all groups of a node: one timer that ticks them, one flush in flight for all, one pass over
- * those that have something to do for each turn of the event loop.
+ * LogHost runs all groups of a node: one timer ticks them, one flush writes for all of them, and each event loop turn makes one pass over
+ * those that have work.
  *
- * Group commit follows from that: while a flush is on its way to the disk, proposals gather, and the next
- * flush takes them all. State is saved beside the flushes, as soon as it is given.
+ * This gives group commit: proposals accumulate while a flush is in flight, and the next flush takes them all. State is saved concurrently
+ * with the flushes, as soon as it is submitted.
  *
- * Invariants: at most one flush and one save in flight, and no save beside the switch to a snapshot; after a failure nothing is
+ * Invariants: at most one flush and one save are in flight, and no save runs during the switch to a snapshot. After a failure nothing is
  * written, sent or acknowledged.
  */
 import { RuntimeClosedError } from "../errors/index.ts";
@@ -35,39 +35,41 @@ import type { ReplicaHost, SendSnapshot } from "./replica-host.ts";
 import { Saver } from "./saves.ts";
 import type { FlushWork } from "./storage-work.ts";
 
-/** What a node's groups stand on. */
 export interface LogHostOptions {
   readonly store: NodeStore;
   /** @defaultValue the clocks and timers of the process */
   readonly scheduler?: Scheduler | undefined;
-  /** Dice of election timeouts. @defaultValue seeded from the process */
+  /** Randomizes election timeouts. @defaultValue seeded from the process */
   readonly random?: Random | undefined;
   readonly logger?: Logger | undefined;
   readonly timing?: TimingOptions | undefined;
   readonly limits?: ReplicaLimits | undefined;
-  /** Takes messages for other nodes. @defaultValue none are sent: a group of one has no peers */
+  /** Sends messages to other nodes. @defaultValue none are sent: a group of one has no peers */
   readonly send?: ((group: number, messages: readonly Message[]) => void) | undefined;
-  /** What was given to `send` is to go now. @defaultValue it goes when it does */
+  /** Pushes the messages passed to `send` to the network now. @defaultValue the sender chooses the time */
   readonly flushSent?: (() => void) | undefined;
-  /** Carries snapshots to other nodes. @defaultValue there is no way, so none are made */
+  /** Sends snapshots to other nodes. @defaultValue no snapshots are made */
   readonly sendSnapshot?: SendSnapshot | undefined;
-  /** Called after each turn of work, before the event loop goes on. @defaultValue nothing is */
+  /** Called after each unit of work, before the event loop continues. @defaultValue no callback */
   readonly onWorked?: (() => void) | undefined;
-  /** Proposals come gathered already, so a flush need not wait for more of them. @defaultValue false */
+  /** True if proposals arrive in batches, so a flush need not wait for more. @defaultValue false */
   readonly isGathered?: boolean | undefined;
-  /** Tells how long this thread waits for processors. @defaultValue it is taken not to wait */
+  /** Opens the measurement of this thread's wait for processors. @defaultValue assumes no waiting */
   readonly openRunQueue?: FlushBatchesOptions["openRunQueue"];
-  /** Told once when the node cannot go on: a failed write, a broken invariant, a sink that threw. */
+  /** Called once when the node cannot continue: a write failed, an invariant broke, or a sink threw. */
   readonly onFatal?: ((error: unknown) => void) | undefined;
 }
 
-/** Flushes and saves while closing: what was committed is applied and saved, then its commit index; two are enough. */
+/**
+ * Maximum rounds of flush and save while closing. Two are enough: one applies and saves what was committed, the next writes the commit
+ * index.
+ */
 const CLOSING_WRITES_MAX = 8;
 
-/** How long disks take for a write, in seconds. */
+/** Histogram buckets for flush durations, in seconds. */
 const FLUSH_SECONDS = [0.0001, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5];
 
-/** Passes over one replica in a row before the event loop gets its turn. */
+/** Maximum consecutive passes over one replica before yielding to the event loop. */
 const PASSES_MAX = 8;
 
 /** All groups of one node. */
@@ -84,10 +86,10 @@ export class LogHost implements ReplicaHost<Replica> {
   #dirty = new Set<Replica>();
   readonly #outgoing: OutgoingMessages;
   #pending: TimerHandle | null = null;
-  #flight: Promise<void> | null = null;
-  /** A flush under way switches to a snapshot. */
+  #flushInFlight: Promise<void> | null = null;
+  /** True while the flush in flight switches to a snapshot. */
   #isSwitching = false;
-  #isEarlyAsked = false;
+  #isEarlyFlushScheduled = false;
   readonly #flushBatches: FlushBatches;
   readonly #saver: Saver;
   readonly #ticker: Ticker;
@@ -133,9 +135,9 @@ export class LogHost implements ReplicaHost<Replica> {
       idleMs: this.#timing.idleFlushMs,
       groups: Array.from(this.#replicas.values(), ({ saves }) => saves),
       isBlocked: () => this.#isSwitching,
-      ask: () => this.#ask(),
+      ask: () => this.#schedulePass(),
       onSaved: () => {
-        // A flush may have waited for this.
+        // A flush may have been waiting for this save.
         this.#maybeFlush();
         this.#saver.maybeSave();
       },
@@ -148,8 +150,8 @@ export class LogHost implements ReplicaHost<Replica> {
       onTicks: (ticks) => {
         this.#guard(() => {
           for (const replica of this.#replicas.values()) {
-            // A late tick comes behind what the sockets had, and that was said before this time had passed.
-            replica.advance({ isFlushing: this.#flight !== null });
+            // Process the received messages first: they were sent before a late tick's time had passed.
+            replica.advance({ isFlushing: this.#flushInFlight !== null });
             replica.tick(ticks);
           }
         });
@@ -162,21 +164,21 @@ export class LogHost implements ReplicaHost<Replica> {
     return this.replica(group);
   }
 
-  /** The replica of a group, for messages from other nodes. */
+  /** Returns the replica of a group, which receives the messages of other nodes. */
   replica(group: number): Replica {
     const replica = this.#replicas.get(group);
     invariant(replica !== undefined, `this node has no replica of group ${group}`);
     return replica;
   }
 
-  /** What the host has counted, with what the replica of a group has. */
+  /** Returns the metrics of this host and of one group's replica. */
   figures(group: number): HostFigures {
     return { ...this.replica(group).figures(), flushes: this.#flushes.spread() };
   }
 
   /**
-   * Waits for what is being written, writes what waits, and stops; idempotent. Proposals that
-   * wait are dropped. The store stays open: it is its owner's to close.
+   * Waits for the writes in flight, writes what is pending, and stops. Idempotent. Proposals that are still waiting are dropped. The store
+   * stays open for its owner to close.
    */
   close(): Promise<void> {
     this.#closing ??= this.#close();
@@ -192,16 +194,16 @@ export class LogHost implements ReplicaHost<Replica> {
   schedule(replica: Replica): void {
     if (this.#isClosed) return;
     this.#dirty.add(replica);
-    this.#ask();
+    this.#schedulePass();
   }
 
   proposed(replica: Replica): void {
     this.schedule(replica);
-    if (this.#flight !== null || this.#isEarlyAsked) return;
+    if (this.#flushInFlight !== null || this.#isEarlyFlushScheduled) return;
     if (!this.#flushBatches.isEnough(replica.waitingCommands) && this.#options.isGathered !== true)
       return;
-    this.#isEarlyAsked = true;
-    // After the microtasks that are due: what is proposed side by side goes into one flush.
+    this.#isEarlyFlushScheduled = true;
+    // Runs after the pending microtasks, so that concurrent proposals share one flush.
     queueMicrotask(this.#flushEarly);
   }
 
@@ -213,7 +215,7 @@ export class LogHost implements ReplicaHost<Replica> {
     if (!this.#isClosed) this.#outgoing.add(group, messages);
   }
 
-  /** Stops the node: it cannot go on. */
+  /** Stops the node after a fatal error. */
   fail(error: unknown): void {
     if (this.#isClosed) return;
     this.#stop();
@@ -234,11 +236,11 @@ export class LogHost implements ReplicaHost<Replica> {
   };
 
   readonly #flushEarly = (): void => {
-    this.#isEarlyAsked = false;
-    if (this.#flight === null) this.#guard(() => this.#flush());
+    this.#isEarlyFlushScheduled = false;
+    if (this.#flushInFlight === null) this.#guard(() => this.#flush());
   };
 
-  /** Whatever throws here is a bug or damage; the node stops rather than go on from a state nobody knows. */
+  /** An error here is a bug or corruption. The node stops, because its state is unknown. */
   #guard(work: () => void): void {
     if (this.#isClosed) return;
     try {
@@ -251,20 +253,20 @@ export class LogHost implements ReplicaHost<Replica> {
   }
 
   #passes(): void {
-    const context = { isFlushing: this.#flight !== null };
+    const context = { isFlushing: this.#flushInFlight !== null };
     const dirty = this.#dirty;
     this.#dirty = new Set();
     for (const replica of dirty) {
       let isDone = false;
       for (let count = 0; count < PASSES_MAX && !isDone; count += 1) isDone = replica.pass(context);
-      // The rest goes on after the event loop has had its turn.
+      // Continue in the next event loop turn.
       if (!isDone) this.schedule(replica);
     }
   }
 
-  /** What a leader waits for goes to the disk before the hosts are told of what came along with it. */
+  /** Starts writing the entries that a leader waits for, before the sinks get the events that arrived with them. */
   #flushAppended(): void {
-    if (this.#flight !== null) return;
+    if (this.#flushInFlight !== null) return;
     let isUrgent = false;
     for (const replica of this.#dirty) {
       replica.advance({ isFlushing: false });
@@ -274,7 +276,7 @@ export class LogHost implements ReplicaHost<Replica> {
   }
 
   #maybeFlush(): void {
-    if (this.#flight !== null) return;
+    if (this.#flushInFlight !== null) return;
     for (const replica of this.#replicas.values()) {
       if (needsFlush(replica)) {
         this.#flush();
@@ -285,7 +287,7 @@ export class LogHost implements ReplicaHost<Replica> {
 
   #flush(): void {
     const isSwitching = this.#some(({ hasSwitch }) => hasSwitch);
-    // It comes back when the save has landed.
+    // Retried when the save completes.
     if (this.#saver.isBehind || (isSwitching && this.#saver.saving !== null)) return;
     this.#isSwitching = isSwitching;
     this.#flushBatches.flushed(this.#waitingCommands());
@@ -298,35 +300,35 @@ export class LogHost implements ReplicaHost<Replica> {
       works.push({ replica, work: taken.work });
     }
     if (parts.length === 0) return;
-    // The way over the network and another disk is longer than the one to this disk.
+    // Send first: the network plus a remote disk takes longer than the local disk.
     this.#outgoing.leave();
-    const began = this.#scheduler.now();
-    this.#flight = this.#store.flush(parts).then(
+    const startedAt = this.#scheduler.now();
+    this.#flushInFlight = this.#store.flush(parts).then(
       () => {
-        this.#flushes.add(this.#scheduler.now() - began);
-        this.#landed(works);
+        this.#flushes.add(this.#scheduler.now() - startedAt);
+        this.#onFlushed(works);
       },
       (error: unknown) => {
-        this.#flight = null;
+        this.#flushInFlight = null;
         this.fail(error);
       },
     );
   }
 
-  #landed(works: readonly { replica: Replica; work: FlushWork }[]): void {
-    this.#flight = null;
+  #onFlushed(works: readonly { replica: Replica; work: FlushWork }[]): void {
+    this.#flushInFlight = null;
     this.#isSwitching = false;
     this.#guard(() => {
       for (const { replica, work } of works) replica.written(work);
-      // What was proposed meanwhile goes to the disk before the hosts are told of what came from it.
+      // Start writing new proposals before the sinks get the results of this flush.
       for (const { replica } of works) replica.advance({ isFlushing: false });
       const isUrgent = this.#some((replica) => replica.isUrgent);
       const isHeld = !isUrgent && this.#flushBatches.holdsBack(this.#waitingCommands());
       if (!isHeld) this.#maybeFlush();
-      // Others wait for these.
+      // Other nodes are waiting for these messages.
       this.#outgoing.leave();
       this.#passes();
-      if (isHeld) this.#askBehindTurns();
+      if (isHeld) this.#schedulePassLast();
       for (const replica of this.#replicas.values()) {
         if (needsFlush(replica)) this.schedule(replica);
       }
@@ -334,13 +336,13 @@ export class LogHost implements ReplicaHost<Replica> {
     });
   }
 
-  /** Asks for a pass behind whatever has been asked for in the meantime. */
-  #askBehindTurns(): void {
+  /** Schedules a pass after all immediates that were scheduled in the meantime. */
+  #schedulePassLast(): void {
     if (this.#pending !== null) this.#scheduler.clearImmediate(this.#pending);
     this.#pending = this.#scheduler.setImmediate(this.#onImmediate);
   }
 
-  #ask(): void {
+  #schedulePass(): void {
     if (!this.#isClosed) this.#pending ??= this.#scheduler.setImmediate(this.#onImmediate);
   }
 
@@ -355,28 +357,28 @@ export class LogHost implements ReplicaHost<Replica> {
     return false;
   }
 
-  // ------------------------------------------------------------------ the end
+  // ------------------------------------------------------------------ closing
 
   async #close(): Promise<void> {
     for (let writes = 0; writes < CLOSING_WRITES_MAX && !this.#isClosed; writes += 1) {
-      await this.#landings();
+      await this.#waitForWrites();
       this.#guard(() => {
         for (const replica of this.#replicas.values()) replica.state.want();
         this.#passes();
-        if (this.#flight === null) this.#flush();
+        if (this.#flushInFlight === null) this.#flush();
         this.#saver.save();
       });
-      if (this.#flight === null && this.#saver.saving === null) break;
+      if (this.#flushInFlight === null && this.#saver.saving === null) break;
     }
-    await this.#landings();
+    await this.#waitForWrites();
     this.#stop();
     await this.tasks.close();
   }
 
-  /** Waits for what is being written. Its handlers deal with a failure, and may begin the next flush or save. */
-  async #landings(): Promise<void> {
-    while (this.#flight !== null || this.#saver.saving !== null) {
-      await Promise.all([this.#flight, this.#saver.saving]);
+  /** Waits for the writes in flight. Their handlers deal with failures, and may start the next flush or save. */
+  async #waitForWrites(): Promise<void> {
+    while (this.#flushInFlight !== null || this.#saver.saving !== null) {
+      await Promise.all([this.#flushInFlight, this.#saver.saving]);
     }
   }
 
@@ -393,32 +395,32 @@ export class LogHost implements ReplicaHost<Replica> {
       try {
         replica.close(new RuntimeClosedError());
       } catch (error) {
-        this.#logger.error({ err: error, group: replica.group }, "a log's host threw at its end");
+        this.#logger.error(
+          { err: error, group: replica.group },
+          "a log's sink threw while closing",
+        );
       }
     }
   }
 }
 
-/** Whether a flush must begin now, for the core or for commands that wait. */
+/** Whether a flush must start now, for the core or for waiting commands. */
 function needsFlush(replica: Replica): boolean {
   return replica.isUrgent || replica.waitingCommands > 0;
 }
 
-// Ticker counts time for the groups of a node: one timer for all, from the monotonic clock.
-//
-// A tick that comes late is put behind the network input that waits: Node runs timers before sockets after a stall, and the
-// heartbeats of that time may still be in the sockets.
+// A late tick is deferred until pending network input has been read. After a stall Node runs timers before sockets, and the heartbeats of
+// that time may still be in the sockets.
 
-/** What it is made with. */
 interface TickerOptions {
   readonly scheduler: Scheduler;
   /** Length of a tick, in ms. */
   readonly tickMs: number;
-  /** So many ticks have passed since the last call, at least one. */
+  /** Called with the number of ticks since the last call, at least one. */
   readonly onTicks: (ticks: number) => void;
 }
 
-/** Ticks until it is stopped. */
+/** One timer for all groups of a node, based on the monotonic clock. */
 class Ticker {
   readonly #options: TickerOptions;
   #tickedAt: number;
@@ -432,7 +434,7 @@ class Ticker {
     this.#arm();
   }
 
-  /** No tick comes any more. Idempotent. */
+  /** Stops ticking. Idempotent. */
   stop(): void {
     const { scheduler } = this.#options;
     this.#isStopped = true;

@@ -1,4 +1,4 @@
-/** What waits until the state has come to an index: answers for the core, and those who asked for a flush. */
+/** Lists of values that wait for the state to reach an index: responses for the core, and callers of `flushed`. */
 import type { Message } from "../raft/types.ts";
 
 interface Waiting<T> {
@@ -6,7 +6,7 @@ interface Waiting<T> {
   readonly value: T;
 }
 
-/** Values that wait, in the order of their indexes. */
+/** Waiting values, in index order. */
 class WaitingList<T> {
   #waiting: Waiting<T>[] = [];
 
@@ -18,7 +18,7 @@ class WaitingList<T> {
     this.#waiting.push({ index, value });
   }
 
-  /** Takes out what waits for no more than `index`. */
+  /** Removes and returns the values that wait for `index` or less. */
   takeThrough(index: number): readonly T[] {
     let count = 0;
     for (const waiting of this.#waiting) {
@@ -30,12 +30,12 @@ class WaitingList<T> {
   }
 }
 
-/** Entries given to the sink and not yet answered with `save`: the core's answers to them. */
+/** Responses for the core, held until the sink has applied their entries. */
 export class OutstandingApplies extends WaitingList<readonly Message[]> {}
 
 /** Callers of `flushed`. */
 export class FlushWaiters extends WaitingList<() => void> {
-  /** The state through `index` is on disk. */
+  /** Resolves the callers whose state, through `index`, is on disk. */
   saved(index: number): void {
     for (const resolve of this.takeThrough(index)) resolve();
   }

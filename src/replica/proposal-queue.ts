@@ -1,10 +1,10 @@
 /**
- * ProposalQueue holds the commands that were proposed at this node, from `propose` until they are committed
- * or dropped, and packs them into entries.
+ * ProposalQueue holds the commands that were proposed on this node, from `propose` until they are committed or dropped, and packs them
+ * into entries.
  *
- * A command is in one of three places: waiting (not appended yet), unplaced (given to the core, its index not
- * seen yet), placed (appended at an index of a term that this node led in). Invariant: `inFlightBytes` is the sum over all three, but for
- * what was placed in a term that is over: nobody can say when anything stands there again.
+ * A command is in one of three states: waiting (not appended yet), unplaced (passed to the core, index not known yet), placed (appended at
+ * an index, in a term that this node led). Invariant: `inFlightBytes` is the sum over all three, except for commands placed in a term that
+ * has ended, because their index may never be committed.
  */
 import { BATCH_OVERHEAD_BYTES, COMMAND_OVERHEAD_BYTES, encodeBatch } from "../model/batch.ts";
 import type { Proposal } from "../model/replicated-log.ts";
@@ -12,11 +12,11 @@ import type { Entry } from "../raft/types.ts";
 import { invariant } from "../util/assert.ts";
 import { ChurnMap } from "../util/churn-map.ts";
 
-/** An entry's worth of proposals, packed. */
+/** Proposals packed into one entry. */
 export interface PackedEntry {
   readonly data: Uint8Array;
   readonly tickets: readonly number[];
-  /** Bytes it counts for in flight. */
+  /** Its contribution to `inFlightBytes`. */
   readonly bytes: number;
 }
 
@@ -44,7 +44,7 @@ export class ProposalQueue {
     return this.#inFlightBytes;
   }
 
-  /** Commands to pack. */
+  /** Number of commands that wait to be packed. */
   get waitingCount(): number {
     return this.#waiting.length;
   }
@@ -54,13 +54,13 @@ export class ProposalQueue {
     return this.#waiting.length > 0;
   }
 
-  /** Takes a proposal; the caller has decided that there is room. */
+  /** Queues a proposal. The caller has checked the capacity. */
   push(proposal: Proposal): void {
     this.#waiting.push(proposal);
     this.#inFlightBytes += cost(proposal);
   }
 
-  /** Takes out all that wait. */
+  /** Removes all waiting proposals and returns their tickets. */
   dropWaiting(): number[] {
     const tickets = this.#waiting.map(({ ticket }) => ticket);
     for (const proposal of this.#waiting) this.#inFlightBytes -= cost(proposal);
@@ -69,8 +69,8 @@ export class ProposalQueue {
   }
 
   /**
-   * The term is over: takes out all that wait. What is placed may still commit, and is told when something stands at its index; until
-   * then, which may be for ever, it must not take room from what is proposed in a later term.
+   * Called when the term ends. Removes all waiting proposals and returns their tickets. Placed entries may still commit, and are settled
+   * when their index does. That may never happen, so they stop counting against the capacity of later terms.
    */
   termEnded(): number[] {
     for (const entry of this.#placed.values()) {
@@ -81,10 +81,9 @@ export class ProposalQueue {
   }
 
   /**
-   * Packs everything that waits into as few entries as fit, in order. A command over `entryBytesMax` has an entry
-   * of its own. They are unplaced until {@link place} sees them in the log.
-   *
-   * @throws {InvariantError} when one was proposed under another term than the one it is appended in.
+   * Packs all waiting commands, in order, into as few entries as possible. A command over `entryBytesMax` gets an entry of its own. The
+   * entries are unplaced until {@link place} sees them in the log.
+   * @throws {InvariantError} when a command was proposed in another term than the one it is appended in.
    */
   pack({ machineTime, term }: { machineTime: number; term: number }): readonly Uint8Array[] {
     const datas: Uint8Array[] = [];
@@ -118,7 +117,7 @@ export class ProposalQueue {
     return datas;
   }
 
-  /** The core refused what was just packed: gives back its tickets. */
+  /** Called when the core has refused the entries just packed. Returns their tickets. */
   refuse(): number[] {
     const tickets: number[] = [];
     for (const entry of this.#unplaced) {
@@ -129,7 +128,7 @@ export class ProposalQueue {
     return tickets;
   }
 
-  /** Sees entries that the core appended, in order, and notes where ours stand. */
+  /** Records the indexes of this node's entries among those that the core has appended. */
   place(entries: readonly Entry[]): void {
     if (this.#unplaced.length === 0) return;
     let next = 0;
@@ -144,7 +143,7 @@ export class ProposalQueue {
     this.#unplaced = [];
   }
 
-  /** The log was replaced by a snapshot: of what was placed in it nothing more is heard. */
+  /** Called when a snapshot has replaced the log. The outcome of placed entries is never reported. */
   forgetPlaced(): void {
     invariant(
       this.#unplaced.length === 0,
@@ -154,7 +153,10 @@ export class ProposalQueue {
     this.#placed.clear();
   }
 
-  /** The tickets of a committed entry if it is ours. `lost`: ours stood there and was overwritten. */
+  /**
+   * Returns the tickets that this node placed at the index of a committed entry, if any. `lost` is true if another leader overwrote that
+   * entry.
+   */
   settle(entry: { index: number; term: number }): {
     tickets: readonly number[] | null;
     lost: boolean;

@@ -1,9 +1,9 @@
 /**
- * ReadWaiters matches linearizable reads with the answers of the core. A round that was answered also shows that a
- * majority followed this leader when the round began (contact.ts); leaders ask for rounds without a reader for that reason.
+ * ReadWaiters matches linearizable reads with the core's read states. An acknowledged round also proves that a majority followed this
+ * leader when the round started, so the leader requests rounds without readers to renew its lease (leader-lease.ts).
  *
- * Every round has a context of its own, never used again: a late answer to an old round must not answer a
- * new read (etcd issue 20418), not even one to an earlier life of this node: rounds are counted from the time of its start.
+ * Every round has a unique context, because a late response to an old round must not answer a new read (etcd issue 20418). Round numbers
+ * start from the wall clock, so they are also unique across restarts.
  */
 import { NoQuorumError } from "../errors/index.ts";
 import type { RawNode } from "../raft/raw-node.ts";
@@ -15,9 +15,9 @@ import type { Timing } from "./options.ts";
 interface ReadWaiter {
   readonly resolve: (index: number) => void;
   readonly reject: (error: Error) => void;
-  /** When it began to wait, over all its rounds, by `#ticksInCompany`. */
+  /** When the read started to wait, across all its rounds, measured in `#ticksWithPeers`. */
   readonly since: number;
-  /** Tick at which its question is taken for lost. */
+  /** Tick at which its request counts as lost and is resent. */
   againAt: number;
   isAnswered: boolean;
 }
@@ -26,39 +26,41 @@ interface ReadWaiter {
 interface Round {
   readonly waiters: ReadWaiter[];
   readonly askedAt: number;
-  /** It begins at once: not one to a leader that has to commit something first. */
+  /** Whether the round starts at once. False if the leader must first commit an entry of its term. */
   readonly isPrompt: boolean;
 }
 
-/** What reads of a group are made with. */
 export interface ReadWaitersOptions {
   readonly group: number;
   readonly timing: Pick<Timing, "tickMs" | "heartbeatTicks" | "electionTicks" | "electionTicksMax">;
   readonly clock: Pick<Scheduler, "now" | "wallMs">;
 }
 
-/** More rounds than there can be in one ms. */
+/** More rounds than can start in one ms. */
 const ROUNDS_PER_MS = 1024;
 
-/** Rounds without readers that are remembered while they are not answered: those of the longest way that leaders reckon with, and more. */
+/**
+ * Maximum number of unacknowledged rounds without readers to remember. It covers more than the longest round trip that a leader allows
+ * for.
+ */
 const PROBES_MAX = 256;
 
 /**
- * A read is given up after so many times the patience of this peer: by then a silent leader would have been replaced, and the next one
+ * A read fails after this many adaptive election timeouts. By then an unresponsive leader would have been replaced, and its successor
  * would have answered.
  */
-const PATIENCES = 4;
+const READ_ELECTION_TIMEOUTS = 4;
 
 /** Reads of one group on one node. */
 export class ReadWaiters {
-  /** What the answers say of the majority. */
+  /** Renewed by acknowledged rounds. */
   readonly lease: LeaderLease;
   readonly #options: ReadWaitersOptions;
   #nextRound: number;
   #ticks = 0;
-  /** Those of them during which a quorum could be lacking: a peer that has all the votes waits for its own disk. */
-  #ticksInCompany = 0;
-  #unasked: ReadWaiter[] = [];
+  /** Ticks during which there were other voters. A sole voter cannot lose its quorum; it only waits for its own disk. */
+  #ticksWithPeers = 0;
+  #queued: ReadWaiter[] = [];
   #wantsProbe = false;
   #ticksSinceRound = 0;
   readonly #rounds = new Map<number, Round>();
@@ -69,25 +71,25 @@ export class ReadWaiters {
     this.#nextRound = Math.max(1, Math.floor(options.clock.wallMs()) * ROUNDS_PER_MS);
   }
 
-  /** Whether a round is to be asked for. */
+  /** Whether a new round is needed. */
   get hasUnasked(): boolean {
-    return this.#wantsProbe || this.#unasked.length > 0;
+    return this.#wantsProbe || this.#queued.length > 0;
   }
 
-  /** Adds a read; it goes out with the next round. */
+  /** Adds a read to the next round, and resolves with its read index. */
   wait(): Promise<number> {
     return new Promise((resolve, reject) => {
-      const since = this.#ticksInCompany;
+      const since = this.#ticksWithPeers;
       const againAt = this.#ticks + this.#options.timing.electionTicks;
-      this.#unasked.push({ resolve, reject, since, againAt, isAnswered: false });
+      this.#queued.push({ resolve, reject, since, againAt, isAnswered: false });
     });
   }
 
-  /** Asks the core for all reads that wait. */
+  /** Requests a read index from the core for all waiting reads. */
   ask(node: RawNode): void {
     if (!this.hasUnasked) return;
     const context = this.#nextContext(node.hasCommittedOwn);
-    if (node.readIndex(context) !== "ok") this.#takeBack(context);
+    if (node.readIndex(context) !== "ok") this.#requeue(context);
   }
 
   /** Starts a round for all reads that wait; one heartbeat round serves them all. */
@@ -95,8 +97,8 @@ export class ReadWaiters {
     const round = this.#nextRound;
     const askedAt = this.#options.clock.now();
     this.#nextRound += 1;
-    this.#rounds.set(round, { waiters: this.#unasked, askedAt, isPrompt });
-    this.#unasked = [];
+    this.#rounds.set(round, { waiters: this.#queued, askedAt, isPrompt });
+    this.#queued = [];
     this.#wantsProbe = false;
     this.#ticksSinceRound = 0;
     this.#forgetProbes();
@@ -105,12 +107,12 @@ export class ReadWaiters {
     return context;
   }
 
-  /** Puts a round back that the core did not take: there is no leader to ask yet. */
-  #takeBack(context: Uint8Array): void {
-    this.#unasked.unshift(...(this.#take(context)?.waiters ?? []));
+  /** Requeues the reads of a round that the core refused because there is no leader yet. */
+  #requeue(context: Uint8Array): void {
+    this.#queued.unshift(...(this.#take(context)?.waiters ?? []));
   }
 
-  /** Answers the reads of a round; the core is told how long that took. */
+  /** Resolves the reads of a round, renews the lease, and reports the round's duration to the core. */
   answer(state: ReadState, node: RawNode): void {
     const round = this.#take(state.context);
     if (round === undefined) return;
@@ -124,26 +126,26 @@ export class ReadWaiters {
     }
   }
 
-  /** All rounds under way are asked again: their leader is gone. */
+  /** Requeues the reads of all rounds in flight, because their leader is gone. */
   askAgain(): void {
-    for (const { waiters } of this.#rounds.values()) this.#unasked.push(...waiters);
+    for (const { waiters } of this.#rounds.values()) this.#queued.push(...waiters);
     this.#rounds.clear();
   }
 
   /**
-   * Counts time. Rejects what has waited for too long, except while no other peer has a vote. A leader asks for a round with each of its
-   * heartbeats, even if nobody reads.
+   * Advances time. Rejects reads that have waited too long, unless this replica is the only voter. A leader requests a round with each
+   * heartbeat, even without readers.
    */
   tick(ticks: number, node: RawNode, { isAlone }: { readonly isAlone: boolean }): void {
     this.#ticks += ticks;
-    if (!isAlone) this.#ticksInCompany += ticks;
-    const begunBy = this.#ticksInCompany - PATIENCES * node.adaptiveTimeoutTicks;
-    this.#unasked = this.#giveUp(this.#unasked, begunBy);
+    if (!isAlone) this.#ticksWithPeers += ticks;
+    const startedBy = this.#ticksWithPeers - READ_ELECTION_TIMEOUTS * node.adaptiveTimeoutTicks;
+    this.#queued = this.#rejectExpired(this.#queued, startedBy);
     for (const [id, round] of this.#rounds) {
       if (round.waiters.length === 0) continue;
-      const waiters = this.#giveUp(round.waiters, begunBy);
+      const waiters = this.#rejectExpired(round.waiters, startedBy);
       this.#rounds.set(id, { ...round, waiters });
-      this.#askLateOnes(waiters);
+      this.#resendOverdue(waiters);
     }
     if (node.isHandingOver) this.lease.handingOver();
     if (isAlone || !node.hasCommittedOwn) return;
@@ -151,35 +153,35 @@ export class ReadWaiters {
     if (this.#ticksSinceRound >= this.#options.timing.heartbeatTicks) this.#wantsProbe = true;
   }
 
-  /** The question or its answer may have been lost on the way. A further round asks as well; whichever is answered first counts. */
-  #askLateOnes(waiters: readonly ReadWaiter[]): void {
+  /** Adds overdue reads to the next round too, in case the request or its response was lost. The first response counts. */
+  #resendOverdue(waiters: readonly ReadWaiter[]): void {
     for (const waiter of waiters) {
       if (waiter.againAt > this.#ticks) continue;
       waiter.againAt = this.#ticks + this.#options.timing.electionTicks;
-      this.#unasked.push(waiter);
+      this.#queued.push(waiter);
     }
   }
 
   /** Rejects every read. */
   close(error: Error): void {
     this.askAgain();
-    for (const waiter of this.#unasked) waiter.reject(error);
-    this.#unasked = [];
+    for (const waiter of this.#queued) waiter.reject(error);
+    this.#queued = [];
   }
 
-  /** Rejects those that have waited since `begunBy` or longer. */
-  #giveUp(waiters: ReadWaiter[], begunBy: number): ReadWaiter[] {
-    if (waiters.every((one) => !one.isAnswered && one.since > begunBy)) return waiters;
+  /** Rejects the reads that started at or before `startedBy`, and returns those that still wait. */
+  #rejectExpired(waiters: ReadWaiter[], startedBy: number): ReadWaiter[] {
+    if (waiters.every((one) => !one.isAnswered && one.since > startedBy)) return waiters;
     const kept: ReadWaiter[] = [];
     for (const waiter of waiters) {
       if (waiter.isAnswered) continue;
-      if (waiter.since > begunBy) kept.push(waiter);
+      if (waiter.since > startedBy) kept.push(waiter);
       else waiter.reject(new NoQuorumError({ group: this.#options.group }));
     }
     return kept;
   }
 
-  /** Rounds nobody reads any more, the oldest first, beyond those that may still tell of contact. */
+  /** Drops the oldest rounds without readers while there are more than `PROBES_MAX` rounds. */
   #forgetProbes(): void {
     let excess = this.#rounds.size - PROBES_MAX;
     for (const [id, { waiters }] of this.#rounds) {

@@ -1,4 +1,4 @@
-/** What a replica asks of the host that drives it, and what it is made of. */
+/** The interface between a replica and its log host, and the outbox of events for the replica's sink. */
 
 import type { DropReason, LogEvent } from "../model/replicated-log.ts";
 import type { Message } from "../raft/types.ts";
@@ -9,45 +9,44 @@ import type { Scheduler } from "../util/scheduler.ts";
 import type { TaskGroup } from "../util/task-group.ts";
 import type { Limits, Timing } from "./options.ts";
 
-/** The state of a group on its way to another node. */
+/** A snapshot of a group that is being sent to another node. */
 export interface OutgoingSnapshot {
   readonly group: number;
-  /** Of type "snapshot", to the peer that needs it. The receiver gets it before the chunks. */
+  /** The core's message of type "snapshot". The receiver gets it before the chunks. */
   readonly message: Message;
-  /** Aborted when it is given up: the chunks end with an error then. */
+  /** Aborted when the transfer is cancelled. The chunks then end with an error. */
   readonly signal: AbortSignal;
   /**
-   * The chunks from a number on, 0 for all. May be called again when a connection broke: chunk k stays the same. No chunk
-   * is read before it is asked for.
+   * Returns the chunks from number `from` on; 0 for all. May be called again after a broken connection: chunk k stays the same. Chunks are
+   * read on demand.
    */
   chunks(from: number): AsyncIterable<Uint8Array>;
 }
 
 /**
- * Carries a snapshot to another node, into \`Replica.receiveSnapshot\` there. Resolves when that has, and rejects when it
- * did or when there is no connection; it must do one of the two.
+ * Sends a snapshot to `Replica.receiveSnapshot` on another node. Resolves when that call does; rejects when it rejects or there is no
+ * connection. It must always settle.
  */
 export type SendSnapshot = (snapshot: OutgoingSnapshot) => Promise<void>;
 
-/** The host of a replica; \`R\` is the replica. */
+/** The host of a replica; `R` is the replica type. */
 export interface ReplicaHost<R> {
-  /** Snapshots on their way to other nodes, of all groups. */
+  /** Number of snapshots being sent, across all groups. */
   readonly sendingSnapshots: number;
-  /** Null when there is no way to send snapshots: then none are made. */
+  /** Null if snapshots cannot be sent, in which case none are made. */
   readonly sendSnapshot: SendSnapshot | null;
-  /** Asks for a pass over this replica, after pending input has been taken. */
+  /** Schedules a pass over this replica, after pending input has been read. */
   schedule(replica: R): void;
-  /** A command waits for a flush. */
+  /** Called when a command waits for a flush. */
   proposed(replica: R): void;
-  /** Asks for a save even if none is due. */
+  /** Requests a save even if none is due. */
   forceSave(): void;
-  /** Hands messages to other peers of the group. */
+  /** Sends messages to other peers of the group. */
   send(group: number, messages: readonly Message[]): void;
-  /** What has to wait for disk or network. What it throws stops the node; closing waits for it. */
+  /** Background work that waits for disk or network. An error in it stops the node, and closing waits for it. */
   readonly tasks: TaskGroup;
 }
 
-/** What a replica is made of. */
 export interface ReplicaOptions<R> {
   readonly host: ReplicaHost<R>;
   readonly store: GroupStore;
@@ -58,14 +57,12 @@ export interface ReplicaOptions<R> {
   readonly logger: Logger;
 }
 
-// Outbox gathers what the host of a log is to be told, in order, until it is told.
-
-/** Events of one group. */
+/** Queues the events of one group, in order, until they are delivered to its sink. */
 export class Outbox {
   #events: LogEvent[] = [];
   #dropped: LogEvent[] = [];
 
-  /** Whether something waits. */
+  /** Whether no event is queued. */
   get isEmpty(): boolean {
     return this.#events.length === 0 && this.#dropped.length === 0;
   }
@@ -74,12 +71,12 @@ export class Outbox {
     this.#events.push(event);
   }
 
-  /** Proposals were dropped. Told after everything that is committed: a drop depends on nothing. */
+  /** Queues a drop of proposals. Drops are delivered after the other events, because they depend on none of them. */
   drop(tickets: readonly number[], reason: DropReason): void {
     if (tickets.length > 0) this.#dropped.push({ type: "dropped", tickets, reason });
   }
 
-  /** Takes everything out. */
+  /** Removes and returns all events. */
   take(): readonly LogEvent[] {
     const events = this.#events;
     this.#events = [];

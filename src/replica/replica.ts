@@ -1,12 +1,12 @@
 /**
- * Replica is one group on one node: it feeds the consensus core, gathers what must be written, and serves the
- * ReplicatedLog port. The LogHost owns time, disk and the moment at which a flush begins.
+ * Replica is one group on one node: it feeds the Raft core, collects what must be written, and implements the ReplicatedLog port. The
+ * LogHost owns time and disk, and decides when a flush starts.
  *
- * The order of things, for a proposal on the leader:
- *   propose -> (next flush) pack, core, write -> response to the core -> committed -> sink -> applied -> (some later save)
+ * A proposal on the leader waits for the next flush, which packs it, appends it in the core and writes it. The core gets the write's
+ * response and commits the entry. The sink applies it, and a later save stores the state.
  *
- * Invariants: the core is entered from one place at a time (`#exclusively`); responses that vouch for a write leave only after it; entries
- * reach the sink in index order, each once; a command is appended only in the term it was proposed under.
+ * Invariants: the core is never re-entered (`#exclusively`). Responses that acknowledge a write are sent only after it. Entries reach the
+ * sink in index order, each once. A command is appended only in the term in which it was proposed.
  */
 
 import { batchMachineTime } from "../model/batch.ts";
@@ -55,9 +55,9 @@ export class Replica implements ReplicatedLog {
   readonly #reads: ReadWaiters;
   readonly #work: StorageWork;
   readonly #snapshots: Snapshots<Replica>;
-  /** What it has for the database. */
+  /** Pending writes to the database. */
   readonly saves: Saves;
-  /** What its host has made of it. */
+  /** Progress of the state machine. */
   readonly state: AppliedState;
   #node: RawNode | null = null;
   #sink: LogSink | null = null;
@@ -172,7 +172,7 @@ export class Replica implements ReplicatedLog {
   }
 
   // ------------------------------------------------------------------ the host's side
-  /** For how much longer, in ms, {@link hasLease} holds; below 0 when it does not. */
+  /** Remaining time of the leader lease, in ms; negative when {@link hasLease} is false. */
   get contactLeftMs(): number {
     return this.#confs.isAlone ? Infinity : this.#reads.lease.leftMs;
   }
@@ -187,17 +187,17 @@ export class Replica implements ReplicatedLog {
     return this.#work.isUrgent;
   }
 
-  /** Whether the switch to a snapshot waits for a flush, which is alone with the database. */
+  /** Whether the switch to a snapshot waits for a flush. That flush needs exclusive use of the database. */
   get hasSwitch(): boolean {
     return this.#work.hasSwitch;
   }
 
-  /** Snapshots of this group on their way to other nodes. */
+  /** Number of this group's snapshots that are being sent. */
   get sendingSnapshots(): number {
     return this.#snapshots.sending;
   }
 
-  /** Time has passed. */
+  /** Advances time by `ticks`. */
   tick(ticks: number): void {
     const node = this.#node;
     if (node === null) return;
@@ -210,7 +210,7 @@ export class Replica implements ReplicatedLog {
     this.#options.host.schedule(this);
   }
 
-  /** A message of another peer. One that announces a snapshot says nothing without its chunks. */
+  /** Queues a message from another peer. Snapshot messages are ignored: they are useless without their chunks. */
   receive(message: Message): void {
     if (message.type === "snapshot") return;
     this.#inbox.push(message);
@@ -218,12 +218,11 @@ export class Replica implements ReplicatedLog {
   }
 
   /**
-   * A snapshot from another peer: the message that announces it, and its chunks from any number on. Resolves when all of it
-   * is on the disk and the core has it, or does not need it. After a failure the same snapshot may be given again; it goes
-   * on behind the chunks that are here.
-   *
-   * @throws {MalformedBytesError} when the bytes are not what they should be.
-   * @throws {SnapshotFailedError} when there is a newer one, the chunks end too early, or the node closes.
+   * Receives a snapshot from another peer: its message, and a source of its chunks. Resolves when all of it is on disk and queued for the
+   * core, or the core does not need it. After a failure, the same snapshot may be passed again and resumes after the chunks already
+   * stored.
+   * @throws {MalformedBytesError} when the bytes are malformed.
+   * @throws {SnapshotFailedError} when there is a newer snapshot, the chunks end too early, or the node closes.
    */
   async receiveSnapshot(message: Message, chunks: ChunkSource): Promise<void> {
     await this.#snapshots.receive(message, { chunks, node: this.#node });
@@ -231,12 +230,12 @@ export class Replica implements ReplicatedLog {
     this.#options.host.schedule(this);
   }
 
-  /** Steps the core as far as it goes without disk and host. What the host is to be told waits for a pass. */
+  /** Steps the core as far as possible without the disk or the sink. Events for the sink wait for the next pass. */
   advance(context: { isFlushing: boolean }): void {
     if (this.#node !== null) this.#exclusively(() => this.#step(context.isFlushing));
   }
 
-  /** Everything that can be done without the disk. Returns false when more remains for a later pass. */
+  /** Steps the core and delivers events to the sink. Returns false if work remains for a later pass. */
   pass(context: { isFlushing: boolean }): boolean {
     const node = this.#node;
     const sink = this.#sink;
@@ -248,7 +247,7 @@ export class Replica implements ReplicatedLog {
     return this.#inbox.length === 0 && !node.hasReady() && this.#outbox.isEmpty;
   }
 
-  /** Takes all that waits, for a flush that begins now. Null when there is nothing. */
+  /** Takes all pending work for a flush that starts now. Returns null if there is none. */
   takeWork(): { flush: GroupFlush; work: FlushWork } | null {
     const node = this.#node;
     if (node === null) return null;
@@ -258,14 +257,14 @@ export class Replica implements ReplicatedLog {
     return { work, flush: { ...flushOf(this.group, work), toldIndex: this.state.index } };
   }
 
-  /** The work is durable. */
+  /** Called when the work of a flush is durable. */
   written({ installed, responses }: FlushWork): void {
     this.#options.host.schedule(this);
     this.#route(responses);
     if (installed !== null) this.#installed(installed, this.#snapshots.switched().machineTime);
   }
 
-  /** Ends the stream: what waits is dropped, reads are rejected. */
+  /** Ends the stream: drops waiting proposals and rejects reads. */
   close(error: Error): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -276,7 +275,7 @@ export class Replica implements ReplicatedLog {
     this.#node = null;
   }
 
-  /** Lets members, transfers and reports of reachability into the core; null before the stream is open, and after its end. */
+  /** Runs `act` on the core, for configuration changes, transfers and reachability reports. Returns null if the stream is not open. */
   steer<T>(act: (node: RawNode) => T): T | null {
     const node = this.#node;
     if (node === null) return null;
@@ -286,18 +285,18 @@ export class Replica implements ReplicatedLog {
     return result;
   }
 
-  /** A connection broke, and others may take this node for dead: see {@link Contact}. */
+  /** Shortens the leader lease after a connection broke, because other nodes may consider this one dead. See leader-lease.ts. */
   doubtLease(): void {
     this.#reads.lease.doubt();
     this.#options.host.schedule(this);
   }
 
-  /** The core as it is now; null before the stream is open, and after its end. */
+  /** Returns the core's status; null if the stream is not open. */
   status(): Status | null {
     return this.#node?.status() ?? null;
   }
 
-  /** What can be told in figures. */
+  /** Returns the replica's metrics. */
   figures(): ReplicaFigures {
     const { commit = 0, lastIndex = 0, progress = [], id = 0 } = this.status() ?? {};
     const others = progress.filter((one) => one.id !== id);
@@ -325,15 +324,15 @@ export class Replica implements ReplicatedLog {
     this.#reads.ask(node);
     while (node.hasReady()) {
       this.#handle(node, node.ready());
-      // What the sink was given must be answered before more is handed out.
+      // The sink must apply the delivered entries before it gets more.
       if (!this.#deliveries.isAnswered) break;
     }
     this.#snapshots.stepped(inbox);
-    // Only while nothing is being written: a response must not overtake the write it vouches for.
+    // Only while no flush is in flight: a response must not overtake the write that it acknowledges.
     if (!isFlushing) this.#route(this.#work.takeFreeResponses());
   }
 
-  /** Makes entries of the proposals that wait. */
+  /** Packs the waiting proposals into entries and appends them. */
   #append(node: RawNode): void {
     if (!this.#proposals.hasWaiting) return;
     const datas = this.#proposals.pack({
@@ -365,11 +364,11 @@ export class Replica implements ReplicatedLog {
   #write(message: Message): void {
     const { snapshot } = message;
     this.#work.append(message, snapshot === null ? null : this.#snapshots.accepted(snapshot));
-    // Whatever the sink was given is older than the snapshot, and not waited for any more.
+    // The delivered entries are older than the snapshot, so stop waiting for the sink to apply them.
     if (snapshot !== null) this.#inbox.push(...this.#deliveries.appliedThrough(snapshot.index));
   }
 
-  /** Log and state are those of a snapshot. */
+  /** Called when a snapshot has replaced the log and the state. */
   #installed({ index, term, confState, generation }: SnapshotSwitch, machineTime: number): void {
     invariant(this.#leadership.term === 0, "a snapshot was installed on a leader");
     this.state.replaced(index);
@@ -416,11 +415,9 @@ export class Replica implements ReplicatedLog {
   }
 }
 
-// How a replica's consensus core and clock are made from its store and the host's options.
-
 /**
- * The core of a group of this node, behind its applied index. A group of one campaigns at once: nobody else
- * can lead, and waiting for an election timeout would only delay the start.
+ * Creates the Raft core, starting after the store's applied index. A sole voter campaigns at once: no other node can lead, and waiting for
+ * an election timeout would only delay the start.
  */
 function makeCore<R>(options: ReplicaOptions<R>): RawNode {
   const { store, timing, limits, random, logger } = options;
@@ -447,15 +444,15 @@ function makeCore<R>(options: ReplicaOptions<R>): RawNode {
   return node;
 }
 
-/** The log clock of a group, from a machine time on. */
+/** Creates the log clock of a group, starting no earlier than `machineTime`. */
 function makeClock<R>(options: ReplicaOptions<R>, machineTime: number): LogClock {
   const { scheduler, timing, logger, store } = options;
   const onJump = (jumpMs: number): void =>
-    logger.warn({ group: store.group, jumpMs }, "log clock followed the wall clock in a jump");
+    logger.warn({ group: store.group, jumpMs }, "the log clock jumped forward to the wall clock");
   return new LogClock({ scheduler, clockSkewMaxMs: timing.clockSkewMaxMs, onJump }, machineTime);
 }
 
-/** Entries of another leader set the clock. */
+/** Advances the clock to the times in another leader's entries. */
 function observeEntries(clock: LogClock, entries: readonly Entry[]): void {
   for (const { type, data } of entries) {
     if (type === "normal" && data.length > 0) clock.observe(batchMachineTime(data));
@@ -473,31 +470,31 @@ function newestMachineTime(log: LogStorage): number {
   return 0;
 }
 
-// Leadership notes who leads and whether this peer does, and says what its host has to be told.
-//
-// Invariant: a term that was won is lost before another one is won.
-
-/** What has changed; null where nothing has. In this order. */
+/** Changes of leadership, in the order in which they are reported. A field is null if it has no change. */
 interface LeadershipChange {
-  /** The term that this peer led in. */
+  /** The term whose leadership this peer lost. */
   readonly lost: number | null;
-  /** The term that it leads in, and its first entry. */
+  /** The term that this peer won, and the index of its first entry. */
   readonly won: { readonly term: number; readonly firstIndex: number } | null;
-  /** Replica id of the leader that it follows, 0 when it knows none. */
+  /** Replica id of the new leader; 0 if none is known. */
   readonly leader: number | null;
 }
 
-/** Who leads a group, as one of its peers knows. */
+/**
+ * Tracks the leader of a group and derives the events for the sink.
+ *
+ * Invariant: a term that was won is reported as lost before another one is won.
+ */
 class Leadership {
   #soft: SoftState = { leader: 0, role: "follower" };
   #term = 0;
 
-  /** Term that the host was told this peer leads in; 0 when none. */
+  /** The term in which this peer leads, as reported to the sink; 0 if it does not lead. */
   get term(): number {
     return this.#term;
   }
 
-  /** Takes note of a Ready in `term`. */
+  /** Processes a Ready in `term`, and returns the change of leadership, if any. */
   update({ softState, entries }: Ready, term: number): LeadershipChange | null {
     const before = this.#soft;
     const isOldTerm = this.#term !== 0 && this.#term !== term;

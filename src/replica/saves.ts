@@ -1,4 +1,7 @@
-/** Saves is what one group has for the database: state that follows from its log, rows of snapshots that come and go. */
+/**
+ * Writes to the database: applied state, the rows of incoming snapshots, and the removal of obsolete rows. Saves collects them for one
+ * group, and Saver writes them for all groups.
+ */
 import type { GroupSave } from "../storage/group/flush.ts";
 import type { GroupStore } from "../storage/group/store.ts";
 import type { NodeStore } from "../storage/node-store.ts";
@@ -9,18 +12,17 @@ import type { Outbox } from "./replica-host.ts";
 import type { Snapshots } from "./snapshots.ts";
 import { type StateWork, type StorageWork, saveOf } from "./storage-work.ts";
 
-/** What they are made of. */
 interface SavesParts {
   readonly store: Pick<GroupStore, "group" | "appliedIndex">;
   readonly work: StorageWork;
   readonly snapshots: Pick<Snapshots<unknown>, "hasRows" | "hasStagedRows" | "addTo" | "saved">;
   readonly confs: ConfHistory;
   readonly outbox: Outbox;
-  /** Asks for a pass over the group. */
+  /** Schedules a pass over the group. */
   readonly schedule: () => void;
 }
 
-/** The saves of one group. */
+/** Pending database writes of one group. */
 export class Saves {
   readonly #parts: SavesParts;
   readonly #waiters = new FlushWaiters();
@@ -42,18 +44,18 @@ export class Saves {
     return work.hasState || snapshots.hasRows;
   }
 
-  /** Whether that is to be saved now. */
+  /** Whether a save should start now. */
   get isDue(): boolean {
     const { work, snapshots } = this.#parts;
     return work.hasState || snapshots.hasStagedRows;
   }
 
-  /** Whether so much waits that flushes have to wait for the next save. */
+  /** Whether the backlog is so large that flushes must wait for the next save. */
   get isBehind(): boolean {
     return this.#parts.work.isBehind;
   }
 
-  /** Takes what waits, for a save that begins now. Null when there is nothing. */
+  /** Takes the pending writes for a save that starts now. Returns null if there are none. */
   take(): { readonly save: GroupSave; readonly state: StateWork | null } | null {
     if (!this.isWaiting) return null;
     const { store, work, snapshots } = this.#parts;
@@ -61,7 +63,7 @@ export class Saves {
     return { state, save: snapshots.addTo(saveOf(store.group, state)) };
   }
 
-  /** What was taken for a save is durable. */
+  /** Called when a save is durable. */
   saved(state: StateWork | null): void {
     const { schedule, snapshots, confs, outbox } = this.#parts;
     schedule();
@@ -72,7 +74,7 @@ export class Saves {
     this.#reached(state.appliedIndex);
   }
 
-  /** A snapshot at this index is what is on disk. */
+  /** Called when a snapshot at `index` has replaced the state on disk. */
   replaced(index: number): void {
     this.#reached(index);
   }
@@ -88,32 +90,30 @@ export class Saves {
   }
 }
 
-// Saver writes the state of a node's groups to the database, beside the flushes, as soon as it is given; rows that are to be removed wait
-// for a while.
+// Saves run concurrently with the flushes, as soon as state is submitted. Removals of rows may wait for a while.
 //
-// Invariants: one save in flight; what is taken for it is all that waits; after `stop` none begins. What waits is bounded: a journal that is
-// faster than the database is held back.
+// Invariants: at most one save is in flight, and it takes all pending writes. None starts after `stop`. The backlog is bounded: a journal
+// that is faster than the database gets backpressure.
 
-/** What a saver stands on. */
 interface SaverOptions {
   readonly store: NodeStore;
   readonly scheduler: Scheduler;
-  /** So long rows that are to be removed may wait, in ms. */
+  /** Maximum delay of row removals, in ms. */
   readonly idleMs: number;
-  /** The states of the groups. */
+  /** The pending writes of each group. */
   readonly groups: readonly Saves[];
-  /** Whether the database is somebody else's now. */
+  /** Whether a snapshot switch has exclusive use of the database. */
   readonly isBlocked: () => boolean;
-  /** Asks for a call of {@link Saver.maybeSave} in a turn of its own. */
+  /** Schedules a call of {@link Saver.maybeSave} in a later event loop turn. */
   readonly ask: () => void;
-  /** A save is durable, and the groups know. */
+  /** Called when a save is durable and the groups have been notified. */
   readonly onSaved: () => void;
   readonly onFailed: (error: unknown) => void;
-  /** Runs what may throw. */
+  /** Runs work that may throw, and stops the node if it does. */
   readonly guard: (work: () => void) => void;
 }
 
-/** The way of all groups' state to the database. */
+/** Writes the state of all groups to the database. */
 export class Saver {
   readonly #options: SaverOptions;
   #saving: Promise<void> | null = null;
@@ -130,24 +130,24 @@ export class Saver {
     return this.#saving;
   }
 
-  /** Whether the database is behind the journal by so much that flushes have to wait; what is waited for is under way. */
+  /** Whether the database lags the journal so far that flushes must wait for the save in flight. */
   get isBehind(): boolean {
     return this.#saving !== null && this.#some(({ isBehind }) => isBehind);
   }
 
-  /** The next chance is to be taken, whether or not a save is due. */
+  /** Saves at the next opportunity, whether or not a save is due. */
   force(): void {
     this.#isForced = true;
     this.#options.ask();
   }
 
-  /** Begins a save if one is due, and sees to it that what waits does not wait for ever. */
+  /** Starts a save if one is due. Otherwise sets a timer for the pending writes. */
   maybeSave(): void {
     if (this.#isForced || this.#some(({ isDue }) => isDue)) this.save();
     else if (this.#some(({ isWaiting }) => isWaiting)) this.#armIdle();
   }
 
-  /** Begins a save of all that waits, if that is possible now. */
+  /** Starts a save of all pending writes, if that is possible now. */
   save(): void {
     if (this.#saving !== null || this.#options.isBlocked() || this.#isStopped) return;
     this.#isForced = false;
@@ -176,7 +176,7 @@ export class Saver {
     );
   }
 
-  /** Begins no save any more. Idempotent. */
+  /** Starts no further saves. Idempotent. */
   stop(): void {
     this.#isStopped = true;
     this.#disarm();

@@ -1,6 +1,6 @@
 /**
- * Snapshots is everything that a replica does about snapshots: sending its state, receiving another's, and removing the
- * rows that either leaves behind.
+ * Snapshots of a replica: sending its state (SnapshotSender), receiving another replica's (SnapshotReceiver), and removing the rows that
+ * become obsolete.
  */
 import { MalformedBytesError, SnapshotFailedError } from "../errors/index.ts";
 import type { RawNode } from "../raft/raw-node.ts";
@@ -47,17 +47,17 @@ export class Snapshots<R> {
     });
   }
 
-  /** What has become of snapshots so far. */
+  /** Counts of sent, received and failed snapshots. */
   get counts(): SnapshotCounts {
     return { ...this.#counts };
   }
 
-  /** Snapshots on their way to other nodes. */
+  /** Number of snapshots being sent. */
   get sending(): number {
     return this.#sender.size;
   }
 
-  /** Whether rows of a snapshot wait for a save, which should begin now. */
+  /** Whether rows of an incoming snapshot wait for a save, which should start now. */
   get hasStagedRows(): boolean {
     return this.#receiver.hasRows;
   }
@@ -73,8 +73,8 @@ export class Snapshots<R> {
   }
 
   /**
-   * Whether the state on disk may be sent: it has to have the newest change of the configuration, or its receiver might
-   * not find itself in it.
+   * Whether the state on disk may be sent. It must include the newest configuration change; otherwise the receiver might not be in its
+   * configuration.
    */
   maySend(newestConfIndex: number): boolean {
     const { store, host } = this.#options;
@@ -84,19 +84,18 @@ export class Snapshots<R> {
     return false;
   }
 
-  /** Sends the state behind a snapshot message of the core. */
+  /** Sends the state for a snapshot message of the core. */
   send(message: Message, machineTime: number): void {
     this.#sender.send(message, machineTime);
   }
 
-  /** This node leads no more: nobody would believe it. */
+  /** Aborts outgoing snapshots when leadership is lost: no peer would accept them. */
   leadsNoMore(): void {
     this.#sender.abort("this node leads no more");
   }
 
   /**
-   * Takes the chunks of a snapshot, unless the core has all of it anyway and only has to say so.
-   *
+   * Receives the chunks of a snapshot, unless the core has already committed its index and only needs to respond.
    * @throws {MalformedBytesError} @throws {SnapshotFailedError}
    */
   async receive(
@@ -123,7 +122,7 @@ export class Snapshots<R> {
     }
   }
 
-  /** Tells the core what became of snapshots that were sent. */
+  /** Reports the outcomes of sent snapshots to the core. */
   report(node: RawNode): void {
     for (const { to, ok } of this.#sender.takeReports()) {
       this.#counts[ok ? "sent" : "sendsFailed"] += 1;
@@ -131,28 +130,28 @@ export class Snapshots<R> {
     }
   }
 
-  /** The core has accepted a snapshot. */
+  /** Called when the core has accepted a snapshot. Returns the switch to write. */
   accepted(snapshot: Snapshot): SnapshotSwitch {
     return this.#receiver.accepted(snapshot);
   }
 
-  /** The core was given these messages, and its Ready was handled: it has accepted a snapshot or never will. */
+  /** Called after the core has stepped these messages and its Ready was handled. A snapshot among them that it has not accepted is refused. */
   stepped(messages: readonly Message[]): void {
     this.#receiver.maybeRefused(messages);
   }
 
-  /** Adds rows to a save that begins now. */
+  /** Adds the staged rows to a save that starts now. */
   addTo(save: GroupSave): GroupSave {
     return { ...save, staged: this.#receiver.takeRows() };
   }
 
-  /** A save is durable. */
+  /** Called when a save is durable. */
   saved(): void {
     this.#receiver.rowsWritten();
     this.sweep();
   }
 
-  /** A switch is durable. Returns what the sender of the snapshot had said. */
+  /** Called when a switch is durable. Returns the snapshot's header. */
   switched(): SnapshotHeader {
     const header = this.#receiver.switched();
     this.#counts.received += 1;
@@ -160,7 +159,7 @@ export class Snapshots<R> {
     return header;
   }
 
-  /** Finds rows that nobody needs, if there may be any; they are removed by the next saves. */
+  /** Searches for obsolete rows, if there may be any. The next saves remove them. */
   sweep(): void {
     const { host, store } = this.#options;
     const { ranges } = store;
@@ -171,26 +170,26 @@ export class Snapshots<R> {
     });
   }
 
-  /** Time has passed. */
+  /** Advances time by `ticks`. */
   tick(ticks: number, node: RawNode): void {
     this.#sender.tick(ticks, node);
     this.#receiver.tick(ticks);
   }
 
-  /** The node closes. */
+  /** Aborts all transfers when the node closes. */
   close(): void {
     this.#sender.abort("the node closes");
     this.#receiver.close();
   }
 }
 
-// SnapshotSender hands the state of one group to peers that need what the log does not have any more.
+// SnapshotSender sends a group's state to peers that need entries which the log no longer has.
 //
-// Invariants: one snapshot at a time for each peer, a bounded number for the node; the core is told what became of each
-// one, once, also when nobody takes the chunks any more; while a peer takes a snapshot, and until it has caught up with
-// what followed, the log behind that snapshot is kept (within the storage's bound), or the peer would need another one.
+// Invariants: at most one snapshot per peer, and a bounded number per node. The core gets the outcome of each exactly once, even if the
+// receiver stops reading chunks. The log after a snapshot is retained (within the storage's bound) until the peer has received the
+// snapshot and caught up; otherwise it would need another one.
 
-/** What became of a snapshot. */
+/** Outcome of sending a snapshot. */
 interface SnapshotReport {
   readonly to: PeerId;
   readonly ok: boolean;
@@ -200,15 +199,15 @@ interface Transfer {
   readonly to: PeerId;
   readonly snapshot: GroupSnapshot;
   readonly abort: AbortController;
-  /** Ticks since the last sign of life. */
+  /** Ticks since the last progress. */
   quietTicks: number;
 }
 
-/** The log that is kept for a peer. */
+/** Retains the log for one peer. */
 interface Hold {
-  /** What it has, or will have with its snapshot: the log behind that is kept. */
+  /** The index that the peer has, or will have with its snapshot. The log after it is retained. */
   index: number;
-  /** It has caught up when it has this; null while the snapshot is on its way. */
+  /** The index at which the peer has caught up; null while the snapshot is in flight. */
   until: number | null;
   ticksLeft: number;
 }
@@ -224,35 +223,38 @@ class SnapshotSender<R> {
   readonly #holds = new Map<PeerId, Hold>();
   #reports: SnapshotReport[] = [];
 
-  /** `onReport` is called when {@link takeReports} has something to give. */
+  /** `onReport` is called when {@link takeReports} has a new report. */
   constructor(options: ReplicaOptions<R>, onReport: () => void) {
     this.#options = options;
     this.#onReport = onReport;
   }
 
-  /** Snapshots on their way. */
+  /** Number of snapshots in flight. */
   get size(): number {
     return this.#transfers.size;
   }
 
-  /** Whether another one may begin. */
+  /** Whether another snapshot may start. */
   get hasCapacity(): boolean {
     const { host, limits } = this.#options;
     return host.sendSnapshot !== null && host.sendingSnapshots < limits.snapshotsMax;
   }
 
-  /** Takes a snapshot message of the core and sends the state behind it. */
+  /** Sends the state for a snapshot message of the core. */
   send(message: Message, machineTime: number): void {
     const { store, limits, random, host, logger } = this.#options;
-    const { to, snapshot: asked } = message;
-    invariant(asked !== null, "a snapshot message without a snapshot");
+    const { to, snapshot: announced } = message;
+    invariant(announced !== null, "a snapshot message without a snapshot");
     if (this.#transfers.has(to) || !this.hasCapacity) {
       this.#report({ to, ok: false });
       return;
     }
     const snapshot = store.openSnapshot({ chunkBytes: limits.snapshotChunkBytes });
     const { index, term, confState } = snapshot;
-    invariant(index >= asked.index, () => `a snapshot at ${index}, ${asked.index} was announced`);
+    invariant(
+      index >= announced.index,
+      () => `a snapshot at ${index}, ${announced.index} was announced`,
+    );
     const transfer = { to, snapshot, abort: new AbortController(), quietTicks: 0 };
     this.#transfers.set(to, transfer);
     this.#holds.set(to, { index, until: null, ticksLeft: this.#stallTicks });
@@ -266,17 +268,17 @@ class SnapshotSender<R> {
       chunks: (from) => this.#chunks(transfer, from),
     };
     logger.info({ to, index }, "sending a snapshot");
-    host.tasks.run("snapshot", () => this.#carry(transfer, outgoing));
+    host.tasks.run("snapshot", () => this.#runTransfer(transfer, outgoing));
   }
 
-  /** What became of snapshots since the last call. */
+  /** Returns the outcomes since the last call. */
   takeReports(): readonly SnapshotReport[] {
     const reports = this.#reports;
     this.#reports = [];
     return reports;
   }
 
-  /** Time has passed. Gives up what nobody takes, and lets go of the log for peers that have caught up. */
+  /** Advances time. Aborts stalled transfers, and releases the log of peers that have caught up. */
   tick(ticks: number, node: RawNode): void {
     for (const transfer of this.#transfers.values()) {
       transfer.quietTicks += ticks;
@@ -296,7 +298,7 @@ class SnapshotSender<R> {
     this.#holdLog();
   }
 
-  /** Gives up everything: this node leads no more, or closes. */
+  /** Aborts all transfers. Called when this node loses leadership or closes. */
   abort(reason: string): void {
     for (const { abort } of this.#transfers.values()) abort.abort(this.#failed(reason));
     this.#holds.clear();
@@ -307,7 +309,7 @@ class SnapshotSender<R> {
     return stallTicksOf(this.#options.timing);
   }
 
-  async #carry(transfer: Transfer, outgoing: OutgoingSnapshot): Promise<void> {
+  async #runTransfer(transfer: Transfer, outgoing: OutgoingSnapshot): Promise<void> {
     const { host, logger, store } = this.#options;
     const { to, snapshot } = transfer;
     const { signal } = transfer.abort;
@@ -368,27 +370,26 @@ function settledUnless(signal: AbortSignal, promise: Promise<void>): Promise<voi
   });
 }
 
-// SnapshotReceiver takes the state of one group from another node: chunk by chunk into a range that nobody reads, and
-// only when all of it is on the disk the core gets to see the message that announced it.
+// SnapshotReceiver writes a group's state from another node, chunk by chunk, into an unused key range. The core gets
+// the snapshot message only when all chunks are on disk.
 //
 // ```
 //   none --take--> receiving --last chunk durable--> handed --accepted by the core--> switching --written--> none
-//                     |  failed: kept for a while, to go on     | refused, replaced, quiet for too long: given up
+//                     |  failed: kept for a while to resume   | refused, replaced or stalled: abandoned
 // ```
 //
-// Invariants: at most one snapshot is received; of a snapshot that is given up nothing is ever seen, and its rows are
-// removed; one chunk at a time is in memory.
+// Invariants: at most one snapshot is received at a time. An abandoned snapshot never becomes visible, and its rows are
+// removed. One chunk at a time is in memory.
 
-/** Gives the chunks of a snapshot from a number on. */
+/** Returns the chunks of a snapshot from number `from` on. */
 export type ChunkSource = (from: number) => AsyncIterable<Uint8Array>;
 
-/** What a receiver stands on. */
 interface SnapshotReceiverOptions {
   readonly store: GroupStore;
   readonly logger: Logger;
-  /** Without a sign of life for so long, a snapshot is given up. */
+  /** A snapshot without progress for this many ticks is abandoned. */
   readonly stallTicks: number;
-  /** Rows wait for a flush, or there are some to remove. */
+  /** Called when rows wait to be saved or removed. */
   readonly onWork: () => void;
 }
 
@@ -402,14 +403,14 @@ interface Incoming {
   next: number;
   rows: number;
   phase: "receiving" | "handed" | "switching";
-  /** Somebody gives its chunks. */
+  /** True while a call of `take` reads its chunks. */
   isRunning: boolean;
   /** Ends the wait for a chunk or for the disk. */
   fail: ((error: Error) => void) | null;
   quietTicks: number;
 }
 
-/** A chunk on its way to the disk. */
+/** A chunk that waits to be written, or is being written. */
 interface Staging {
   readonly rows: StagedRows;
   readonly resolve: () => void;
@@ -421,43 +422,42 @@ export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   #incoming: Incoming | null = null;
   #waiting: Staging | null = null;
-  #flying: Staging | null = null;
+  #writing: Staging | null = null;
   #isClosed = false;
 
   constructor(options: SnapshotReceiverOptions) {
     this.#options = options;
   }
 
-  /** Whether rows wait for a flush. */
+  /** Whether rows wait for a save. */
   get hasRows(): boolean {
     return this.#waiting !== null;
   }
 
-  /** The core has accepted a snapshot: whatever state is saved until it is written is void. */
+  /** Whether the core has accepted a snapshot that is not yet written. State submitted meanwhile is obsolete. */
   get isSwitching(): boolean {
     return this.#incoming?.phase === "switching";
   }
 
   /**
-   * Takes the chunks of a snapshot. Resolves when all of them are on the disk; the message is then the core's.
-   *
-   * @throws {MalformedBytesError} when bytes are not what they should be; it may go on behind the chunks that came.
-   * @throws {SnapshotFailedError} when another one is preferred, or the chunks end too early.
+   * Stores the chunks of a snapshot. Resolves when all are on disk; the caller then passes the message to the core.
+   * @throws {MalformedBytesError} when bytes are malformed. The transfer can resume after the stored chunks.
+   * @throws {SnapshotFailedError} when another snapshot is preferred, or the chunks end too early.
    */
   async take(message: Message, chunks: ChunkSource): Promise<void> {
-    const incoming = this.#begin(message);
+    const incoming = this.#startOrResume(message);
     incoming.isRunning = true;
     let iterator: AsyncIterator<Uint8Array> | null = null;
     try {
       iterator = chunks(incoming.next)[Symbol.asyncIterator]();
       for (let isLast = false; !isLast; ) {
-        const { value, done } = await this.#unlessOver(incoming, iterator.next());
+        const { value, done } = await this.#unlessAbandoned(incoming, iterator.next());
         if (done === true) throw this.#failed("it ended before its last chunk");
         isLast = await this.#takeChunk(incoming, value);
-        this.#expectWanted(incoming);
+        this.#throwIfAbandoned(incoming);
       }
     } catch (error) {
-      // Whoever gives the chunks may hang: nobody waits for the end of it.
+      // Not awaited, because the source of the chunks may hang.
       iterator?.return?.()?.catch(() => {});
       throw error;
     } finally {
@@ -469,23 +469,23 @@ export class SnapshotReceiver {
 
   // ------------------------------------------------------------------ the disk's side
 
-  /** Rows for a flush that begins now. */
+  /** Takes the rows for a save that starts now. */
   takeRows(): StagedRows | undefined {
-    if (this.#waiting === null || this.#flying !== null) return undefined;
-    this.#flying = this.#waiting;
+    if (this.#waiting === null || this.#writing !== null) return undefined;
+    this.#writing = this.#waiting;
     this.#waiting = null;
-    return this.#flying.rows;
+    return this.#writing.rows;
   }
 
-  /** The rows of that flush are durable. */
+  /** Called when the rows of that save are durable. */
   rowsWritten(): void {
-    this.#flying?.resolve();
-    this.#flying = null;
+    this.#writing?.resolve();
+    this.#writing = null;
   }
 
   // ------------------------------------------------------------------ the core's side
 
-  /** The core has taken the snapshot that was handed to it: what the next flush has to do. */
+  /** Called when the core has accepted the stored snapshot. Returns the switch for the next flush. */
   accepted(snapshot: Snapshot): SnapshotSwitch {
     const incoming = this.#incoming;
     invariant(
@@ -499,13 +499,13 @@ export class SnapshotReceiver {
     return { generation: incoming.generation, index, term, confState };
   }
 
-  /** The core was given these messages. If the snapshot's is among them it wants nothing of it: there is something newer. */
+  /** Abandons the snapshot if its message is among those that the core has stepped without accepting it: the core has something newer. */
   maybeRefused(messages: readonly Message[]): void {
     if (this.#incoming?.phase !== "handed" || !messages.includes(this.#incoming.message)) return;
-    this.#giveUp("the group went on without it");
+    this.#abandon("the group went on without it");
   }
 
-  /** The switch is durable. Returns what the sender had said. */
+  /** Called when the switch is durable. Returns the snapshot's header. */
   switched(): SnapshotHeader {
     const incoming = this.#incoming;
     invariant(incoming?.phase === "switching", "a switch that nobody had asked for");
@@ -513,29 +513,30 @@ export class SnapshotReceiver {
     return incoming.header;
   }
 
-  // ------------------------------------------------------------------ time and end
+  // ------------------------------------------------------------------ time and closing
 
-  /** Time has passed. */
+  /** Advances time, and abandons a stalled snapshot. */
   tick(ticks: number): void {
     const incoming = this.#incoming;
     if (incoming === null || incoming.phase !== "receiving") return;
     incoming.quietTicks += ticks;
-    if (incoming.quietTicks >= this.#options.stallTicks) this.#giveUp("no chunk came for too long");
+    if (incoming.quietTicks >= this.#options.stallTicks)
+      this.#abandon("no chunk came for too long");
   }
 
-  /** Takes nothing any more. */
+  /** Fails the current snapshot and accepts no more. */
   close(): void {
     this.#isClosed = true;
     const error = this.#failed("the node closes");
     this.#incoming?.fail?.(error);
     this.#waiting?.reject(error);
-    this.#flying?.reject(error);
+    this.#writing?.reject(error);
   }
 
-  // ------------------------------------------------------------------ inside
+  // ------------------------------------------------------------------ private
 
-  /** Goes on with the same snapshot, or begins one that is preferred to what is on its way. */
-  #begin(message: Message): Incoming {
+  /** Resumes the same snapshot, or starts one that is preferred to the current one. */
+  #startOrResume(message: Message): Incoming {
     const { store } = this.#options;
     const { snapshot, from } = message;
     if (this.#isClosed) throw this.#failed("the node closes");
@@ -560,7 +561,7 @@ export class SnapshotReceiver {
         message.term > known.message.term ||
         (message.term === known.message.term && snapshot.index > known.snapshot.index);
       if (known.isRunning && !isNewer) throw this.#failed("one is on its way already");
-      this.#giveUp("another one is preferred");
+      this.#abandon("another one is preferred");
     }
     const incoming: Incoming = {
       message,
@@ -580,9 +581,9 @@ export class SnapshotReceiver {
     return incoming;
   }
 
-  /** Puts a chunk on the disk; true when it was the last one. */
+  /** Writes a chunk to disk. Returns true if it was the last one. */
   async #takeChunk(incoming: Incoming, encoded: Uint8Array): Promise<boolean> {
-    this.#expectWanted(incoming);
+    this.#throwIfAbandoned(incoming);
     const { group } = this.#options.store;
     const { index } = incoming.snapshot;
     const chunk = decodeChunk(encoded, { group, index, number: incoming.next });
@@ -595,25 +596,22 @@ export class SnapshotReceiver {
       });
     }
     incoming.quietTicks = 0;
-    await this.#unlessOver(incoming, this.#stage(incoming, chunk));
+    await this.#unlessAbandoned(incoming, this.#stage(incoming, chunk));
     incoming.next += 1;
     incoming.rows = rowsThrough;
     return chunk.isLast;
   }
 
-  /**
-   * Waits for a promise, but no longer than for this snapshot. Not by `Promise.race` against a promise that lives as long:
-   * that one would keep every chunk.
-   */
-  #unlessOver<T>(incoming: Incoming, promise: Promise<T>): Promise<T> {
+  /** Waits for a promise, or rejects when the snapshot is abandoned. `Promise.race` with a long-lived promise would retain every chunk. */
+  #unlessAbandoned<T>(incoming: Incoming, promise: Promise<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       incoming.fail = reject;
       promise.then(resolve, reject);
     });
   }
 
-  /** Asked in the turn that goes on: between the end of a wait and that turn there may be others. */
-  #expectWanted(incoming: Incoming): void {
+  /** Must be checked after each `await`: other code may run between the end of a wait and its continuation. */
+  #throwIfAbandoned(incoming: Incoming): void {
     if (this.#incoming !== incoming || this.#isClosed) throw this.#failed("it was given up");
   }
 
@@ -626,13 +624,13 @@ export class SnapshotReceiver {
     });
   }
 
-  #giveUp(reason: string): void {
+  #abandon(reason: string): void {
     const incoming = this.#incoming;
     if (incoming === null) return;
     const { from, snapshot } = incoming;
     this.#options.logger.warn({ from, index: snapshot.index, reason }, "gave up a snapshot");
     this.#incoming = null;
-    // What is being written goes with the rest when it is.
+    // Rows that are already being written are removed with the rest afterwards.
     this.#waiting = null;
     this.#options.store.ranges.abandon();
     incoming.fail?.(this.#failed(reason));

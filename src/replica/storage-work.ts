@@ -1,10 +1,10 @@
 /**
- * StorageWork gathers what one group has to write: with the next flush, and the messages that may leave only after it; and state with the
- * next save.
+ * StorageWork collects the pending writes of one group: log writes for the next flush, with the responses that must wait for it, and state
+ * for the next save.
  *
- * Invariants: work is taken in the order the core gave it; responses of work are released after the flush
- * that wrote it and all before it; only entries, a new term or vote, or the switch to a snapshot ask for a flush. The commit index rides
- * along, because nothing that leaves this node depends on it.
+ * Invariants: work is taken in the order in which the core produced it. Responses are released after the flush that wrote their work and
+ * all earlier work. Only entries, a new term or vote, or the switch to a snapshot trigger a flush. The commit index is written along with
+ * them, because no outgoing message depends on it.
  */
 import type { StateChanges } from "../model/state-reader.ts";
 import type { ConfState, Entry, HardState, Message } from "../raft/types.ts";
@@ -42,13 +42,16 @@ export function saveOf(group: number, state: StateWork | null): GroupSave {
   return { group, state: { appliedIndex, generation, confState, changes: { keys, values } } };
 }
 
-/** So many rows, or bytes in them, wait while a save is under way; then flushes wait for it, and with them whoever makes more. */
+/**
+ * Maximum rows, and bytes in them, that wait while a save is in flight. Beyond that, flushes wait for the save, which applies backpressure
+ * to proposers.
+ */
 const BACKLOG_ROWS = 16_384;
 const BACKLOG_BYTES = 8 * 1024 * 1024;
 
-/** Work of one group between two flushes and two saves. */
+/** Pending work of one group for the next flush and the next save. */
 export class StorageWork {
-  /** Term and vote as last given to a flush. */
+  /** The hard state that was last passed to a flush. */
   #written: HardState;
   #entries: Entry[] = [];
   #hardState: HardState | null = null;
@@ -57,7 +60,7 @@ export class StorageWork {
   #responses: Message[] = [];
   #isUrgent = false;
   #stateBytes = 0;
-  /** As last saved; the same object while it is the same configuration. */
+  /** The configuration last queued for saving. Compared by identity: it is the same object while it is unchanged. */
   #confState: ConfState;
 
   constructor(written: { readonly hardState: HardState; readonly confState: ConfState }) {
@@ -85,18 +88,18 @@ export class StorageWork {
     return this.#state !== null;
   }
 
-  /** Whether so much state waits that nothing is to be added to it. */
+  /** Whether the backlog of state has reached its limit. */
   get isBehind(): boolean {
     const rows = this.#state?.keys.length ?? 0;
     return rows >= BACKLOG_ROWS || this.#stateBytes >= BACKLOG_BYTES;
   }
 
-  /** Whether a configuration is another one than that of the state that was saved or is about to be. */
+  /** Whether a configuration differs from that of the saved or queued state. */
   isOther(confState: ConfState): boolean {
     return confState !== this.#confState;
   }
 
-  /** Takes a storage-append message of the core, with the switch to the snapshot that it has, or null. */
+  /** Queues a storage-append message of the core. `installed` is the switch to its snapshot, if it has one. */
   append(message: Message, installed: SnapshotSwitch | null = null): void {
     const hasSnapshot = message.snapshot !== null;
     invariant(
@@ -104,7 +107,7 @@ export class StorageWork {
       "a switch comes with its snapshot, and with no other",
     );
     if (installed !== null) {
-      // Log and state are replaced as a whole: what waits is as if it had been written and replaced.
+      // The snapshot replaces log and state, so pending writes can be dropped.
       this.#entries = [];
       this.takeState();
       this.#installed = installed;
@@ -122,7 +125,7 @@ export class StorageWork {
     if (first !== undefined) {
       const last = this.#entries.at(-1);
       if (last !== undefined && first.index <= last.index) {
-        // A conflict: what stood there was never written, so it is as if it had never been asked for.
+        // A conflict. The overwritten entries were never written, so they can be dropped.
         this.#entries = this.#entries.filter((entry) => entry.index < first.index);
       }
       for (const entry of message.entries) this.#entries.push(entry);
@@ -131,13 +134,13 @@ export class StorageWork {
     for (const response of message.responses) this.#responses.push(response);
   }
 
-  /** Adds state to save. Not between a switch and its flush. */
+  /** Queues state to save. Must not be called between a switch and its flush. */
   save(
     change: { appliedIndex: number; generation: number; changes: StateChanges },
     confState: ConfState,
   ): void {
     const { appliedIndex, generation, changes } = change;
-    invariant(this.#installed === null, "state of before a switch was saved behind it");
+    invariant(this.#installed === null, "state from before a snapshot switch was saved after it");
     if (this.#state === null) {
       this.#state = { appliedIndex, generation, confState, keys: [], values: [] };
     }
@@ -163,10 +166,7 @@ export class StorageWork {
     }
   }
 
-  /**
-   * Responses that depend on nothing that waits: those of messages without entries, term or vote, while no
-   * flush is under way. They may leave at once.
-   */
+  /** Takes the responses if they depend on no pending entries, term or vote. They may be sent at once if no flush is in flight. */
   takeFreeResponses(): readonly Message[] {
     if (this.#isUrgent || this.#responses.length === 0) return [];
     const free = this.#responses;
