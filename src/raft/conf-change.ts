@@ -1,28 +1,27 @@
 /**
- * Changes of the configuration as data, and their bytes in log entries.
+ * Configuration changes, and their encoding in log entries.
  *
- * Invariant: a change without members to change, of transition "auto", leaves a joint configuration;
- * its encoding is empty.
+ * Invariant: an empty change with transition "auto" leaves a joint configuration, and its encoding is empty.
  */
 import { raftwork } from "../gen/raftwork.js";
 import { isThread, type PeerId } from "./types.ts";
 
-/** What happens to one peer. "update" changes nothing here; it orders a host's own record of the peer. */
+/** The kind of change to one peer. "update" changes nothing in the core; it only orders an update of the host's own record of the peer. */
 export type ConfChangeType = "addVoter" | "remove" | "update" | "addLearner";
 
 /** In the order of wire numbers. Append only. */
 const CONF_CHANGE_TYPES: readonly ConfChangeType[] = ["addVoter", "remove", "update", "addLearner"];
 
 /**
- * "auto": joint only when more than one change needs it, and left by itself. "jointImplicit": always
- * joint, left by itself. "jointExplicit": always joint, until a change without members is applied.
+ * "auto": joint only if there are several changes, and left automatically. "jointImplicit": always joint, left automatically.
+ * "jointExplicit": always joint, until an empty change is applied.
  */
 export type ConfChangeTransition = "auto" | "jointImplicit" | "jointExplicit";
 
 /** In the order of wire numbers. Append only. */
 const TRANSITIONS: readonly ConfChangeTransition[] = ["auto", "jointImplicit", "jointExplicit"];
 
-/** One peer's change. A peer id of 0 means that the host has decided to let the change pass. */
+/** A change to one peer. A peer id of 0 means that the host has decided to skip the change. */
 export interface ConfChangeSingle {
   readonly type: ConfChangeType;
   readonly peerId: PeerId;
@@ -41,13 +40,13 @@ export function isLeaveJoint(change: ConfChange): boolean {
   return change.transition === "auto" && change.changes.length === 0;
 }
 
-/** Whether a change enters a joint configuration, and whether that is left by itself. */
+/** Returns null unless the change enters a joint configuration; otherwise whether that is left automatically. */
 export function entersJoint(change: ConfChange): { autoLeave: boolean } | null {
   if (change.transition === "auto" && change.changes.length <= 1) return null;
   return { autoLeave: change.transition !== "jointExplicit" };
 }
 
-/** The bytes of a change for a log entry. */
+/** Encodes a change for a log entry. */
 export function encodeConfChange(change: ConfChange): Uint8Array {
   const { transition, changes, context } = change;
   const message: raftwork.ConfChange.$Properties = {};
@@ -60,13 +59,13 @@ export function encodeConfChange(change: ConfChange): Uint8Array {
   return raftwork.ConfChange.encode(message).finish();
 }
 
-/** Reads a change from the bytes of an entry; null when they are not one. */
+/** Decodes a change from an entry's data; null if it is malformed. */
 export function decodeConfChange(data: Uint8Array): ConfChange | null {
   let message: raftwork.ConfChange.$Properties;
   try {
     message = raftwork.ConfChange.decode(data);
   } catch {
-    // The decoder's errors only say that the bytes are no change; that is all the caller asks.
+    // The caller only needs to know that the bytes are malformed.
     return null;
   }
   const transition = TRANSITIONS[message.transition ?? 0];
@@ -74,7 +73,7 @@ export function decodeConfChange(data: Uint8Array): ConfChange | null {
   const changes: ConfChangeSingle[] = [];
   for (const single of message.changes ?? []) {
     const type = CONF_CHANGE_TYPES[single.type ?? 0];
-    // The decoder may give an object for 64-bit numbers, whatever its declaration says.
+    // The decoder may return an object for a 64-bit number, despite its declared type.
     const decoded: unknown = single.peerId ?? 0;
     const peerId = Number(decoded);
     if (type === undefined || !Number.isSafeInteger(peerId) || isThread(peerId)) return null;

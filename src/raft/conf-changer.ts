@@ -1,8 +1,8 @@
 /**
- * From one configuration to the next: the rules of simple and joint changes. Pure: makes new values.
+ * Computes the next configuration for simple and joint changes. Pure: returns new values.
  *
- * The rules are those of the dissertation's chapter 4 and of joint consensus: without a joint
- * configuration at most one voter may differ, so that old and new majorities overlap.
+ * The rules are those of chapter 4 of the Raft dissertation: without a joint configuration at most one voter may change, so that old and
+ * new majorities overlap.
  */
 import { invariant, unreachable } from "../util/assert.ts";
 import {
@@ -23,20 +23,20 @@ import {
 } from "./tracker.ts";
 import type { ConfState, PeerId } from "./types.ts";
 
-/** A configuration with its members' views. */
+/** A configuration with the progress of its members. */
 export interface Members {
   readonly configuration: Configuration;
   readonly progress: ProgressMap;
 }
 
-/** What new members start with. */
+/** Initial values for the progress of new members. */
 export interface ChangeBase {
   /** The leader's last index: the first probe of a new member goes there. */
   readonly lastIndex: number;
   readonly limits: InflightLimits;
 }
 
-/** The new configuration, or why there is none. */
+/** The new configuration, or the reason why the change is refused. */
 export type ChangeOutcome = Members | { readonly refused: string };
 
 /** Applies a change by its kind: leave joint, enter joint, or simple. */
@@ -69,7 +69,7 @@ export function simpleChange(
   return draft.finish();
 }
 
-/** Makes the present voters the outgoing half and applies changes to the incoming one. */
+/** Makes the current voters the outgoing half and applies changes to the incoming one. */
 export function enterJoint(
   members: Members,
   joint: { readonly changes: readonly ConfChangeSingle[]; readonly autoLeave: boolean },
@@ -77,7 +77,7 @@ export function enterJoint(
 ): ChangeOutcome {
   const { incoming, outgoing } = members.configuration;
   if (outgoing.length > 0) return { refused: "config is already joint" };
-  // There is nothing to keep safe, and an empty half would decide everything.
+  // There is no old majority to protect, and an empty half would win every vote.
   if (incoming.length === 0) return { refused: "can't make a zero-voter config joint" };
   const draft = new Draft(members, base);
   for (const id of incoming) draft.outgoing.add(id);
@@ -100,7 +100,7 @@ export function leaveJoint(members: Members): ChangeOutcome {
   return finished({ ...EMPTY_CONFIGURATION, incoming, learners }, kept);
 }
 
-/** Builds the configuration that a snapshot or the storage names, with fresh views. */
+/** Builds the configuration of a snapshot or of the storage, with fresh progress. */
 export function restoreConfiguration(state: ConfState, base: ChangeBase): Members {
   const single = (type: ConfChangeType) => (peerId: PeerId) => ({ type, peerId });
   const incoming: ConfChangeSingle[] = [
@@ -133,7 +133,7 @@ function finished(configuration: Configuration, progress: ProgressMap): Members 
   return { configuration, progress };
 }
 
-/** A configuration under change. Views are shared with the old one and not touched. */
+/** A configuration being changed. Progress objects are shared with the old one and not modified. */
 class Draft {
   readonly outgoing: Set<PeerId>;
   autoLeave: boolean;
@@ -154,7 +154,7 @@ class Draft {
     this.#base = base;
   }
 
-  /** Applies changes in order. Returns why not, or null. */
+  /** Applies changes in order. Returns the reason for a refusal, or null. */
   apply(changes: readonly ConfChangeSingle[]): string | null {
     for (const { type, peerId } of changes) {
       if (peerId === 0) continue;
@@ -177,7 +177,7 @@ class Draft {
     return this.#incoming.size === 0 ? "removed all voters" : null;
   }
 
-  /** How many voters were added or removed against a former set. */
+  /** Returns how many voters were added or removed compared with `before`. */
   changedVoters(before: readonly PeerId[]): number {
     const removed = before.filter((id) => !this.#incoming.has(id)).length;
     return removed + (this.#incoming.size - (before.length - removed));
@@ -211,7 +211,7 @@ class Draft {
     if (this.#learners.has(id)) return;
     this.#remove(id);
     this.#progress.set(id, view);
-    // A voter of the outgoing half goes on voting there; it becomes a learner when that half ends.
+    // An outgoing voter keeps voting, and becomes a learner when the joint configuration is left.
     if (this.outgoing.has(id)) this.#learnersNext.add(id);
     else this.#learners.add(id);
   }

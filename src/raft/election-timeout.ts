@@ -1,60 +1,59 @@
 /**
- * Patience is how long a peer bears the silence of its leader before it stands for election: three times the longest silence of a living
- * leader in the last windows. On a quiet machine that is the election timeout; where nodes wait for processors, or are far apart, it is
- * longer.
+ * Adaptive election timeout: three times the longest silence of a live leader in the last windows. On a quiet machine it equals the
+ * configured timeout; it grows when nodes wait for processors or are far apart.
  *
- * Invariants: never less than the election timeout, which leaders count on without being told; never more than the largest one.
+ * Invariants: never below the configured timeout, which leaders rely on without being told; never above the maximum.
  */
 import { NO_PEER, type PeerId } from "./types.ts";
 
-/** Patience over the longest silence that a living leader had. */
+/** Ratio of the timeout to the longest silence of a live leader. */
 const FACTOR = 3;
-/** Rounds that a campaign takes: a question and its answer, the request for votes on its way, and time for the disks. */
+/** Round trips that a campaign takes: the pre-vote and its response, the vote request, and time for the disks. */
 const CAMPAIGN_ROUNDS = 2;
-/** Length of a window, in ticks. Two are remembered, so a lesson lasts one to two of them. */
+/** Length of a window, in ticks. Two windows are kept, so a measurement lasts one to two windows. */
 const WINDOW_TICKS = 2000;
 
-/** Lessons of one window. */
-interface Lessons {
-  /** Longest patience that was needed, in ticks. */
+/** Measurements of one window. */
+interface Measurements {
+  /** Longest timeout that was needed, in ticks. */
   readonly ticks: number;
-  /** Ticks of the quickest round; Infinity when none is known. */
+  /** Ticks of the fastest round trip; Infinity if unknown. */
   readonly roundTicks: number;
 }
 
-const NO_LESSONS: Lessons = { ticks: 0, roundTicks: Infinity };
+const NO_MEASUREMENTS: Measurements = { ticks: 0, roundTicks: Infinity };
 
-/** The patience of one peer, in its own ticks: what it sleeps through itself does not count. */
+/** The adaptive election timeout of one peer. It counts the peer's own ticks, so the peer's own pauses do not count. */
 export class AdaptiveTimeout {
   readonly #min: number;
   readonly #max: number;
   #leader: PeerId = NO_PEER;
-  /** Ticks since the leader's last word; null while none is waited for. */
+  /** Ticks since the leader's last message; null while none is expected. */
   #silence: number | null = null;
-  /** Ticks since this peer asked for votes; null when it never has. */
-  #asked: number | null = null;
+  /** Ticks since this peer requested votes; null if it never has. */
+  #ticksSinceVoteRequest: number | null = null;
   #windowTicks = 0;
-  #now = NO_LESSONS;
-  #before = NO_LESSONS;
+  #now = NO_MEASUREMENTS;
+  #before = NO_MEASUREMENTS;
 
   constructor({ min, max }: { readonly min: number; readonly max: number }) {
     this.#min = min;
     this.#max = max;
   }
 
-  /** Patience of the moment, in ticks. */
+  /** The current timeout, in ticks. */
   get ticks(): number {
     return Math.max(this.#min, this.#now.ticks, this.#before.ticks);
   }
 
-  /** Ticks after which all voters have heard of a candidate, estimated from the quickest round; 0 when none is known. */
+  /** Ticks until all voters know of a candidate, estimated from the fastest round trip; 0 if unknown. */
   get campaignTicks(): number {
     return CAMPAIGN_ROUNDS * this.#roundTicks;
   }
 
   /**
-   * Ticks over which the random part of election timeouts is spread: a few rounds, so that a candidate is heard of before the next one
-   * stands and splits the vote.
+   * Range of the random part of election timeouts, in ticks. It spans a few round trips, so that voters know of one candidate before the
+   * next campaigns and splits the vote.
    */
   get spreadTicks(): number {
     return Math.min(this.#max, Math.max(this.#min, FACTOR * this.#roundTicks));
@@ -62,64 +61,64 @@ export class AdaptiveTimeout {
 
   tick(): void {
     if (this.#silence !== null) this.#silence += 1;
-    if (this.#asked !== null) this.#asked += 1;
+    if (this.#ticksSinceVoteRequest !== null) this.#ticksSinceVoteRequest += 1;
     this.#windowTicks += 1;
     if (this.#windowTicks < WINDOW_TICKS) return;
     this.#windowTicks = 0;
     this.#before = this.#now;
-    this.#now = NO_LESSONS;
+    this.#now = NO_MEASUREMENTS;
   }
 
-  /** A leader spoke. If it is the one before, it was alive during its silence, which is a lesson. */
+  /** Records a message from a leader. If the leader is unchanged, it was alive during the silence, which therefore counts as a measurement. */
   heard(leader: PeerId): void {
-    if (leader === this.#leader && this.#silence !== null) this.#wasBorne(this.#silence);
+    if (leader === this.#leader && this.#silence !== null) this.#recordSilence(this.#silence);
     this.#leader = leader;
     this.#silence = 0;
   }
 
-  /** A majority took so long to answer its leader. */
+  /** Records how long a majority took to respond to its leader. */
   answered(ticks: number): void {
-    this.#wasBorne(ticks);
+    this.#recordSilence(ticks);
     if (ticks < this.#now.roundTicks) this.#now = { ...this.#now, roundTicks: ticks };
   }
 
-  /** This peer asks for votes. */
+  /** Called when this peer requests votes. */
   asks(): void {
-    this.#asked = 0;
+    this.#ticksSinceVoteRequest = 0;
   }
 
-  /** A voter has answered the request. That replaces what is known of rounds: the former leader may have been nearer to its voters. */
+  /** Called when a voter responds. This replaces the known round-trip time, because the former leader may have been closer to its voters. */
   voted(): void {
-    const ticks = this.#asked;
+    const ticks = this.#ticksSinceVoteRequest;
     if (ticks === null || ticks > this.#max) return;
-    this.#wasBorne(ticks);
+    this.#recordSilence(ticks);
     this.#now = { ...this.#now, roundTicks: ticks };
     this.#before = { ...this.#before, roundTicks: Infinity };
   }
 
-  /** This peer led, and others have elected somebody although it is alive. */
+  /** Raises the timeout after the others elected a new leader although this one was alive. */
   deposed(): void {
-    this.#learn(FACTOR * this.ticks);
+    this.#raiseTo(FACTOR * this.ticks);
   }
 
-  /** The silence from here on says nothing: the leader is known to be gone, or this peer leads. */
+  /** Stops measuring the silence: the leader is known to be gone, or this peer leads. */
   explained(): void {
     this.#silence = null;
   }
 
-  /** Ticks that a question to all and the answers of a majority take at least; 0 when that is not known. */
+  /** Minimum ticks for a request to all peers and the responses of a majority; 0 if unknown. */
   get #roundTicks(): number {
     const ticks = Math.min(this.#now.roundTicks, this.#before.roundTicks);
     return ticks === Infinity ? 0 : ticks;
   }
 
-  #wasBorne(silence: number): void {
-    // No patience would have bridged a longer one.
-    if (silence <= this.#max) this.#learn(FACTOR * silence);
+  #recordSilence(silence: number): void {
+    // No permitted timeout would have covered a longer silence.
+    if (silence <= this.#max) this.#raiseTo(FACTOR * silence);
   }
 
-  #learn(wanted: number): void {
-    const ticks = Math.min(this.#max, wanted);
+  #raiseTo(neededTicks: number): void {
+    const ticks = Math.min(this.#max, neededTicks);
     if (ticks > this.#now.ticks) this.#now = { ...this.#now, ticks };
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Standing for election and voting. Campaigns come in three kinds: pre-vote, vote, and the vote of a
- * peer that a leader hands over to, which others grant although their leader is alive.
+ * Campaigns and voting. There are three kinds of campaign: pre-vote, vote, and the vote for a leadership transfer, which peers grant even
+ * though their leader is alive.
  */
 import { invariant } from "../util/assert.ts";
 import type { Peer } from "./peer.ts";
@@ -10,10 +10,10 @@ import { ENTRY_NORMAL, type Message, NO_BYTES, NO_PEER } from "./types.ts";
 /** Why an election is held. */
 export type CampaignKind = "preVote" | "vote" | "transfer";
 
-/** The context of votes that a leader has asked for. */
+/** Context of the vote requests of a leadership transfer. */
 const TRANSFER_CONTEXT: Uint8Array = Uint8Array.of(1);
 
-/** Entries read at a time when looking for configuration changes. */
+/** Bytes of entries to read at a time when scanning for configuration changes. */
 const SCAN_BYTES = 1024 * 1024;
 
 /** Whether a vote request is part of a leadership transfer. */
@@ -21,7 +21,7 @@ export function isTransferVote(request: Message): boolean {
   return request.context.length === 1 && request.context[0] === TRANSFER_CONTEXT[0];
 }
 
-/** Stands for election if this peer may. */
+/** Starts a campaign if this peer is allowed to. */
 export function maybeCampaign(peer: Peer, kind: CampaignKind): void {
   const { id, term } = peer;
   if (peer.role === "leader") {
@@ -47,8 +47,7 @@ export function answerVoteRequest(peer: Peer, request: Message): void {
     peer.vote === from ||
     (peer.vote === NO_PEER && peer.leader === NO_PEER) ||
     (isPreVote && term > peer.term);
-  // A learner answers too: it may have been promoted and not know it yet. Without its vote a group
-  // could be unable to elect anybody.
+  // A learner responds too: it may have been promoted without knowing it yet, and the group may need its vote to elect a leader.
   const granted = canVote && peer.log.isUpToDate({ term: request.logTerm, index: request.index });
   const responseType = isPreVote ? "preVoteResponse" : "voteResponse";
   peer.logger?.info({ id: peer.id, from, term, type, granted }, "answered vote request");
@@ -62,13 +61,13 @@ export function answerVoteRequest(peer: Peer, request: Message): void {
     });
     return;
   }
-  // The term of the request: a pre-candidate counts only answers to the term it asked about.
+  // Respond with the request's term: a pre-candidate counts only responses for the term that it asked about.
   peer.send({ type: responseType, to: from, term });
   // A pre-vote promises nothing and resets no timer.
   if (!isPreVote) peer.castVote(from);
 }
 
-/** Counts an answer to the own campaign. */
+/** Counts a response to this peer's campaign. */
 export function countVote(peer: Peer, response: Message): void {
   if (response.reject && learnCommit(peer, response)) return;
   if (response.from === peer.id) peer.ownVoteDurable();
@@ -83,14 +82,14 @@ export function countVote(peer: Peer, response: Message): void {
     peer.becomeLeader();
     broadcastAppend(peer);
   } else if (outcome === "lost") {
-    // The term stays: a refused pre-vote speaks of a term that this peer has not entered.
+    // The term stays: a rejected pre-vote was for a term that this peer has not entered.
     peer.becomeFollower(peer.term, NO_PEER);
   } else if (response.reject) {
     peer.wasRefused();
   }
 }
 
-/** What a refusal tells of the refuser's commit index, so that the candidate may learn from it. */
+/** Returns the commit index and its term for a rejection to carry, so that the candidate can catch up. */
 function knownCommit(peer: Peer): { readonly commit: number; readonly logTerm: number } {
   const { log, config } = peer;
   const logTerm = config.commitInVotes ? log.termOrZero(log.committed) : 0;
@@ -98,11 +97,11 @@ function knownCommit(peer: Peer): { readonly commit: number; readonly logTerm: n
 }
 
 /**
- * Follows the commit index of a refusal. True when that ends the campaign, because a configuration change
- * is committed that is not applied yet.
+ * Adopts the commit index of a rejection. Returns true if that ends the campaign, because it commits a configuration change that is not
+ * applied yet.
  *
- * Say the only voter of a new configuration has the change but not the news that it is committed: it
- * asks the voters of the old one, which know more, refuse, and are no candidates any more themselves.
+ * Example: the only voter of a new configuration has the change but does not know that it is committed. It asks the voters of the old one,
+ * which know more, reject it, and can no longer campaign themselves.
  */
 function learnCommit(peer: Peer, response: Message): boolean {
   const { commit, logTerm } = response;
@@ -125,7 +124,7 @@ function campaign(peer: Peer, kind: CampaignKind): void {
   const last = peer.log.lastEntryId();
   for (const to of peer.tracker.voters) {
     if (to === peer.id) {
-      // The own vote counts when the term and vote it stands for are durable.
+      // This peer's own vote counts only once its term and vote are durable.
       peer.send({ type: kind === "preVote" ? "preVoteResponse" : "voteResponse", to, term });
       continue;
     }
@@ -141,8 +140,8 @@ function campaign(peer: Peer, kind: CampaignKind): void {
 }
 
 /**
- * Whether a change is committed that this peer has not applied: it would count votes by an old
- * configuration, and two leaders could be elected in one term.
+ * Whether a committed configuration change is not applied yet. This peer would then count votes by an old configuration, and two leaders
+ * could be elected in one term.
  */
 function hasUnappliedConfChange(peer: Peer): boolean {
   const { applied, committed } = peer.log;
@@ -150,7 +149,7 @@ function hasUnappliedConfChange(peer: Peer): boolean {
   // While a snapshot is being installed there are no entries to read, and no campaign either.
   while (low <= committed) {
     const page = peer.log.slice(low, committed + 1, SCAN_BYTES);
-    // What cannot be read now may be a change. The next timeout looks again.
+    // Entries that cannot be read now may contain a change. The next timeout checks again.
     if (typeof page === "string") return true;
     if (page.some((entry) => entry.type !== ENTRY_NORMAL)) return true;
     low += page.length;

@@ -1,13 +1,13 @@
-/** How many bytes entries count for, wherever the core limits them. Pure functions. */
+/** Sizes of entries, as the core's limits count them. Pure functions. */
 import type { Entry } from "./types.ts";
 
 /**
- * What an entry costs beside its data: term, index, type and length in any encoding we use. It also
- * keeps a batch of empty entries from counting for nothing.
+ * Size of an entry without its data: term, index, type and length in any encoding that we use. It also keeps a batch of empty entries from
+ * having size 0.
  */
 export const ENTRY_OVERHEAD_BYTES = 24;
 
-/** Bytes one entry counts for in messages and in Ready. */
+/** Size of one entry in messages and in Ready. */
 export function entryBytes(entry: Entry): number {
   return entry.data.length + ENTRY_OVERHEAD_BYTES;
 }
@@ -19,7 +19,7 @@ export function entriesBytes(entries: readonly Entry[]): number {
   return sum;
 }
 
-/** Bytes of data alone: what the limits on in-flight and uncommitted entries count. */
+/** Bytes of data alone, which the limits on in-flight and uncommitted entries count. */
 export function payloadBytes(entries: readonly Entry[]): number {
   let sum = 0;
   for (const entry of entries) sum += entry.data.length;

@@ -1,13 +1,11 @@
-/**
- * What a follower does with messages of its own term, and what everybody does with a leader's word.
- */
+/** How a follower handles messages of its term, and how any peer handles the leader's messages. */
 import { invariant } from "../util/assert.ts";
 import { maybeCampaign } from "./election.ts";
 import { restoreConfState } from "./membership.ts";
 import type { Peer } from "./peer.ts";
 import { type Message, NO_PEER, type Snapshot, type StepResult } from "./types.ts";
 
-/** Takes a message of this term, or one without a term. */
+/** Handles a message of this term, or one without a term. */
 export function stepFollower(peer: Peer, message: Message): StepResult {
   switch (message.type) {
     case "propose":
@@ -29,7 +27,7 @@ export function stepFollower(peer: Peer, message: Message): StepResult {
       peer.forgetLeader();
       return "ok";
     case "timeoutNow":
-      // The leader asked for it and will make room: nobody needs to be asked first.
+      // The leader requested this election, so no pre-vote is needed.
       maybeCampaign(peer, "transfer");
       return "ok";
     case "readIndexResponse":
@@ -40,7 +38,7 @@ export function stepFollower(peer: Peer, message: Message): StepResult {
   }
 }
 
-/** Takes an append, heartbeat or snapshot message of the leader of this term. */
+/** Handles an append, heartbeat or snapshot message from the leader of this term. */
 export function followLeader(peer: Peer, message: Message): void {
   if (message.waitTicks > 0) peer.adaptiveTimeout.answered(message.waitTicks);
   peer.heardFrom(message.from);
@@ -49,7 +47,7 @@ export function followLeader(peer: Peer, message: Message): void {
       handleAppend(peer, message);
       break;
     case "heartbeat":
-      // Heartbeats move the commit index and nothing else: they say nothing about this log's end.
+      // A heartbeat only advances the commit index: it implies nothing about the end of this log.
       peer.log.commitTo(message.commit);
       peer.send({
         type: "heartbeatResponse",
@@ -80,7 +78,7 @@ function handleAppend(peer: Peer, message: Message): void {
   const { index, logTerm, entries, commit, from } = message;
   const { log } = peer;
   if (index < log.committed) {
-    // Late or repeated: everything up to the commit index is as the leader has it.
+    // Late or duplicate: everything up to the commit index already matches the leader's log.
     peer.send({ type: "appendResponse", to: from, index: log.committed });
     return;
   }
@@ -89,8 +87,8 @@ function handleAppend(peer: Peer, message: Message): void {
     peer.send({ type: "appendResponse", to: from, index: last });
     return;
   }
-  // The hint skips the whole part of this log that cannot be in the leader's: entries of terms
-  // greater than the one the leader has here. The leader does the same from its side.
+  // The hint skips the part of this log that cannot be in the leader's: entries with a greater term than the leader has at this index. The
+  // leader does the same on its side.
   const hint = log.findConflictByTerm(Math.min(index, log.lastIndex()), logTerm);
   peer.logger?.debug({ id: peer.id, index, logTerm, hint: hint.index }, "refused entries");
   peer.send({
@@ -112,7 +110,7 @@ function handleSnapshot(peer: Peer, message: Message): void {
   peer.send({ type: "appendResponse", to: from, index });
 }
 
-/** Replaces log and configuration by a snapshot. False when it is old or of no use. */
+/** Replaces log and configuration by a snapshot. Returns false if the snapshot is stale or not needed. */
 function restoreSnapshot(peer: Peer, snapshot: Snapshot): boolean {
   const { log } = peer;
   const { index, term, confState } = snapshot;
@@ -125,7 +123,7 @@ function restoreSnapshot(peer: Peer, snapshot: Snapshot): boolean {
     return false;
   }
   if (log.matchTerm({ index, term })) {
-    // Everything is here already; the snapshot only tells that it is committed.
+    // The log has all of its entries, so the snapshot only advances the commit index.
     log.commitTo(index);
     return false;
   }

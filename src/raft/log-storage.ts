@@ -1,9 +1,9 @@
 /**
- * The stable log as the core sees it, and its implementation in memory.
+ * The core's interface to the stable log, and an in-memory implementation.
  *
- * The core reads here what it has been told is durable; what is newer it keeps itself (UnstableLog).
- * Invariants: entries are contiguous; the term of the entry before the first one is known; all calls
- * are synchronous and see every write whose response was delivered to the core.
+ * The core reads entries here once they are reported as durable, and keeps newer ones itself (UnstableLog). Invariants: entries are
+ * contiguous; the term of the entry before the first one is known; all calls are synchronous and see every write whose response was
+ * delivered to the core.
  */
 import { invariant } from "../util/assert.ts";
 import { limitEntries } from "./entry-size.ts";
@@ -18,7 +18,7 @@ import {
   type Snapshot,
 } from "./types.ts";
 
-/** What the core must be given at start. */
+/** The state that the core starts with. */
 export interface InitialState {
   readonly hardState: HardState;
   /** The configuration at the applied index, or at the snapshot when nothing newer was applied. */
@@ -35,22 +35,22 @@ export interface EntryRange {
 
 /** The index lies before the first entry that is still stored. */
 export type Compacted = "compacted";
-/** The answer exists but cannot be given now (term, snapshot), or lies past the last entry. */
+/** The term or snapshot exists but cannot be returned now, or the index is past the last entry. */
 export type Unavailable = "unavailable";
 
 /** The stable log of one peer. The host implements it; the core only reads. */
 export interface LogStorage {
-  /** Hard state and configuration as last written. Read once, when the core is made. */
+  /** Hard state and configuration as last written. Read once, when the core is created. */
   initialState(): InitialState;
   /** Index of the first entry that can be read; last index + 1 when there is none. */
   firstIndex(): number;
   /** Index of the last entry; that of the snapshot when there is none; 0 for an empty log. */
   lastIndex(): number;
-  /** Term of an entry in [firstIndex - 1, lastIndex]. Must be fast: it is asked on every append. */
+  /** Term of an entry in [firstIndex - 1, lastIndex]. Must be fast: it is called on every append. */
   term(index: number): number | Compacted | Unavailable;
-  /** Entries of a range. "unavailable" makes the core try again later when it wants to send them. */
+  /** Returns the entries of a range. After "unavailable", the core retries sending them later. */
   entries(range: EntryRange): readonly Entry[] | Compacted | Unavailable;
-  /** The newest snapshot, for a peer that needs entries which are gone. */
+  /** Returns the newest snapshot, for a peer that needs compacted entries. */
   snapshot(): Snapshot | Unavailable;
 }
 
@@ -100,7 +100,7 @@ export class MemoryLogStorage implements LogStorage {
     this.#hardState = hardState;
   }
 
-  /** Adds entries; what they overlap is replaced, and what follows the replaced part is dropped. */
+  /** Appends entries, truncating the log at the first one's index. */
   append(entries: readonly Entry[]): void {
     const first = this.firstIndex();
     const kept = entries.filter((entry) => entry.index >= first);
@@ -114,7 +114,7 @@ export class MemoryLogStorage implements LogStorage {
     for (const entry of kept) this.#entries.push(entry);
   }
 
-  /** Replaces everything by a snapshot. An older snapshot than the present one is refused: false. */
+  /** Replaces everything by a snapshot. Returns false, and changes nothing, unless it is newer than the current one. */
   applySnapshot(snapshot: Snapshot): boolean {
     if (snapshot.index <= this.#snapshot.index) return false;
     this.#snapshot = snapshot;
@@ -123,7 +123,7 @@ export class MemoryLogStorage implements LogStorage {
     return true;
   }
 
-  /** Makes the snapshot that {@link snapshot} returns; the log stays. */
+  /** Creates the snapshot that {@link snapshot} returns. The log is unchanged. */
   createSnapshot(snapshot: Pick<Snapshot, "index" | "data"> & Partial<Snapshot>): Snapshot {
     const term = this.term(snapshot.index);
     invariant(typeof term === "number", `no entry ${snapshot.index} to make a snapshot at`);

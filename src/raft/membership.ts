@@ -1,9 +1,9 @@
 /**
- * Putting configurations in force: at start, from snapshots, and when a change is applied.
+ * Switches configurations: at start, from snapshots, and when a change is applied.
  *
- * Changes take effect when they are applied, not when they are appended. That is safe only because
- * no leader appends one before the former is applied (proposals.ts), nobody campaigns before having
- * applied all that are committed (election.ts), and the commit index is written with the entries.
+ * Changes take effect when they are applied, not when they are appended. That is safe only because no leader appends one before the
+ * previous one is applied (proposals.ts), no peer campaigns before it has applied all committed ones (election.ts), and the commit index
+ * is written with the entries.
  */
 import { invariant } from "../util/assert.ts";
 import type { ConfChange } from "./conf-change.ts";
@@ -19,7 +19,7 @@ import { broadcastAppend, maybeSendAppend } from "./sending.ts";
 import { sortedIds } from "./tracker.ts";
 import { type ConfState, NO_PEER, type PeerId } from "./types.ts";
 
-/** Applies a committed change. Returns the configuration that holds from here on. */
+/** Applies a committed change and returns the new configuration. */
 export function applyConfChange(peer: Peer, change: ConfChange): ConfState {
   const { configuration, progress } = peer.tracker;
   const outcome = changeConfiguration({ configuration, progress }, change, changeBase(peer));
@@ -30,10 +30,10 @@ export function applyConfChange(peer: Peer, change: ConfChange): ConfState {
 }
 
 /**
- * Why a change could not be applied to the configuration in force, or null.
+ * Returns why a change could not be applied to the current configuration, or null.
  *
- * A leader appends a change only when all former ones are applied, so what holds of the configuration
- * then holds when the change is applied, on all members. A wrong one in the log would stop them all.
+ * A leader appends a change only when all earlier ones are applied, so this check sees the configuration to which every member will apply
+ * the change. An invalid change in the log would stop them all.
  */
 export function refusalOf(peer: Peer, change: ConfChange): string | null {
   const { configuration, progress } = peer.tracker;
@@ -41,13 +41,13 @@ export function refusalOf(peer: Peer, change: ConfChange): string | null {
   return "refused" in outcome ? outcome.refused : null;
 }
 
-/** Puts the configuration of the storage or of a snapshot in force. */
+/** Switches to the configuration of the storage or of a snapshot. */
 export function restoreConfState(peer: Peer, state: ConfState): void {
   const restored = switchConfiguration(peer, restoreConfiguration(state, changeBase(peer)));
   assertSameConfState(state, restored);
 }
 
-/** Commits what is acknowledged; tells everybody and lets waiting reads go when that is news. */
+/** Commits the entries that a quorum has acknowledged. If the commit index advances, broadcasts it, starts waiting reads and returns true. */
 export function commitAndTell(peer: Peer): boolean {
   if (!peer.maybeCommit()) return false;
   if (peer.hasCommittedOwn()) releaseEarlyReads(peer);
@@ -63,8 +63,7 @@ function switchConfiguration(peer: Peer, members: Members): ConfState {
   if (peer.role !== "leader") return state;
   const own = tracker.get(peer.id);
   if (own === undefined || own.isLearner) {
-    // A leader outside of the configuration may go on until its successor is there, but it must not
-    // count itself; the tracker sees to that.
+    // A leader that is not a voter may continue until it has a successor, but must not count itself. The tracker ensures that.
     if (peer.config.stepDownOnRemoval) peer.becomeFollower(peer.term, NO_PEER);
     return state;
   }
@@ -78,7 +77,7 @@ function switchConfiguration(peer: Peer, members: Members): ConfState {
   if (peer.leadTransferee !== NO_PEER && !tracker.isVoter(peer.leadTransferee)) {
     peer.leadTransferee = NO_PEER;
   }
-  // The acknowledgements that are there may be a quorum now.
+  // The existing acknowledgements may be a quorum now.
   releaseConfirmedReads(peer);
   return state;
 }

@@ -1,6 +1,6 @@
 /**
- * What every message must look like before the core looks at it. A message that does not is answered
- * with "invalid" and touches nothing: it came from a broken or hostile sender, not from a rule.
+ * Validation of messages before the core processes them. A malformed message comes from a faulty or hostile sender; its result is
+ * "invalid" and it changes nothing.
  */
 import type { Message, MessageType, Snapshot } from "./types.ts";
 
@@ -18,7 +18,7 @@ const LOCAL_TYPES: ReadonlySet<MessageType> = new Set<MessageType>([
   "forgetLeader",
 ]);
 
-/** Types that only make sense of a member of the configuration. */
+/** Types that are accepted only from a member of the configuration. */
 const RESPONSE_TYPES: ReadonlySet<MessageType> = new Set<MessageType>([
   "appendResponse",
   "voteResponse",
@@ -32,12 +32,12 @@ export function isLocalType(type: MessageType): boolean {
   return LOCAL_TYPES.has(type);
 }
 
-/** Whether a type answers a message of this peer. */
+/** Whether a type is a response to a message of this peer. */
 export function isResponseType(type: MessageType): boolean {
   return RESPONSE_TYPES.has(type);
 }
 
-/** Whether numbers are safe integers, entries contiguous, and all that the type needs is there. */
+/** Whether numbers are safe integers, entries are contiguous, and the fields that the type requires are present. */
 export function isWellFormed(message: Message): boolean {
   const { type, term, index } = message;
   if (!isCount(message.from) || !isCount(message.to) || !isCount(term)) return false;
@@ -53,7 +53,7 @@ export function isWellFormed(message: Message): boolean {
     case "snapshot":
       return term > 0 && message.snapshot !== null && isSnapshot(message.snapshot);
     default:
-      // Without a term the rules about terms would be passed by.
+      // A message without a term would bypass the term rules.
       return term > 0;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * What a leader knows about one peer's log, and how fast it may send to it.
+ * The leader's record of one peer's log, and flow control for sending to that peer.
  *
  * ```
  *                 acknowledged                refused, unreachable
@@ -8,18 +8,18 @@
  *     +------------> snapshot <----------+     snapshot --(log reconnected | status)--> replicate | probe
  * ```
  *
- * Invariants: 0 <= match < next; sentCommit < next but for a snapshot just sent; entries in
+ * Invariants: 0 <= match < next; sentCommit < next except for a snapshot just sent; entries in
  * (match, next) are in flight.
  */
 import { invariant } from "../util/assert.ts";
 
 /**
- * "probe": one message at a time until the place where the logs agree is known. "replicate": pipeline
- * behind what was sent. "snapshot": a snapshot is on its way, nothing else is sent.
+ * "probe": one message at a time until the index where the logs match is known. "replicate": messages are pipelined. "snapshot": a
+ * snapshot is in flight, and no entries are sent.
  */
 export type ProgressState = "probe" | "replicate" | "snapshot";
 
-/** How to begin with a peer. */
+/** Initial values of a Progress. */
 interface ProgressInit {
   readonly match: number;
   readonly next: number;
@@ -30,13 +30,13 @@ interface ProgressInit {
 
 /** A leader's view of one peer. */
 export class Progress {
-  /** Whether the peer was heard of since the last check-quorum round. Always true of oneself. */
+  /** Whether the peer has responded since the last check-quorum round. Always true for the leader itself. */
   recentlyActive: boolean;
   /** Set by the configuration, never elsewhere. */
   isLearner: boolean;
   /**
-   * Whether the peer's host is silent by the peer's newest word; null until it has answered a heartbeat of this leader. What it
-   * told an earlier leader, or this one in an earlier term, is void: nobody has kept it up to date since.
+   * Whether the peer last reported an unresponsive host; null until it has responded to a heartbeat of this leader. Reports of earlier
+   * terms are stale and discarded.
    */
   hostSilent: boolean | null = null;
   readonly inflights: Inflights;
@@ -70,46 +70,45 @@ export class Progress {
     return this.#state;
   }
 
-  /** Index of the snapshot on its way; 0 in other states. */
+  /** Index of the snapshot in flight; 0 in other states. */
   get pendingSnapshot(): number {
     return this.#pendingSnapshot;
   }
 
   /**
-   * Whether nothing more may be sent. In state "replicate" that is so when the window is full and
-   * one message without entries went out after that; a heartbeat response lifts it, so that a window
-   * whose messages were all lost does not stay full forever.
+   * Whether sending is paused. In state "replicate" it pauses when the window is full. A heartbeat response allows one more message
+   * without entries, so that a window whose messages were all lost does not stay full permanently.
    */
   isPaused(): boolean {
     return this.#state === "snapshot" || this.#paused;
   }
 
-  /** Stops sending until the peer is heard of. */
+  /** Stops sending until the peer responds. */
   pause(): void {
     this.#paused = true;
   }
 
-  /** Lets one more message go. */
+  /** Allows one more message. */
   resume(): void {
     this.#paused = false;
   }
 
-  /** Goes back to finding out where the logs agree. */
+  /** Returns to probing for the index where the logs match. */
   becomeProbe(): void {
-    // A snapshot that was sent counts as arrived: if it was not, the probe behind it will be refused.
+    // Assume that a sent snapshot has arrived. If it has not, the probe after it is rejected.
     const base = Math.max(this.#match, this.#pendingSnapshot);
     this.#enter("probe");
     this.#setNext(base + 1);
     this.#sentCommit = Math.min(this.#sentCommit, this.#next - 1);
   }
 
-  /** Starts the pipeline behind what is acknowledged. */
+  /** Starts pipelining after the acknowledged index. */
   becomeReplicate(): void {
     this.#enter("replicate");
     this.#setNext(this.#match + 1);
   }
 
-  /** Notes that a snapshot was sent. */
+  /** Records that a snapshot was sent. */
   becomeSnapshot(index: number): void {
     this.#enter("snapshot");
     this.#pendingSnapshot = index;
@@ -117,12 +116,12 @@ export class Progress {
     this.#sentCommit = index;
   }
 
-  /** Notes that the snapshot on its way failed, before {@link becomeProbe}. */
+  /** Records that the snapshot in flight failed. Call before {@link becomeProbe}. */
   forgetSnapshot(): void {
     this.#pendingSnapshot = 0;
   }
 
-  /** Notes that an append message with `entries` entries of `bytes` bytes was sent. */
+  /** Records that an append message with `entries` entries of `bytes` bytes was sent. */
   sentEntries(entries: number, bytes: number): void {
     invariant(this.#state !== "snapshot", "append message sent while a snapshot is on its way");
     if (this.#state === "probe") {
@@ -136,17 +135,17 @@ export class Progress {
     this.#paused = this.inflights.isFull();
   }
 
-  /** Notes the commit index that a message to the peer carried. */
+  /** Records the commit index that a message to the peer carried. */
   sentCommit(commit: number): void {
     this.#sentCommit = commit;
   }
 
-  /** Whether telling the peer this commit index now can move its own: it has not been told enough. */
+  /** Whether sending this commit index now could advance the peer's. */
   canBumpCommit(commit: number): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.#next - 1;
   }
 
-  /** Notes an acknowledgement; false when it tells nothing new. */
+  /** Records an acknowledgement. Returns false if it is stale. */
   maybeUpdate(index: number): boolean {
     if (index <= this.#match) return false;
     this.#match = index;
@@ -156,8 +155,8 @@ export class Progress {
   }
 
   /**
-   * Notes that the peer refused the entries after `rejected`, and steps back to where the logs may
-   * agree. False when the refusal is an old one.
+   * Records that the peer rejected the entries after `rejected`, and steps back to where the logs may match. Returns false if the
+   * rejection is stale.
    */
   maybeDecreaseTo(rejected: number, hint: number): boolean {
     if (this.#state === "replicate") {
@@ -166,7 +165,7 @@ export class Progress {
       this.#sentCommit = Math.min(this.#sentCommit, this.#next - 1);
       return true;
     }
-    // Probes go one at a time, so a refusal of anything but the last one is late.
+    // Probes are sent one at a time, so a rejection of any but the last is stale.
     if (this.#next - 1 !== rejected) return false;
     this.#setNext(Math.max(Math.min(rejected, hint + 1), this.#match + 1));
     this.#sentCommit = Math.min(this.#sentCommit, this.#next - 1);
@@ -187,10 +186,10 @@ export class Progress {
   }
 }
 
-// The append messages on their way to one peer, oldest first: a ring of (last index, bytes).
+// Inflights is a ring of (last index, bytes), one per append message in flight, oldest first.
 //
-// Invariants: indexes never decrease from oldest to newest; 0 <= count <= limit; `bytes` is the sum
-// over the ring. The ring starts small and doubles, because a leader has one per peer and few fill up.
+// Invariants: indexes never decrease from oldest to newest; 0 <= count <= limit; `bytes` is the sum over the ring. The ring starts small
+// and doubles, because a leader has one per peer and few fill up.
 
 /** The limits on what may be in flight to one peer. */
 export interface InflightLimits {
@@ -230,7 +229,7 @@ export class Inflights {
     return this.#count >= maxMessages || (maxBytes !== 0 && this.#bytes >= maxBytes);
   }
 
-  /** Notes a message whose last entry is `lastIndex`. */
+  /** Records a message whose last entry is `lastIndex`. */
   add(lastIndex: number, bytes: number): void {
     invariant(!this.isFull(), `message ${lastIndex} sent into a full window of ${this.#count}`);
     if (this.#count === this.#indexes.length) this.#grow();

@@ -1,6 +1,4 @@
-/**
- * How a leader takes proposals, and how applied entries move things on.
- */
+/** Proposals on the leader, and the bookkeeping for applied entries. */
 import { type ConfChange, decodeConfChange } from "./conf-change.ts";
 import { entriesBytes, payloadBytes } from "./entry-size.ts";
 import { refusalOf } from "./membership.ts";
@@ -15,12 +13,12 @@ import {
   type StepResult,
 } from "./types.ts";
 
-/** Appends proposals at the leader and sends them on. */
+/** Appends proposals on the leader and broadcasts them. */
 export function proposeAsLeader(peer: Peer, proposed: readonly Entry[]): StepResult {
   if (proposed.length === 0) return "invalid";
-  // A leader that was removed goes on leading until it is told otherwise, but takes nothing new.
+  // A removed leader may still lead, but accepts no proposals.
   if (peer.tracker.get(peer.id) === undefined) return "dropped";
-  // The transferee must catch up with a log that stands still.
+  // The log must not grow while the transferee catches up.
   if (peer.leadTransferee !== NO_PEER) return "dropped";
   const pendingBefore = peer.pendingConfIndex;
   const entries = checkConfChanges(peer, proposed);
@@ -33,7 +31,7 @@ export function proposeAsLeader(peer: Peer, proposed: readonly Entry[]): StepRes
   return "ok";
 }
 
-/** Notes that the state machine has applied entries. */
+/** Records that the state machine has applied entries. */
 export function entriesApplied(peer: Peer, entries: readonly Entry[]): void {
   const last = entries[entries.length - 1];
   if (last === undefined) return;
@@ -41,13 +39,13 @@ export function entriesApplied(peer: Peer, entries: readonly Entry[]): void {
   peer.releaseUncommitted(payloadBytes(entries));
 }
 
-/** Notes that the snapshot at `index` is installed. */
+/** Records that the snapshot at `index` is installed. */
 export function snapshotApplied(peer: Peer, index: number): void {
   peer.log.unstable.stableSnapshotTo(index);
   appliedTo(peer, index, 0);
 }
 
-/** Gives up handing the leadership over, if it is being handed over: proposals are taken again. */
+/** Aborts the leadership transfer in progress, if any. Proposals are accepted again. */
 export function giveUpTransfer(peer: Peer): void {
   if (peer.leadTransferee === NO_PEER) return;
   peer.leadTransferee = NO_PEER;
@@ -64,15 +62,15 @@ function maybeLeaveJoint(peer: Peer): void {
   const { applied } = peer.log;
   const { autoLeave } = peer.tracker.configuration;
   if (!autoLeave || peer.role !== "leader" || applied < peer.pendingConfIndex) return;
-  // The joint configuration is applied and asks to be left. During a transfer this is dropped; the end of
-  // the transfer tries again, because there may never be another entry to apply.
+  // The joint configuration is applied and has `autoLeave`. During a transfer this proposal is dropped; the end of the transfer retries
+  // it, because there may never be another entry to apply.
   const result = proposeAsLeader(peer, [makeEntry({ type: ENTRY_CONF_CHANGE })]);
   peer.logger?.info({ id: peer.id, applied, result }, "proposed to leave joint configuration");
 }
 
 /**
- * Replaces configuration changes that must not be appended now by empty entries, and remembers the
- * last one that may. Null when the bytes of one cannot be read.
+ * Replaces configuration changes that must not be appended now by empty entries, and records the index of the last accepted one. Returns
+ * null if a change cannot be decoded.
  */
 function checkConfChanges(peer: Peer, proposed: readonly Entry[]): readonly Entry[] | null {
   if (proposed.every((entry) => entry.type === ENTRY_NORMAL)) return proposed;

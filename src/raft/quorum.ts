@@ -1,22 +1,21 @@
 /**
- * What a majority knows and wants. Pure functions over lists of voters.
+ * Quorum arithmetic for commit indexes and votes. Pure functions over lists of voters.
  *
- * Everything is computed anew on each call: incremental bookkeeping is where others had their bugs.
- * A joint configuration decides only what both of its halves decide. A half without voters decides
- * everything: that makes a plain configuration a joint one with an empty second half.
+ * Everything is recomputed on each call, because incremental bookkeeping has caused bugs in other implementations. A joint configuration
+ * needs a majority of both halves. An empty half agrees to everything, so a plain configuration is a joint one with an empty second half.
  */
 import type { PeerId } from "./types.ts";
 
-/** What the votes so far decide. */
+/** Outcome of the votes so far. */
 export type VoteOutcome = "won" | "lost" | "pending";
 
-/** The index a voter has acknowledged, or undefined when nothing was heard. */
+/** Returns the index that a voter has acknowledged, or undefined if it has not responded. */
 export type AckedIndex = (voter: PeerId) => number | undefined;
 
-/** The vote of a voter, or undefined when nothing was heard. */
+/** Returns the vote of a voter, or undefined if it has not responded. */
 export type CastVote = (voter: PeerId) => boolean | undefined;
 
-/** How many voters are more than half. */
+/** Returns the size of a majority of `count` voters. */
 export function majorityOf(count: number): number {
   return Math.floor(count / 2) + 1;
 }

@@ -1,8 +1,8 @@
 /**
- * The log of one peer: the storage with the unstable end on top, and the cursors that move over it.
+ * The log of one peer: the stable storage, the unstable tail, and the commit and apply cursors.
  *
- * Invariants, asserted wherever a cursor moves: applied <= applying <= committed <= last;
- * `committed` never decreases and nothing at or below it is ever replaced.
+ * Invariants, asserted wherever a cursor moves: applied <= applying <= committed <= last; `committed` never decreases and nothing at or
+ * below it is ever replaced.
  */
 import { invariant } from "../util/assert.ts";
 import { entriesBytes, limitEntries } from "./entry-size.ts";
@@ -10,13 +10,13 @@ import type { Compacted, LogStorage, Unavailable } from "./log-storage.ts";
 import { type Entry, NO_ENTRIES, type Snapshot } from "./types.ts";
 import { type EntryId, UnstableLog } from "./unstable-log.ts";
 
-/** What follows an entry of a leader's log. */
+/** Consecutive entries of a leader's log, and the entry before them. */
 export interface LogSlice {
   readonly previous: EntryId;
   readonly entries: readonly Entry[];
 }
 
-/** Where two logs may agree; term 0 when the term there is not known. */
+/** An entry at which two logs may match; term 0 if its term is unknown. */
 export type ConflictHint = EntryId;
 
 /** The whole log of one peer, stable or not, and how far it is committed and applied. */
@@ -39,7 +39,7 @@ export class RaftLog {
     this.#storage = storage;
     this.#unstable = new UnstableLog(last + 1);
     this.#maxApplyingBytes = maxApplyingBytes;
-    // Until the host says otherwise, all that was compacted is what was applied.
+    // Until the host reports more, only the compacted entries count as applied.
     this.#committed = first - 1;
     this.#applying = first - 1;
     this.#applied = first - 1;
@@ -60,7 +60,7 @@ export class RaftLog {
     return this.#applied;
   }
 
-  /** The end that is not known to be stable. Read only for others than this class. */
+  /** The tail that is not known to be stable. */
   get unstable(): UnstableLog {
     return this.#unstable;
   }
@@ -103,17 +103,17 @@ export class RaftLog {
     return this.term(id.index) === id.term;
   }
 
-  /** Whether a log that ends with `id` has all that this one has committed, by the voting rule. */
+  /** Whether a log that ends with `id` is at least as up to date as this one, by the voting rule. */
   isUpToDate(id: EntryId): boolean {
     const last = this.lastEntryId();
     return id.term > last.term || (id.term === last.term && id.index >= last.index);
   }
 
   /**
-   * Adds a leader's entries behind one that both logs have, and follows its commit index.
+   * Appends a leader's entries after one that both logs share, and follows the leader's commit index.
    *
-   * Returns the last index both logs are now known to share, or null when they do not agree on the
-   * entry before. Only what conflicts is dropped: a late message with fewer entries changes nothing.
+   * Returns the last index that both logs are now known to share, or null if they differ at the previous entry. Only conflicting entries
+   * are dropped: a late message with fewer entries changes nothing.
    */
   maybeAppend(slice: LogSlice, leaderCommit: number): number | null {
     const { previous, entries } = slice;
@@ -152,8 +152,8 @@ export class RaftLog {
   }
 
   /**
-   * The last place at or before `index` whose term is at most `term`: everything between is known
-   * not to be in a log that has `term` at `index`. With a term of 0 where this log cannot tell.
+   * Returns the last entry at or before `index` whose term is at most `term`. The entries skipped cannot be in a log that has `term` at
+   * `index`. The returned term is 0 if this log does not know it.
    */
   findConflictByTerm(index: number, term: number): ConflictHint {
     for (let at = index; at > 0; at -= 1) {
@@ -166,7 +166,7 @@ export class RaftLog {
 
   /** Commits up to an index counted by a quorum, when the entry there is of the leader's term. */
   maybeCommit(id: EntryId): boolean {
-    // Older entries are committed only by being before one of the own term (dissertation 3.6.2).
+    // Entries of earlier terms commit only through a later entry of the current term (dissertation 3.6.2).
     if (id.term === 0 || id.index <= this.#committed || !this.matchTerm(id)) return false;
     this.commitTo(id.index);
     return true;
@@ -180,7 +180,7 @@ export class RaftLog {
     this.#committed = index;
   }
 
-  /** Takes the commit index that was stored, when the peer starts. */
+  /** Restores the stored commit index when the peer starts. */
   loadCommitted(index: number): void {
     const last = this.lastIndex();
     invariant(index >= this.#committed, `stored commit ${index} before ${this.#committed}`);
@@ -188,7 +188,7 @@ export class RaftLog {
     this.#committed = index;
   }
 
-  /** Notes that the state machine has applied entries up to `index`, `bytes` of them. */
+  /** Records that the state machine has applied entries up to `index`, `bytes` in total. */
   appliedTo(index: number, bytes: number): void {
     invariant(index <= this.#committed, `applied ${index} beyond committed ${this.#committed}`);
     invariant(index >= this.#applied, `applied ${index} before ${this.#applied}`);
@@ -198,7 +198,7 @@ export class RaftLog {
     this.#applyingPaused = this.#applyingBytes >= this.#maxApplyingBytes;
   }
 
-  /** Notes that entries up to `index`, `bytes` of them, were handed out to be applied. */
+  /** Records that entries up to `index`, `bytes` in total, were handed out to be applied. */
   acceptApplying(index: number, bytes: number, allowUnstable: boolean): void {
     invariant(index <= this.#committed, `applying ${index} beyond committed ${this.#committed}`);
     invariant(index >= this.#applying, `applying ${index} before ${this.#applying}`);
@@ -213,28 +213,28 @@ export class RaftLog {
   /** Committed entries to hand out next, within the limit on what is being applied. */
   nextCommittedEntries(allowUnstable: boolean): readonly Entry[] {
     if (!this.hasNextCommittedEntries(allowUnstable)) return NO_ENTRIES;
-    const room = this.#maxApplyingBytes - this.#applyingBytes;
-    invariant(room > 0, `applying ${this.#applyingBytes} bytes is not paused`);
+    const freeBytes = this.#maxApplyingBytes - this.#applyingBytes;
+    invariant(freeBytes > 0, `applying ${this.#applyingBytes} bytes is not paused`);
     const high = this.#maxAppliable(allowUnstable) + 1;
-    const entries = this.slice(this.#applying + 1, high, room);
+    const entries = this.slice(this.#applying + 1, high, freeBytes);
     invariant(typeof entries !== "string", `no committed entry ${this.#applying + 1} in the log`);
     return entries;
   }
 
   /** Whether {@link nextCommittedEntries} returns any. */
   hasNextCommittedEntries(allowUnstable: boolean): boolean {
-    // Entries behind a snapshot wait until it is installed: the state machine has no base for them.
+    // Entries after a snapshot wait until it is installed: the state machine has no base for them.
     if (this.#applyingPaused || this.#unstable.snapshot !== null) return false;
     return this.#applying < this.#maxAppliable(allowUnstable);
   }
 
-  /** Entries from `index` to the end, as far as `maxBytes` go, but never fewer than one. */
+  /** Entries from `index` to the end, limited to `maxBytes`, but at least one. */
   entriesFrom(index: number, maxBytes: number): readonly Entry[] | Compacted | Unavailable {
     if (index > this.lastIndex()) return NO_ENTRIES;
     return this.slice(index, this.lastIndex() + 1, maxBytes);
   }
 
-  /** Entries with low <= index < high, as far as `maxBytes` go, but never fewer than one. */
+  /** Entries with low <= index < high, limited to `maxBytes`, but at least one. */
   slice(low: number, high: number, maxBytes: number): readonly Entry[] | Compacted | Unavailable {
     invariant(low <= high, `slice from ${low} to ${high}`);
     if (low < this.firstIndex()) return "compacted";
@@ -250,12 +250,12 @@ export class RaftLog {
     const bytes = entriesBytes(stored);
     if (bytes >= maxBytes) return stored;
     const rest = limitEntries(this.#unstable.slice(offset, high), maxBytes - bytes);
-    // One entry comes whatever the limit; behind others it must not.
+    // `limitEntries` returns one entry even over the limit, which is not allowed after other entries.
     if (rest.length === 1 && bytes + entriesBytes(rest) > maxBytes) return stored;
     return stored.concat(rest);
   }
 
-  /** The newest snapshot: the one being installed, else the storage's. */
+  /** The newest snapshot: the one being installed, otherwise the storage's. */
   snapshot(): Snapshot | Unavailable {
     return this.#unstable.snapshot ?? this.#storage.snapshot();
   }

@@ -1,10 +1,9 @@
 /**
- * The door of the consensus core: one peer of one group, without clock, network or disk.
+ * The API of the Raft core: one peer of one group, without clock, network or disk.
  *
- * All inputs are calls on RawNode, all outputs come in {@link Ready}. The host calls `ready` until
- * `hasReady` is false, does the work, and reports it: by `advance`, or with asyncStorageWrites by
- * stepping the responses that came with the work. Invariants: nothing here is called from within a
- * call; without asyncStorageWrites there is one Ready at a time; storage work is done in order.
+ * All inputs are calls on RawNode, and all outputs come in {@link Ready}. The host calls `ready` until `hasReady` is false, does the work,
+ * and reports it: by `advance`, or with asyncStorageWrites by stepping the responses that came with the work. Invariants: calls are not
+ * reentrant; without asyncStorageWrites there is one Ready at a time; storage work is done in order.
  */
 import { invariant } from "../util/assert.ts";
 import { type ConfChange, decodeConfChange, encodeConfChange } from "./conf-change.ts";
@@ -37,7 +36,7 @@ import {
   type StepResult,
 } from "./types.ts";
 
-/** What kind of entry carries a configuration change. */
+/** Selects the type of the entry that carries a configuration change. */
 interface ProposeConfChangeOptions {
   /** Write it as a single change, which never makes a joint configuration. @defaultValue false */
   readonly single?: boolean;
@@ -53,7 +52,7 @@ interface ProposeConfChangeOptions {
  */
 export class RawNode {
   readonly #peer: Peer;
-  /** What the host was told last. */
+  /** The states last reported to the host. */
   #softState: SoftState;
   #hardState: HardState;
   /** Without asyncStorageWrites: the responses that `advance` delivers; null when none is due. */
@@ -85,12 +84,12 @@ export class RawNode {
     return this.#peer.role === "leader";
   }
 
-  /** Whether this leader has committed an entry of its own: from then on it knows all commits. */
+  /** Whether this leader has committed an entry of its own. From then on its commit index is current. */
   get hasCommittedOwn(): boolean {
     return this.#peer.hasCommittedOwn();
   }
 
-  /** Index of the empty entry by which this leader began its term; 0 of others. */
+  /** Index of the empty entry with which this leader started its term; 0 on other peers. */
   get firstOwnIndex(): number {
     return this.#peer.firstOwnIndex;
   }
@@ -99,27 +98,27 @@ export class RawNode {
     return this.#peer.log.lastIndex();
   }
 
-  /** Whether the leadership is being handed over. */
+  /** Whether a leadership transfer is in progress. */
   get isHandingOver(): boolean {
     return this.#peer.leadTransferee !== NO_PEER;
   }
 
-  /** Ticks for which this peer bears the silence of a leader now. */
+  /** The current adaptive election timeout, in ticks. */
   get adaptiveTimeoutTicks(): number {
     return this.#peer.adaptiveTimeout.ticks;
   }
 
-  /** Ticks after which everybody has heard of one that stands for election, as far as is known; 0 when it is not. */
+  /** Estimated ticks until all voters know of a candidate; 0 if unknown. */
   get campaignTicks(): number {
     return this.#peer.adaptiveTimeout.campaignTicks;
   }
 
-  /** Takes one tick of the host's clock. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     this.#guarded(() => tick(this.#peer));
   }
 
-  /** Stands for election now, with a pre-vote first if that is configured. */
+  /** Starts a campaign now, with a pre-vote first if that is configured. */
   campaign(): void {
     this.#input({ type: "hup", to: this.id });
   }
@@ -129,7 +128,7 @@ export class RawNode {
     return this.proposeEntries([data]);
   }
 
-  /** Proposes several entries at once: all of them, side by side, or none. */
+  /** Proposes several entries at once: all are appended consecutively, or none. */
   proposeEntries(datas: readonly Uint8Array[]): StepResult {
     return this.#input({
       type: "propose",
@@ -139,8 +138,8 @@ export class RawNode {
   }
 
   /**
-   * Proposes a configuration change. One that must not be made now becomes an empty entry, so the
-   * host knows its fate only when the entry is applied.
+   * Proposes a configuration change. One that is not allowed now becomes an empty entry, so the host learns the outcome only when the
+   * entry is applied.
    */
   proposeConfChange(change: ConfChange, options?: ProposeConfChangeOptions): StepResult {
     const type = options?.single === true ? ENTRY_CONF_CHANGE_SINGLE : ENTRY_CONF_CHANGE;
@@ -149,8 +148,8 @@ export class RawNode {
   }
 
   /**
-   * Puts a committed change in force. Must be called for every applied entry with a change, before
-   * the entry is reported as applied; with changes for peer 0 when the host has decided against it.
+   * Applies a committed change. Must be called for every entry with a change, before the entry is reported as applied. To skip a change,
+   * the host passes it with peer id 0.
    */
   applyConfChange(change: ConfChange): ConfState {
     return this.#guarded(() => applyConfChange(this.#peer, change));
@@ -164,7 +163,7 @@ export class RawNode {
     return this.applyConfChange(change);
   }
 
-  /** Takes a message of another peer, or a response that came with storage work. */
+  /** Handles a message from another peer, or a response that came with storage work. */
   step(message: Message): StepResult {
     const { type, from } = message;
     const isFromThread = isThread(from);
@@ -188,12 +187,12 @@ export class RawNode {
     return log.hasNextCommittedEntries(!peer.config.asyncStorageWrites);
   }
 
-  /** Everything that is to be done now. It will not be returned again. */
+  /** Returns all pending work. It is not returned again. */
   ready(): Ready {
     return this.#guarded(() => this.#takeReady());
   }
 
-  /** Notes that the last Ready is written and applied. Only without asyncStorageWrites. */
+  /** Reports that the last Ready is written and applied. Only without asyncStorageWrites. */
   advance(): void {
     const { asyncStorageWrites } = this.#peer.config;
     invariant(!asyncStorageWrites, "advance is not for asyncStorageWrites: step the responses");
@@ -204,12 +203,15 @@ export class RawNode {
     });
   }
 
-  /** Asks for the index that a linearizable read must see. It comes in `readStates` with `context`. */
+  /** Requests the index that a linearizable read must see. It arrives in `readStates` with `context`. */
   readIndex(context: Uint8Array): StepResult {
     return this.#input({ type: "readIndex", to: this.id, context });
   }
 
-  /** Tells a leader how many ticks the newest answered read took: the others are told, and wait for this leader accordingly. */
+  /**
+   * Reports to a leader how many ticks the newest confirmed read took. Its heartbeats pass that on, and the followers adapt their election
+   * timeouts.
+   */
   roundTook(ticks: number): void {
     this.#guarded(() => {
       if (this.#peer.role !== "leader") return;
@@ -218,19 +220,19 @@ export class RawNode {
     });
   }
 
-  /** Hands the leadership to a voter; given up after an election timeout. */
+  /** Transfers leadership to a voter. The transfer is aborted after an election timeout. */
   transferLeader(to: PeerId): void {
     this.#input({ type: "transferLeader", to: this.id, from: to });
   }
 
-  /** Forgets the leader, so that others may be voted for at once. Nothing for a leader. */
+  /** Forgets the leader, so that this peer can vote at once. Has no effect on a leader. */
   forgetLeader(): void {
     this.#input({ type: "forgetLeader", to: this.id });
   }
 
   /**
-   * Tells whether the host of this peer is silent: the program that the log is for does not answer while the core goes on. Leaders
-   * hear of it with heartbeat responses and show it in {@link status}; the core itself decides nothing by it. Not kept over a restart.
+   * Reports whether this peer's host is unresponsive: the application hangs while the core keeps running. Heartbeat responses carry the
+   * flag to the leader, which shows it in {@link status}. The core bases no decision on it, and it is not persisted.
    */
   hostSilent(isSilent: boolean): void {
     this.#guarded(() => {
@@ -238,12 +240,12 @@ export class RawNode {
     });
   }
 
-  /** Tells that messages to a peer could not be sent. */
+  /** Reports that messages to a peer could not be sent. */
   reportUnreachable(id: PeerId): void {
     this.#input({ type: "unreachable", to: this.id, from: id });
   }
 
-  /** Tells what became of a snapshot on its way to a peer. Must be called for each one. */
+  /** Reports the outcome of sending a snapshot to a peer. Must be called for each one. */
   reportSnapshot(id: PeerId, ok: boolean): void {
     this.#input({ type: "snapshotStatus", to: this.id, from: id, reject: !ok });
   }
@@ -303,7 +305,7 @@ export class RawNode {
     return steps;
   }
 
-  /** Runs one input to its end. A host that calls back from within has lost the order of things. */
+  /** Runs one input to completion. A reentrant call would break the order of inputs. */
   #guarded<T>(work: () => T): T {
     invariant(!this.#isInside, "the core was called from within a call");
     this.#isInside = true;
@@ -314,11 +316,8 @@ export class RawNode {
   }
 }
 
-// From options and storage to a peer that runs: as a follower, with what it had when it stopped.
-
 /**
- * Starts a peer.
- *
+ * Starts a peer as a follower, with the state that its storage holds.
  * @throws {InvariantError} when an option is out of range or the storage contradicts itself.
  */
 export function startPeer(config: RaftConfig): Peer {

@@ -1,6 +1,6 @@
 /**
- * Linearizable reads without a log entry: a leader names the commit index a read must see, after a
- * quorum has confirmed that it still leads (or, lease-based, without asking).
+ * Linearizable reads without a log entry (ReadIndex): the leader returns the commit index that a read must see, after a quorum has
+ * confirmed that it still leads. Lease-based reads skip the confirmation.
  */
 import { invariant } from "../util/assert.ts";
 import type { Peer } from "./peer.ts";
@@ -8,14 +8,14 @@ import { type JointVoters, jointCommittedIndex } from "./quorum.ts";
 import { broadcastHeartbeat } from "./sending.ts";
 import { type Message, NO_BYTES, NO_PEER, type PeerId, type StepResult } from "./types.ts";
 
-/** Reads that may wait on one leader. Past it requests are dropped: their senders time out and ask again. */
+/** Maximum number of reads that wait on one leader. Further requests are dropped; their senders time out and retry. */
 export const MAX_WAITING_READS = 65_536;
 
-/** Takes a read at the leader. */
+/** Handles a read request on the leader. */
 export function requestRead(peer: Peer, request: Message): StepResult {
   if (peer.reads.length + peer.earlyReads.length >= MAX_WAITING_READS) return "dropped";
-  // Before its first own commit a leader may not know what was committed before it. That holds for
-  // a single voter too: its commit index on disk may be older than what it has answered.
+  // Until it commits an entry of its term, a leader's commit index may be stale. That holds for a single voter too: its commit index on
+  // disk may be older than what it has acknowledged.
   if (!peer.hasCommittedOwn()) {
     peer.earlyReads.push(request);
     return "ok";
@@ -37,7 +37,7 @@ export function releaseEarlyReads(peer: Peer): void {
 export function releaseConfirmedReads(peer: Peer): void {
   const { reads, promisedTicks } = peer.reads.takeConfirmed(peer.tracker.configuration, peer.id);
   const { electionTicks, electionTicksMax } = peer.config;
-  // Every peer bears an election timeout, also one that does not say so; and nobody is believed more than this one would say.
+  // Every peer waits at least an election timeout, even if it promises nothing. No promise counts for more than this peer's own maximum.
   const ticks = Math.min(electionTicksMax, Math.max(electionTicks, promisedTicks));
   for (const read of reads) answerRead(peer, read, ticks);
 }
@@ -50,7 +50,7 @@ function startRead(peer: Peer, request: Message): void {
     return;
   }
   peer.reads.add({ request, index });
-  // A round like any other: the next one is due when it would be after a tick's.
+  // This counts as a regular heartbeat round, so the next one is due a full interval later.
   peer.heartbeatElapsed = 0;
   broadcastHeartbeat(peer);
 }
@@ -64,12 +64,11 @@ function answerRead(peer: Peer, { request, index }: PendingRead, promisedTicks: 
   peer.send({ type: "readIndexResponse", to: request.from, index, context });
 }
 
-// Reads that wait for a quorum to confirm that this leader still leads.
+// ReadQueue holds the reads that wait for a quorum to confirm the leadership.
 //
-// Each read gets a position, counted from the start of the leadership. A heartbeat carries the newest
-// position as its context, its response acknowledges all reads up to there, and what a quorum has
-// acknowledged is confirmed. Positions are ours, so that a request that is repeated with the same
-// context, or answered very late, can never be confirmed by an answer to an older one.
+// Each read gets a position, counted from the start of the leadership. A heartbeat carries the newest position as its context, and its
+// response acknowledges all reads up to that position. Reads that a quorum has acknowledged are confirmed. The leader assigns the
+// positions, so a response to an older request never confirms a newer one, even if it is very late or the requests have the same context.
 //
 // Invariants: 0 <= confirmed <= acknowledged by a quorum <= newest position; one queue per leadership.
 
@@ -79,7 +78,7 @@ interface PendingRead {
   readonly index: number;
 }
 
-/** Reads that a quorum has confirmed, and for how many ticks from their asking it stands by this leader. */
+/** Reads that a quorum has confirmed, and for how many ticks after their request it supports this leader. */
 interface ConfirmedReads {
   readonly reads: readonly PendingRead[];
   readonly promisedTicks: number;
@@ -94,7 +93,7 @@ export class ReadQueue {
   #reads: PendingRead[] = [];
   /** How many reads were confirmed and removed before #reads[0]. */
   #confirmed = 0;
-  /** The newest answer of each peer: its position, and for how long that peer stands by this leader. */
+  /** The newest response of each peer: its position, and for how many ticks that peer supports this leader. */
   readonly #answers = new Map<PeerId, { readonly position: number; readonly ticks: number }>();
 
   /** How many reads wait. */
@@ -107,7 +106,7 @@ export class ReadQueue {
     this.#reads.push(read);
   }
 
-  /** What heartbeats must carry for all waiting reads to be confirmed; no bytes when none waits. */
+  /** Returns the context that heartbeats must carry to confirm all waiting reads; empty if none waits. */
   heartbeatContext(): Uint8Array {
     if (this.#reads.length === 0) return NO_BYTES;
     const position = this.#newest();
@@ -118,7 +117,7 @@ export class ReadQueue {
     return bytes;
   }
 
-  /** Notes a heartbeat response. One whose context is none of ours is ignored. */
+  /** Records a heartbeat response. Ignores it if its context is not from this queue. */
   acknowledge({ from, context, waitTicks }: Message): void {
     if (context.length !== CONTEXT_BYTES) return;
     const view = new DataView(context.buffer, context.byteOffset, CONTEXT_BYTES);
@@ -139,7 +138,7 @@ export class ReadQueue {
     invariant(acked <= newest, `read ${acked} confirmed beyond the newest, ${newest}`);
     const reads = this.#reads.splice(0, acked - this.#confirmed);
     this.#confirmed = acked;
-    // Only what was said in answer to these reads, or later, counts from when they were asked.
+    // Only promises made in response to these reads, or to later ones, are valid from the time of their request.
     const promisedTicks = jointCommittedIndex(voters, (id) => {
       if (id === self) return Infinity;
       return this.#positionOf(id) >= acked ? this.#answers.get(id)?.ticks : 0;

@@ -1,6 +1,4 @@
-/**
- * Everything a peer wants done, in one value, and the messages that carry storage work.
- */
+/** Builds a Ready, the pending work of a peer, and the messages that carry storage work. */
 import type { Peer } from "./peer.ts";
 import {
   APPEND_THREAD,
@@ -19,18 +17,18 @@ import {
 
 const NO_READ_STATES: readonly ReadState[] = Object.freeze([]);
 
-/** The states that the host has been told of. */
+/** The states last reported to the host. */
 export interface KnownStates {
   readonly softState: SoftState;
   readonly hardState: HardState;
 }
 
-/** The response by which the core learns that what it handed out is durable; null if it need not. */
+/** Returns the response that reports the unstable log as durable; null if none is needed. */
 export function storageAppendResponse(peer: Peer, snapshot: Snapshot | null): Message | null {
   const { log } = peer;
   const hasUnstable = log.unstable.length > 0;
   if (!hasUnstable && snapshot === null) return null;
-  // The last entry stands for all before it, also those of former writes: writes are done in order.
+  // The last entry covers all before it, including those of earlier writes, because writes are done in order.
   const last = hasUnstable ? log.lastEntryId() : { term: 0, index: 0 };
   return makeMessage({
     type: "storageAppendResponse",
@@ -43,12 +41,12 @@ export function storageAppendResponse(peer: Peer, snapshot: Snapshot | null): Me
   });
 }
 
-/** The response by which the core learns that entries are applied. */
+/** Returns the response that reports entries as applied. */
 export function storageApplyResponse(peer: Peer, entries: readonly Entry[]): Message {
   return makeMessage({ type: "storageApplyResponse", to: peer.id, from: APPLY_THREAD, entries });
 }
 
-/** Collects what is to be done, and changes nothing. */
+/** Collects the pending work without changing the peer. */
 export function collectReady(peer: Peer, known: KnownStates): Ready {
   const { log, config } = peer;
   const softState: SoftState = { leader: peer.leader, role: peer.role };
@@ -86,11 +84,11 @@ function withMessagesAfterAppend(peer: Peer): readonly Message[] {
 function withStorageMessages(peer: Peer, work: Ready): readonly Message[] {
   const messages = peer.messages.slice();
   const { entries, hardState, snapshot, committedEntries } = work;
-  // Never the peer's own list while it is empty: it would go on filling after it was handed out, and
-  // acknowledgements would leave with a write that does not hold their entries.
+  // Never hand out the peer's own list while it is empty. It would keep filling, and acknowledgements would be sent after a write that
+  // does not contain their entries.
   const waiting = peer.messagesAfterAppend.length > 0 ? peer.messagesAfterAppend : NO_MESSAGES;
   if (entries.length > 0 || hardState !== null || snapshot !== null || waiting.length > 0) {
-    // The own acknowledgements come first: a commit then finds the entries still in memory.
+    // The peer's own acknowledgements come first, so that a commit finds the entries still in memory.
     const stable = storageAppendResponse(peer, snapshot);
     const { term, vote, commit } = hardState ?? EMPTY_HARD_STATE;
     messages.push(

@@ -1,6 +1,4 @@
-/**
- * What a leader sends: entries, snapshots, heartbeats. Limits and pauses are those of Progress.
- */
+/** The leader's outgoing messages: entries, snapshots and heartbeats. Progress provides the flow control. */
 import { invariant } from "../util/assert.ts";
 import { payloadBytes } from "./entry-size.ts";
 import type { Peer } from "./peer.ts";
@@ -13,8 +11,8 @@ export function sendAppend(peer: Peer, to: PeerId): void {
 }
 
 /**
- * Sends the next entries to a peer, or a snapshot when they are gone. Returns whether anything was
- * sent. Without `sendIfEmpty` a message that would carry no entries is not sent.
+ * Sends the next entries to a peer, or a snapshot if they are compacted. Returns whether anything was sent. Without `sendIfEmpty`, a
+ * message that would carry no entries is not sent.
  */
 export function maybeSendAppend(
   peer: Peer,
@@ -27,14 +25,13 @@ export function maybeSendAppend(
   const index = progress.next - 1;
   const logTerm = peer.log.term(index);
   if (typeof logTerm === "string") return maybeSendSnapshot(peer, to, progress);
-  // With a full window only empty messages go out. They are answered too, which is what frees the
-  // window when all the messages that filled it were lost.
+  // With a full window only empty messages are sent. Their responses free the window if all the messages that filled it were lost.
   const isFull = progress.state === "replicate" && progress.inflights.isFull();
   const entries = isFull
     ? NO_ENTRIES
     : peer.log.entriesFrom(progress.next, peer.config.maxSizePerMessage);
   if (entries === "compacted") return maybeSendSnapshot(peer, to, progress);
-  // The host is fetching them; the peer's next response asks again.
+  // The host is fetching them. The peer's next response triggers a retry.
   if (entries === "unavailable") return false;
   if (entries.length === 0 && !options.sendIfEmpty) return false;
   const commit = peer.log.committed;
@@ -59,7 +56,7 @@ export function broadcastHeartbeat(peer: Peer): void {
   }
 }
 
-/** Asks a peer to stand for election at once. */
+/** Asks a peer to campaign at once. */
 export function sendTimeoutNow(peer: Peer, to: PeerId): void {
   peer.send({ type: "timeoutNow", to });
 }
@@ -67,14 +64,14 @@ export function sendTimeoutNow(peer: Peer, to: PeerId): void {
 function sendHeartbeat(peer: Peer, to: PeerId, context: Uint8Array): void {
   const progress = peer.tracker.get(to);
   invariant(progress !== undefined, `heartbeat to ${to}, which is no member`);
-  // Never past what the peer is known to share: behind that its log may hold other entries.
+  // Never beyond `match`: after that index the peer's log may hold other entries.
   const commit = Math.min(progress.match, peer.log.committed);
   peer.send({ type: "heartbeat", to, commit, context, waitTicks: peer.roundTicks });
   progress.sentCommit(commit);
 }
 
 function maybeSendSnapshot(peer: Peer, to: PeerId, progress: Progress): boolean {
-  // A snapshot is too much to send to somebody who may not be there.
+  // A snapshot is too expensive to send to a peer that may be down.
   if (!progress.recentlyActive) return false;
   const snapshot = peer.log.snapshot();
   if (snapshot === "unavailable") return false;

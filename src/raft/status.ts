@@ -1,4 +1,4 @@
-/** What can be seen of a peer from outside. Plain values, copied when asked for. */
+/** The status of a peer, as plain values that are copied on request. */
 import type { Peer } from "./peer.ts";
 import type { ProgressState } from "./progress.ts";
 import type { ConfState, PeerId, Role } from "./types.ts";
@@ -14,11 +14,11 @@ export interface BasicStatus {
   readonly applied: number;
   readonly firstIndex: number;
   readonly lastIndex: number;
-  /** To whom the leadership is being handed, or NO_PEER. */
+  /** Target of the leadership transfer in progress, or NO_PEER. */
   readonly leadTransferee: PeerId;
   /** Bytes of data appended by this leader and not yet applied. */
   readonly uncommittedBytes: number;
-  /** As long as this is not applied, a change of the configuration may be pending, and the leader proposes no other one; 0 elsewhere. */
+  /** Until this index is applied, a configuration change may be pending and the leader proposes no other. 0 on other peers. */
   readonly pendingConfIndex: number;
 }
 
@@ -30,12 +30,12 @@ export interface ProgressStatus {
   readonly next: number;
   readonly isLearner: boolean;
   readonly isPaused: boolean;
-  /** Index of the snapshot on its way, or 0. */
+  /** Index of the snapshot in flight, or 0. */
   readonly pendingSnapshot: number;
   readonly recentlyActive: boolean;
   /**
-   * Whether its host is silent, as it said in its newest heartbeat response; null while it has given this leader none in this
-   * term. Of the leader itself: what its own host has told it.
+   * Whether its newest heartbeat response reported an unresponsive host; null if it has sent none in this term. For the leader itself: the
+   * value that its own host reported.
    */
   readonly hostSilent: boolean | null;
   readonly inflightMessages: number;

@@ -1,9 +1,9 @@
 /**
- * The configuration of the group with the leader's view of every member, and the votes of a candidate.
+ * The configuration of the group, the leader's progress for every member, and the votes of a candidate.
  *
- * Invariants (assertConfiguration): voters and learners have no member in common; learnersNext is part
- * of the outgoing voters; learnersNext and autoLeave exist only in a joint configuration; there is a
- * progress for exactly the members. All lists are ascending: visits happen in that order.
+ * Invariants (assertConfiguration): voters and learners are disjoint; learnersNext is a subset of the outgoing voters; learnersNext and
+ * autoLeave exist only in a joint configuration; exactly the members have a progress. All lists are ascending, and are visited in that
+ * order.
  */
 import { invariant } from "../util/assert.ts";
 import type { InflightLimits } from "./progress.ts";
@@ -17,7 +17,7 @@ import {
 } from "./quorum.ts";
 import type { ConfState, PeerId } from "./types.ts";
 
-/** The members of a group and their parts. Joint when `outgoing` has members. All lists ascending. */
+/** The members of a group by role. Joint when `outgoing` has members. All lists are ascending. */
 export interface Configuration extends JointVoters {
   readonly learners: readonly PeerId[];
   /** Outgoing voters that will be learners once the joint configuration is left. */
@@ -37,7 +37,7 @@ export const EMPTY_CONFIGURATION: Configuration = Object.freeze({
 /** A leader's view of each member. */
 export type ProgressMap = ReadonlyMap<PeerId, Progress>;
 
-/** How an election stands. */
+/** The votes counted so far, and their outcome. */
 export interface Tally {
   readonly granted: number;
   readonly rejected: number;
@@ -77,7 +77,7 @@ export class Tracker {
     return this.#voters;
   }
 
-  /** The view of one member. */
+  /** Returns the progress of one member. */
   get(id: PeerId): Progress | undefined {
     return this.#progress.get(id);
   }
@@ -96,7 +96,7 @@ export class Tracker {
     return this.#configuration.incoming.length === 1 && !this.isJoint();
   }
 
-  /** Takes over a configuration and the views of its members. */
+  /** Switches to a configuration and the progress of its members. */
   adopt(configuration: Configuration, progress: ProgressMap): void {
     assertConfiguration(configuration, progress);
     this.#configuration = configuration;
@@ -106,7 +106,7 @@ export class Tracker {
     for (const [id, view] of progress) view.isLearner = configuration.learners.includes(id);
   }
 
-  /** Starts all views anew, as a new leader or follower does. */
+  /** Resets the progress of all members, on a change of role. */
   resetProgress(self: PeerId, lastIndex: number): void {
     const fresh = new Map<PeerId, Progress>();
     for (const [id, old] of this.#progress) {
@@ -119,7 +119,7 @@ export class Tracker {
     this.#progress = fresh;
   }
 
-  /** The configuration as it stands in snapshots. */
+  /** Returns the configuration in the form that snapshots store. */
   confState(): ConfState {
     const { incoming, outgoing, learners, learnersNext, autoLeave } = this.#configuration;
     return { voters: incoming, votersOutgoing: outgoing, learners, learnersNext, autoLeave };
@@ -130,7 +130,7 @@ export class Tracker {
     return jointCommittedIndex(this.#configuration, this.#acked);
   }
 
-  /** Whether a quorum was heard of since the last round. */
+  /** Whether a quorum has responded since the last check-quorum round. */
   isQuorumActive(): boolean {
     return this.#outcome((id) => this.#progress.get(id)?.recentlyActive ?? false) === "won";
   }
@@ -140,17 +140,17 @@ export class Tracker {
     this.#votes.clear();
   }
 
-  /** Notes a vote; a second one of the same peer is ignored. */
+  /** Records a vote. A second one from the same peer is ignored. */
   recordVote(id: PeerId, granted: boolean): void {
     if (!this.#votes.has(id)) this.#votes.set(id, granted);
   }
 
-  /** Whether a vote of this peer is noted. */
+  /** Whether a vote of peer `id` is recorded. */
   hasVoted(id: PeerId): boolean {
     return this.#votes.has(id);
   }
 
-  /** How the election stands. Votes of peers that are no voters are not counted. */
+  /** Counts the votes. Those of peers that are not voters are ignored. */
   tally(): Tally {
     let granted = 0;
     let rejected = 0;
@@ -167,7 +167,7 @@ export class Tracker {
   }
 }
 
-/** Order of numbers, for `sort`: without it JavaScript sorts as text. */
+/** Numeric comparator for `sort`, which otherwise compares as text. */
 export function ascending(one: number, other: number): number {
   return one - other;
 }
@@ -177,7 +177,7 @@ export function sortedIds(ids: Iterable<PeerId>): readonly PeerId[] {
   return [...new Set(ids)].sort(ascending);
 }
 
-/** Asserts what must hold of every configuration. */
+/** Asserts the invariants of a configuration. */
 export function assertConfiguration(configuration: Configuration, progress: ProgressMap): void {
   const { incoming, outgoing, learners, learnersNext, autoLeave } = configuration;
   for (const id of [...incoming, ...outgoing, ...learners, ...learnersNext]) {

@@ -1,15 +1,14 @@
 /**
- * The words of the consensus core as data: entries, messages, states. Everything is a plain value.
+ * The data types of the Raft core: entries, messages, states. All are plain values.
  *
- * Invariants: every term, index and peer id is a safe integer >= 0; values are never changed after
- * they were handed out; all objects of one kind have the same fields in the same order, so that the
- * engine compiles the hot paths for one shape.
+ * Invariants: every term, index and peer id is a safe integer >= 0; values are never changed after they were handed out; all objects of
+ * one kind have the same fields in the same order, so that the JavaScript engine compiles the hot paths for one shape.
  */
 
 /** Number of a replica inside its group, never used twice. Safe integer; 0 is {@link NO_PEER}. */
 export type PeerId = number;
 
-/** "Nobody": no leader known, no vote cast. */
+/** No peer: no leader is known, or no vote was cast. */
 export const NO_PEER: PeerId = 0;
 
 /** Address of the host's log writer. Messages to it are storage work, never sent over the network. */
@@ -19,8 +18,8 @@ export const APPEND_THREAD: PeerId = 2 ** 53 - 1;
 export const APPLY_THREAD: PeerId = 2 ** 53 - 2;
 
 /**
- * What an entry carries. "confChangeSingle" holds one change that never makes a joint configuration;
- * "confChange" holds any {@link ConfChange}. The position in {@link ENTRY_TYPES} is the wire number.
+ * The type of an entry. "confChangeSingle" holds one change that never makes a joint configuration; "confChange" holds any {@link
+ * ConfChange}. The position in {@link ENTRY_TYPES} is the wire number.
  */
 export type EntryType = "normal" | "confChangeSingle" | "confChange";
 
@@ -47,10 +46,10 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What a peer must never forget: written durably before any message that depends on it leaves. */
+/** A peer's persistent state. It is written durably before any message that depends on it is sent. */
 export interface HardState {
   readonly term: number;
-  /** Whom this peer voted for in `term`. */
+  /** The candidate that this peer voted for in `term`. */
   readonly vote: PeerId;
   readonly commit: number;
 }
@@ -58,7 +57,7 @@ export interface HardState {
 /** The hard state of a peer that has never run. */
 export const EMPTY_HARD_STATE: HardState = Object.freeze({ term: 0, vote: NO_PEER, commit: 0 });
 
-/** A configuration of the group as it stands in snapshots. Joint when `votersOutgoing` has members. */
+/** A configuration of the group, as stored in snapshots. Joint when `votersOutgoing` has members. */
 export interface ConfState {
   readonly voters: readonly PeerId[];
   /** The voters of the configuration that is being left. */
@@ -66,7 +65,7 @@ export interface ConfState {
   readonly learners: readonly PeerId[];
   /** Outgoing voters that become learners when the joint configuration is left. */
   readonly learnersNext: readonly PeerId[];
-  /** The leader leaves the joint configuration by itself as soon as it is applied. */
+  /** The leader leaves the joint configuration automatically as soon as it is applied. */
   readonly autoLeave: boolean;
 }
 
@@ -79,7 +78,7 @@ export const EMPTY_CONF_STATE: ConfState = Object.freeze({
   autoLeave: false,
 });
 
-/** The state machine's contents at `index`, with the configuration that holds there. */
+/** The state machine's contents at `index`, with the configuration at that index. */
 export interface Snapshot {
   readonly index: number;
   readonly term: number;
@@ -88,10 +87,10 @@ export interface Snapshot {
   readonly data: Uint8Array;
 }
 
-/** What a peer is in its term. */
+/** A peer's role in its term. */
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** The part of a peer's state that is of interest to the host and need not be written. */
+/** The volatile part of a peer's state that the host is notified of. */
 export interface SoftState {
   readonly leader: PeerId;
   readonly role: Role;
@@ -100,11 +99,9 @@ export interface SoftState {
 /** A read that may be served once the state machine has applied `index`. */
 export interface ReadState {
   readonly index: number;
-  /** The bytes given to `readIndex`. */
+  /** The bytes passed to `readIndex`. */
   readonly context: Uint8Array;
-  /**
-   * On the leader: for so many ticks, from when it was asked, a majority elects nobody else for a silence of this one. 0 elsewhere.
-   */
+  /** On the leader: ticks after the request during which a majority will not time out and elect another leader. 0 on other peers. */
   readonly promisedTicks: number;
 }
 
@@ -136,7 +133,7 @@ export const MESSAGE_TYPES = [
   "forgetLeader",
 ] as const;
 
-/** What a message is about. The position in {@link MESSAGE_TYPES} is the wire number. */
+/** The type of a message. The position in {@link MESSAGE_TYPES} is the wire number. */
 export type MessageType = (typeof MESSAGE_TYPES)[number];
 
 /** All inputs of the core that are not ticks, and all its outputs that are not states. */
@@ -156,13 +153,13 @@ export interface Message {
   readonly vote: PeerId;
   readonly snapshot: Snapshot | null;
   readonly reject: boolean;
-  /** The refuser's guess at an index where the logs agree. */
+  /** In a rejection: the sender's guess at an index where the logs match. */
   readonly rejectHint: number;
-  /** heartbeatResponse only: the sender's host is silent, see RawNode.hostSilent. */
+  /** heartbeatResponse only: the sender's host is unresponsive; see RawNode.hostSilent. */
   readonly hostSilent: boolean;
   /**
-   * heartbeat: ticks that a majority took to answer the newest question of this leader. heartbeatResponse: ticks of silence, from the
-   * heartbeat on, for which the sender stands by this leader. 0: it does not say.
+   * heartbeat: ticks that a majority took to acknowledge this leader's newest round. heartbeatResponse: ticks after the heartbeat for
+   * which the sender supports this leader without further messages. 0: not reported.
    */
   readonly waitTicks: number;
   /** Opaque to the receiver, sent back in the response. */
@@ -172,12 +169,11 @@ export interface Message {
 }
 
 /**
- * What the host must do now.
+ * The pending work for the host.
  *
- * Without asyncStorageWrites: write `entries`, `hardState` and `snapshot` durably (entries without a
- * snapshot or a snapshot without entries), then send `messages`, apply `committedEntries`, and call
- * `advance`. With asyncStorageWrites: route `messages`; those to APPEND_THREAD and APPLY_THREAD hold
- * all the work, in the order in which it must be done, and the responses to deliver afterwards.
+ * Without asyncStorageWrites: write `entries`, `hardState` and `snapshot` durably (entries without a snapshot or a snapshot without
+ * entries), then send `messages`, apply `committedEntries`, and call `advance`. With asyncStorageWrites: route `messages`; those to
+ * APPEND_THREAD and APPLY_THREAD hold all the work, in the order in which it must be done, and the responses to deliver afterwards.
  */
 export interface Ready {
   /** Null when unchanged. */
@@ -185,9 +181,9 @@ export interface Ready {
   /** Null when unchanged. */
   readonly hardState: HardState | null;
   readonly readStates: readonly ReadState[];
-  /** To be written. They replace whatever stands at or after the first one's index. */
+  /** To be written. They replace any entries at or after the first one's index. */
   readonly entries: readonly Entry[];
-  /** To be installed before anything behind it is applied. */
+  /** To be installed before any later entry is applied. */
   readonly snapshot: Snapshot | null;
   readonly committedEntries: readonly Entry[];
   readonly messages: readonly Message[];
@@ -207,15 +203,15 @@ export const NO_MESSAGES: readonly Message[] = Object.freeze([]);
 /** The fields of a message that are not at their defaults. */
 export type MessageInit = Pick<Message, "type" | "to"> & Partial<Message>;
 
-/** Sender and term of a message, where they are not what its other fields say. */
+/** Sender and term that override those of a {@link MessageInit}. */
 export interface MessageOrigin {
   readonly from: PeerId;
   readonly term: number;
 }
 
 /**
- * Makes a message with all fields set, in the one order that keeps its shape the same everywhere.
- * `origin` goes before what `init` says; apart from it, so that a hot path copies nothing.
+ * Creates a message with all fields set, in a fixed order that keeps its shape the same everywhere. `origin` overrides `init`; it is a
+ * separate argument so that the hot path copies nothing.
  *
  * @example
  * makeMessage({ type: "heartbeat", to: 2, commit: 17 });
@@ -241,7 +237,7 @@ export function makeMessage(init: MessageInit, origin?: MessageOrigin): Message 
   };
 }
 
-/** Makes an entry with its fields in the one order that keeps its shape the same everywhere. */
+/** Creates an entry with its fields in a fixed order that keeps its shape the same everywhere. */
 export function makeEntry(init: Partial<Entry>): Entry {
   return {
     term: init.term ?? 0,
@@ -266,9 +262,9 @@ export function isThread(id: PeerId): boolean {
   return id === APPEND_THREAD || id === APPLY_THREAD;
 }
 
-/** What became of an input. Never an exception: only a broken invariant throws. */
+/** The result of an input. Inputs do not throw, unless an invariant is broken. */
 export type StepResult =
-  /** Taken. */
+  /** Accepted. */
   | "ok"
   /** A proposal that was not appended and not forwarded. It may be proposed again. */
   | "dropped"

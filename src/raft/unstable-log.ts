@@ -7,18 +7,18 @@
  * ```
  *
  * Invariants: offset <= offsetInProgress <= last + 1; entries are contiguous; entries here hide those
- * with the same index in the storage. What is handed out is a copy and never changes afterwards.
+ * with the same index in the storage. Returned lists are copies and never change afterwards.
  */
 import { invariant } from "../util/assert.ts";
 import { type Entry, NO_ENTRIES, type Snapshot } from "./types.ts";
 
-/** An entry named by where it is and by who wrote it. */
+/** Identifies an entry by its term and index. */
 export interface EntryId {
   readonly term: number;
   readonly index: number;
 }
 
-/** The unstable end of one peer's log. */
+/** The unstable tail of one peer's log. */
 export class UnstableLog {
   #snapshot: Snapshot | null = null;
   #snapshotInProgress = false;
@@ -51,18 +51,18 @@ export class UnstableLog {
     return this.#snapshot;
   }
 
-  /** First index of the whole log when a snapshot decides it, else null. */
+  /** First index of the whole log if a pending snapshot determines it; otherwise null. */
   firstIndex(): number | null {
     return this.#snapshot === null ? null : this.#snapshot.index + 1;
   }
 
-  /** Last index of the whole log when it is decided here, else null. */
+  /** Last index of the whole log if the unstable tail determines it; otherwise null. */
   lastIndex(): number | null {
     if (this.#entries.length > 0) return this.#offset + this.#entries.length - 1;
     return this.#snapshot === null ? null : this.#snapshot.index;
   }
 
-  /** Term of an entry when it is known here, else null. */
+  /** Term of an entry if it is known here; otherwise null. */
   term(index: number): number | null {
     if (index < this.#offset) {
       return this.#snapshot !== null && this.#snapshot.index === index ? this.#snapshot.term : null;
@@ -87,17 +87,17 @@ export class UnstableLog {
     return this.#snapshotInProgress ? null : this.#snapshot;
   }
 
-  /** Notes that all that `next…` returned was handed out. */
+  /** Records that the results of `nextEntries` and `nextSnapshot` were handed out. */
   acceptInProgress(): void {
     this.#offsetInProgress = this.#offset + this.#entries.length;
     if (this.#snapshot !== null) this.#snapshotInProgress = true;
   }
 
   /**
-   * Notes that entries up to and including `id` are durable.
+   * Records that entries up to and including `id` are durable.
    *
-   * Without effect when the entry there has another term: then the write that finished was overtaken
-   * by another leader's entries, which are still on their way to the disk.
+   * Has no effect if the entry at that index has another term: another leader's entries have replaced the written ones, and are not
+   * durable yet.
    */
   stableTo(id: EntryId): void {
     if (id.index < this.#offset) return;
@@ -107,7 +107,7 @@ export class UnstableLog {
     this.#offsetInProgress = Math.max(this.#offsetInProgress, this.#offset);
   }
 
-  /** Notes that the snapshot at `index` is installed. */
+  /** Records that the snapshot at `index` is installed. */
   stableSnapshotTo(index: number): void {
     if (this.#snapshot === null || this.#snapshot.index !== index) return;
     this.#snapshot = null;
@@ -123,14 +123,14 @@ export class UnstableLog {
     this.#snapshotInProgress = false;
   }
 
-  /** Adds entries, dropping whatever stands at or after the first one's index. */
+  /** Appends entries, dropping any at or after the first one's index. */
   truncateAndAppend(entries: readonly Entry[]): void {
     const first = entries[0];
     if (first === undefined) return;
     const end = this.#offset + this.#entries.length;
     invariant(first.index <= end, `append at ${first.index} leaves a gap after ${end - 1}`);
     if (first.index <= this.#offset) {
-      // All of it is replaced; what is in the storage from here on is no longer the log.
+      // Everything here is replaced, and the stored entries from this index on are obsolete.
       this.#offset = first.index;
       this.#offsetInProgress = first.index;
       this.#entries = entries.slice();
