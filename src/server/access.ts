@@ -1,8 +1,8 @@
 /**
- * Access says who a caller is and what they may do.
+ * Authentication and authorization of requests.
  *
- * Without `auth` everything is allowed to this machine, and only there: requests must have come over
- * its loopback and name it as their host, so that no page of another site can lead a browser here.
+ * Without `auth`, local callers may do everything and all others are refused: a request must arrive over loopback and have a local name as
+ * its host, so that a page of another site cannot direct a browser here.
  */
 import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
@@ -15,30 +15,29 @@ import type { CheckedOptions } from "./serve-options.ts";
 import type { KnownToken, Tokens } from "./tokens.ts";
 import { mayDo } from "./tokens.ts";
 
-/** What is known of a request beside itself. */
+/** Context of a request, besides the request itself. */
 export interface RequestBindings {
-  /** The request of node:http, of which only the socket is looked at. */
+  /** The node:http request. Only its socket is used. */
   readonly incoming?: Pick<IncomingMessage, "socket"> | undefined;
 }
 
-/** Name of the cookie for which a token is traded. */
+/** Name of the session cookie that a token is exchanged for. */
 export const SESSION_COOKIE = "raftwork_session";
 
-/** Wrong tokens from one address in a minute. More are not looked at. */
+/** Limit on wrong tokens per address and minute. Further tokens are refused unchecked. */
 const WRONG_TOKENS_MAX = 10;
 const MINUTE_S = 60;
 
 const LOCAL_NAME = /^(localhost|127\.0\.0\.1|\[::1\])$/i;
 const LOCAL_ADDRESS = /^(::ffff:)?127\.|^::1$/;
 
-/** What access stands on. */
 export interface AccessOptions
   extends Pick<CheckedOptions, "auth" | "publicUrl" | "tls" | "values"> {
-  /** Null when there is no file of them. */
+  /** Null if there is no tokens file. */
   readonly tokens: Tokens | null;
 }
 
-/** Who may do what. */
+/** Identifies callers and checks their roles. */
 export class Access {
   readonly #options: AccessOptions;
   #limiter: RateLimiterMemory | null = null;
@@ -48,7 +47,7 @@ export class Access {
   }
 
   /**
-   * The caller, who may do what `needed` may.
+   * Returns the caller, who must have the role `needed` or a higher one.
    *
    * @throws {NotSignedInError} @throws {RoleTooLowError} @throws {RequestRefusedError}
    */
@@ -59,7 +58,7 @@ export class Access {
     throw new RoleTooLowError({ neededRole: needed, role: caller.role });
   }
 
-  /** Refuses what a page of another site can make a browser send. */
+  /** Refuses cross-site requests (CSRF protection). */
   checkChange(request: Request): void {
     const type = request.headers.get("content-type") ?? "none";
     if (request.method === "POST" && !/^application\/json\s*(;|$)/i.test(type)) {
@@ -75,20 +74,20 @@ export class Access {
     throw new RequestRefusedError({ status: 403, expected, found: `origin ${origin}` });
   }
 
-  /** Whether a caller sees no inputs, results and variables. */
+  /** Returns true if inputs, results and variables are hidden from the caller. */
   areValuesHidden({ role }: Pick<Caller, "role">): boolean {
     return this.#options.values === "hidden" && role !== "admin";
   }
 
-  /** The address from which a request has come, as far as it is known. */
+  /** Returns the client's address, or "unknown". */
   addressOf(request: Request, env: RequestBindings): string {
     const forwarded = request.headers.get("x-forwarded-for");
-    // The last one is what the proxy itself has seen; those before it are said by the caller.
+    // The proxy appends the address that it saw. Earlier entries come from the caller and cannot be trusted.
     const seen = this.#options.tls === "terminatedElsewhere" ? forwarded?.split(",").at(-1) : null;
     return seen?.trim() ?? env.incoming?.socket.remoteAddress ?? "unknown";
   }
 
-  /** A token, and the value of the cookie that stands for it. @throws {NotSignedInError} when it is wrong. */
+  /** Returns the matching token and the value of its session cookie. @throws {NotSignedInError} if the token is wrong. */
   async signIn(
     given: string,
     request: Request,
@@ -99,7 +98,7 @@ export class Access {
     return { token, session: tokens?.session(token) ?? "" };
   }
 
-  /** Whether the browser speaks TLS: only then it keeps a cookie that asks for it. */
+  /** Returns true if the browser uses TLS. Only then does it store a `Secure` cookie. */
   isOverTls(request: Request): boolean {
     const { tls } = this.#options;
     return tls === "terminatedElsewhere" || new URL(request.url).protocol === "https:";
@@ -145,7 +144,7 @@ export class Access {
   }
 
   async #tokenOf(token: string, address: string): Promise<KnownToken> {
-    const limiter = await this.#limiterOfTokens();
+    const limiter = await this.#tokenLimiter();
     const seen = await limiter.get(address);
     if (seen !== null && seen.consumedPoints >= WRONG_TOKENS_MAX) {
       throw new RequestRefusedError({
@@ -161,7 +160,7 @@ export class Access {
     throw new NotSignedInError("another one");
   }
 
-  async #limiterOfTokens(): Promise<RateLimiterMemory> {
+  async #tokenLimiter(): Promise<RateLimiterMemory> {
     if (this.#limiter === null) {
       const limits = await import("rate-limiter-flexible");
       const options = { points: WRONG_TOKENS_MAX, duration: MINUTE_S };
@@ -170,7 +169,7 @@ export class Access {
     return this.#limiter;
   }
 
-  /** Who has shown a certificate of the authority for clients, and is named in the options. */
+  /** Returns the caller if it presented a certificate signed by the client CA and is listed in `auth.clients`. */
   #clientOf({ incoming }: RequestBindings): Caller | null {
     const socket = incoming?.socket as Partial<TLSSocket> | undefined;
     if (socket?.authorized !== true) return null;

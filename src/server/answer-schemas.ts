@@ -1,4 +1,4 @@
-/** Schemas of what answers.ts and its neighbours say in types, for the document of the API and for tests. */
+/** Schemas for the types in answers.ts, used by the OpenAPI document and by tests. */
 import * as v from "valibot";
 import type {
   AsOf,
@@ -36,10 +36,10 @@ const nullableText = v.nullable(v.string());
 const nullableNumber = v.nullable(v.number());
 const texts = v.array(v.string());
 
-/** Roles, the lowest first. */
+/** Roles, lowest first. */
 export const role: v.GenericSchema<Role> = v.picklist(["metrics", "read", "operate", "admin"]);
 
-/** How a run can stand. */
+/** All run statuses. */
 export const STATUSES: readonly RunStatusText[] = [
   "running",
   "completed",
@@ -353,7 +353,7 @@ export const triggeredAnswer: v.GenericSchema<TriggeredAnswer> = v.object({
   workflowId: v.string(),
 });
 
-/** Every error. */
+/** Body of every error response. */
 export const problemAnswer: v.GenericSchema<ProblemAnswer> = v.object({
   type: v.string(),
   status: v.number(),

@@ -1,13 +1,12 @@
 /**
- * The HTTP API in types: what each route is given and answers. The server, the page and the command
- * line share this file, so it imports nothing.
+ * Request and response types of the HTTP API: runs, queues, schedules, streams and the cluster. The server, the page and the CLI share
+ * them. This file is also compiled for the page, so it imports no file that uses Node.
  *
- * Times are ms since 1970, by the clock of the cluster. Paths stand below `/api/v1`. Workflow ids in
- * paths are percent-encoded; `~` and the base64url of the id does as well, for proxies that decode
- * `%2F`. Fields are only ever added.
+ * Times are in ms since 1970, by the cluster's clock. Paths are relative to `/api/v1`. Workflow ids in paths are percent-encoded; `~`
+ * followed by the base64url of the id also works, for proxies that decode `%2F`. Fields are only ever added.
  */
 
-/** What a caller may do. Each role may do all that those before it may. */
+/** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
 
 /** Status of a run: `running`, or how it ended. */
@@ -21,8 +20,8 @@ export type RunStatusText =
   | "continuedAsNew";
 
 /**
- * A value of a workflow: plain JSON, with a Date as ISO text. With `?values=exact` it is an
- * {@link ExactValue}, which is also taken as input with that parameter.
+ * A workflow value as plain JSON, with a Date as an ISO string. With `?values=exact`, values in requests and responses are {@link
+ * ExactValue}s.
  */
 export type Value =
   | string
@@ -38,21 +37,21 @@ export interface ExactValue {
   readonly meta?: Value | undefined;
 }
 
-/** Stands for a value that is longer than `valueBytesMax` of the request. */
+/** Replaces a value that is longer than the request's `valueBytesMax`. */
 export interface ValuePreview {
-  /** The beginning of the value as plain JSON text, about `valueBytesMax` bytes of it. */
+  /** Start of the value as plain JSON text, about `valueBytesMax` bytes long. */
   readonly text: string;
-  /** Size of the whole value as it is stored. */
+  /** Stored size of the whole value. */
   readonly bytes: number;
 }
 
-/** What every answer on runs has. */
+/** Identifies the state that a response was read from. */
 export interface AsOf {
-  /** The last log entry that the node had applied. A larger one is a later state. */
+  /** Index of the last log entry that the node had applied. A larger index means a later state. */
   readonly index: number;
-  /** Time of the cluster at that moment. */
+  /** Cluster time at that moment. */
   readonly time: number;
-  /** The node that has answered. */
+  /** The node that answered. */
   readonly nodeId: string;
 }
 
@@ -62,15 +61,15 @@ export interface PendingOperationAnswer {
   readonly key: string;
   /** Kind of the operation, such as `step`, `sleep` or `signal`. */
   readonly kind: string;
-  /** Number of failed attempts; 0 when it is no step. */
+  /** Number of failed attempts; 0 if the operation is not a step. */
   readonly attempt: number;
-  /** When the next attempt begins, or a timer is due; null when it waits for no time. */
+  /** When the next attempt starts or the timer is due; null if the operation does not wait for a time. */
   readonly nextAttemptAt: number | null;
   /** Error of the last failed attempt. */
   readonly lastError: string | null;
 }
 
-/** A piece of the strip that shows a run in a list: time in which a step worked. */
+/** A segment of a run's activity strip in a list: a period in which a step was running. */
 export interface ShapePiece {
   readonly startedAt: number;
   readonly endedAt: number;
@@ -87,30 +86,29 @@ export interface RunRow {
   readonly workflowVersion: number;
   readonly status: RunStatusText;
   /**
-   * What a running run waits for; null after its end. `definition`: no node has its workflow.
-   * `blocked`: its function cannot go on. `paused`: somebody has paused it. `queue`: it has not begun.
+   * What a running run waits for; null once it has ended. `definition`: no node has its workflow. `blocked`: its function cannot continue.
+   * `paused`: it is paused. `queue`: it has not started yet.
    */
   readonly waitingFor: "definition" | "operation" | "paused" | "blocked" | "queue" | null;
-  /** Time since which it is paused; null when it is not. */
+  /** When the run was paused; null if it is not paused. */
   readonly pausedAt: number | null;
-  /** Why, in the words of whoever paused it; null for nothing. */
+  /** Reason given for the pause; null if there is none. */
   readonly pauseReason: string | null;
   readonly startedAt: number;
-  /** Time of its end; null while it runs. */
+  /** When the run ended; null while it is running. */
   readonly closedAt: number | null;
   /** Number of events in its history. */
   readonly historyLength: number;
   /** Size of its history in bytes. */
   readonly historyBytes: number;
   /**
-   * Where the run stands, in one sentence, such as "charge failed 3 times, tries again in 8 s". It
-   * is true at `asOf.time`; `standingOf` in view/standing.ts makes it again for a later time.
+   * One-sentence status of the run at `asOf.time`, such as "charge failed 3 times, tries again in 8 s". `standingOf` in view/standing.ts
+   * recomputes it for a later time.
    */
   readonly standing: string;
   /**
-   * Why somebody should look: it failed, no node has its definition, it is blocked, it is paused
-   * because the attempts of a step are used up, or a step has failed three times or more and is tried
-   * again. Null when nothing is wrong.
+   * Why the run needs attention: it failed, no node has its definition, it is blocked, it is paused because a step has used up its
+   * attempts, or a step has failed three times or more and is being retried. Null if nothing is wrong.
    */
   readonly needsLook:
     | "failed"
@@ -120,62 +118,58 @@ export interface RunRow {
     | "retrying"
     | "schedule"
     | null;
-  /** The error behind that, without its wrappers; null when nothing is wrong. */
+  /** The underlying error, without its wrappers; null if nothing is wrong. */
   readonly rootCause: string | null;
-  /** What a running run waits for, at most 8 of them; those that fail come first. */
+  /** At most 8 pending operations of a running run, failing ones first. */
   readonly pendingOperations: readonly PendingOperationAnswer[];
   /** At most 24 pieces; only with `?shape=true`. */
   readonly shape?: readonly ShapePiece[] | undefined;
 }
 
 /**
- * `GET /runs?status=&workflow=&version=&prefix=&attribute=&needsLook=true&startedAfter=&startedBefore=&limit=&cursor=&shape=true`,
- * the newest first. `status` may be several, with commas between. `attribute` is `name=value`,
- * `name^=beginning`, `name>=least`, `name<end` or `!name` for runs without it, and may be given several
- * times.
+ * `GET /runs?status=&workflow=&version=&prefix=&attribute=&needsLook=true&startedAfter=&startedBefore=&limit=&cursor=&shape=true`, newest
+ * first. `status` is a comma-separated list. `attribute` can be repeated, and is `name=value`, `name^=prefix`, `name>=min`, `name<end`, or
+ * `!name` for runs without that attribute.
  */
 export interface RunsAnswer {
   readonly asOf: AsOf;
   readonly runs: readonly RunRow[];
   /**
-   * Cursor of the next page; null when there are no more runs. A page can have fewer runs than
-   * `limit`, even none, and be followed by others.
+   * Cursor of the next page; null if there are no more runs. A page can have fewer runs than `limit`, even none, and still not be the
+   * last.
    */
   readonly nextCursor: string | null;
-  /** Of all runs, whatever the list is asked for. */
+  /** Counts of all runs, regardless of the filter. */
   readonly counts: { readonly running: number; readonly needsLook: number };
 }
 
-/**
- * `GET /run-counts?by=`, with what selects runs in `GET /runs`. `by` is `status`, `workflow` or
- * `attribute:name`.
- */
+/** `GET /run-counts?by=`, with the filters of `GET /runs`. `by` is `status`, `workflow` or `attribute:name`. */
 export interface RunCountsAnswer {
   readonly asOf: AsOf;
-  /** Null when they are counted apart. */
+  /** Null if the runs are grouped with `by`. */
   readonly count: number | null;
-  /** By status, workflow or value, the largest group first; null without `by`. */
+  /** Counts by status, workflow or attribute value, largest first; null without `by`. */
   readonly groups: Readonly<Record<string, number>> | null;
 }
 
-/** `GET /runs/{id}`, with `?run=2` that run of the id, otherwise the newest. */
+/** `GET /runs/{id}`: the newest run of the workflow id, or the one selected with `?run=2`. */
 export interface RunAnswer extends RunRow {
   readonly asOf: AsOf;
-  /** All of them. */
+  /** All pending operations. */
   readonly pendingOperations: readonly PendingOperationAnswer[];
-  /** Queue in which it waits for its turn, or has its place; null when it has none. */
+  /** Queue that the run waits in or holds a slot of; null if there is none. */
   readonly queue: string | null;
-  /** Time in a start delay, a debounce or a queue before it started executing; up to `asOf.time` if it still waits. */
+  /** Time spent in a start delay, debounce or queue before executing; up to `asOf.time` if the run is still waiting. */
   readonly waitMs: number;
-  /** Time from then to its end, or to `asOf.time`. */
+  /** Time from the end of that wait to the end of the run, or to `asOf.time`. */
   readonly executionMs: number;
-  /** Why the run cannot go on on this node; null when it can. */
+  /** Why the run is blocked on this node; null if it is not. */
   readonly blockedBy: string | null;
   /** Replicated variables by name; empty when values are hidden. */
   readonly variables: Readonly<Record<string, Value>>;
   /**
-   * Only with `?valueBytesMax=`: the variables that are left out of `variables`, because they are
-   * longer or the answer has 256 KiB of values already.
+   * Only with `?valueBytesMax=`: variables omitted from `variables` because they are too long or the response already has 256 KiB of
+   * values.
    */
   readonly variablePreviews?: Readonly<Record<string, ValuePreview>> | undefined;
   readonly attributes: Readonly<Record<string, Value>>;
@@ -185,13 +179,13 @@ export interface RunAnswer extends RunRow {
   readonly leaderNodeId: string | null;
   /** True when the answering node has the workflow registered, and it is a graph. */
   readonly isGraph: boolean;
-  /** The run that it was forked from, with the index of the first event that was not copied; null when it was started. */
+  /** The run that this one was forked from, with the index of the first event that was not copied; null if it is not a fork. */
   readonly forkedFrom: (ForkedRunAnswer & { readonly index: number }) | null;
   /** The newest run that was forked from it; null when there is none. */
   readonly forkedTo: ForkedRunAnswer | null;
 }
 
-/** A run that has something to do with a fork. */
+/** The source or the result of a fork. */
 export interface ForkedRunAnswer {
   readonly workflowId: string;
   readonly runNumber: number;
@@ -210,30 +204,29 @@ export interface HistoryEventAnswer {
   /** Key of the operation to which it belongs, or the name of a signal or update. */
   readonly key: string | null;
   /**
-   * Input, outcome or payload; a failure is `{ error: "RangeError: no luck" }`, that of an attempt
-   * with `attempt`, its number. Absent when there is none or values are hidden.
+   * Input, outcome or payload. A failure is `{ error: "RangeError: no luck" }`; a failed attempt also has its number in `attempt`. Absent
+   * if there is none or values are hidden.
    */
   readonly value?: Value | undefined;
   /** Replaces a `value` that is longer than `valueBytesMax`. Errors and attributes are always whole. */
   readonly preview?: ValuePreview | undefined;
-  /** When the attempt began that this event ends; absent when that is not known. */
+  /** Start time of the attempt that this event ends; absent if unknown. */
   readonly startedAt?: number | undefined;
   /** True when `value` is an error that was thrown, not a value that looks like one. */
   readonly hasFailed?: true | undefined;
 }
 
 /**
- * `GET /runs/{id}/history?run=&from=0&limit=500`, or `?last=500` for the end. With
- * `accept: application/x-ndjson` each line is one event, and `?follow=true` waits for further ones
- * until the run has ended. With `?valueBytesMax=` longer values are previews, and a page may have
- * fewer events than asked for: it ends after 256 KiB of values or 1 MiB of stored history.
+ * `GET /runs/{id}/history?run=&from=0&limit=500`, or `?last=500` for the last events. With `accept: application/x-ndjson` each line is one
+ * event, and `?follow=true` streams new events until the run ends. With `?valueBytesMax=`, longer values become previews, and a page may
+ * have fewer events than requested: it ends after 256 KiB of values or 1 MiB of stored history.
  */
 export interface HistoryAnswer {
   readonly asOf: AsOf;
   readonly workflowId: string;
   readonly runNumber: number;
   readonly events: readonly HistoryEventAnswer[];
-  /** `from` of the next page; null when these are the last ones for now. */
+  /** `from` of the next page; null if there are no more events yet. */
   readonly next: number | null;
   readonly areValuesHidden: boolean;
 }
@@ -245,33 +238,32 @@ export interface FailureAnswer {
   readonly code: string | null;
 }
 
-/** `GET /runs/{id}/result?run=&wait=30s`: status 200 when the run has ended, 202 when not yet. */
+/** `GET /runs/{id}/result?run=&wait=30s`: status 200 if the run has ended, otherwise 202. */
 export interface ResultAnswer {
   readonly workflowId: string;
   readonly status: RunStatusText;
-  /** What the function returned. Absent when it returned nothing or values are hidden. */
+  /** Return value of the workflow function. Absent if it returned nothing or values are hidden. */
   readonly value?: Value | undefined;
-  /** Why there is no result; null for a run that goes on or has completed. */
+  /** Why there is no result; null if the run is still running or has completed. */
   readonly error: FailureAnswer | null;
   readonly areValuesHidden: boolean;
 }
 
 /**
- * Data of the event `changes` of `GET /changes`, server-sent events; `?run=ID` tells of one run
- * only. It comes five times a second at most, and says what to ask for again. The first one comes
- * at once and has `more: true`: what happened before is not known.
+ * Data of the server-sent event `changes` of `GET /changes`; `?run=ID` limits it to one run. It is sent at most five times a second and
+ * lists what the client should fetch again. The first event is sent immediately with `more: true`, because earlier changes are unknown.
  */
 export interface ChangesEvent {
   readonly asOf: AsOf;
   /** Workflow ids, at most 100. */
   readonly runs: readonly string[];
-  /** True when more runs have changed than are named. */
+  /** True if more runs changed than `runs` lists. */
   readonly more: boolean;
-  /** True when leader or members have changed. */
+  /** True if the leader or the members changed. */
   readonly cluster: boolean;
 }
 
-/** `GET /me`: who the caller is, and what the page has to know of the server. */
+/** `GET /me`: the caller's identity, and the server details that the page needs. */
 export interface MeAnswer {
   readonly name: string;
   readonly role: Role;
@@ -282,18 +274,18 @@ export interface MeAnswer {
   readonly version: string;
 }
 
-/** One thing that has to be well. */
+/** Result of one health check. */
 export interface HealthCheck {
   readonly ok: boolean;
-  /** Since when it is not, as ISO text; null when that is not known, or it is well. */
+  /** When the problem started, as an ISO string; null if that is unknown or there is no problem. */
   readonly since: string | null;
-  /** How it stands, and what to do when it is not well. */
+  /** Describes the state, and the remedy if the check fails. */
   readonly say: string;
 }
 
 /**
- * `GET /health`, not below `/api/v1`: status 200 when the node is ready for calls, else 503. Probes
- * ask for `/ready` and `/live`, which answer with one word, and need no token.
+ * `GET /health` (not under `/api/v1`): status 200 if the node is ready for calls, otherwise 503. Probes use `/ready` and `/live`, which
+ * answer with one word and need no token.
  */
 export interface HealthAnswer {
   readonly ready: boolean;
@@ -304,7 +296,7 @@ export interface HealthAnswer {
   };
 }
 
-/** `POST /session`: trades a token for a cookie, which the page needs. Answers with `MeAnswer`. */
+/** `POST /session`: exchanges a token for the session cookie that the page needs. Answers with `MeAnswer`. */
 export interface SessionRequest {
   readonly token: string;
 }
@@ -317,7 +309,7 @@ export interface StartRunRequest {
   readonly input?: Value | undefined;
   readonly ifRunning?: "useExisting" | "fail" | "terminateExisting" | undefined;
   readonly ifClosed?: "useExisting" | "startNew" | "startNewIfFailed" | "fail" | undefined;
-  /** ms, or a text such as "2h". */
+  /** In ms, or a string such as "2h". */
   readonly runTimeout?: number | string | undefined;
   readonly startDelay?: number | string | undefined;
   readonly queueKey?: string | undefined;
@@ -329,34 +321,28 @@ export interface StartRunRequest {
   readonly memo?: Readonly<Record<string, Value>> | undefined;
 }
 
-/**
- * `POST /runs/{id}/fork?run=`: 201. A new run goes on from a place in that one, by default where it
- * has failed.
- */
+/** `POST /runs/{id}/fork?run=`: 201. Starts a new run that continues from a position in this run's history, by default where it failed. */
 export interface ForkRunRequest {
   /** Key of the first operation that runs again, or index of the first event that is not copied. */
   readonly from?: string | number | undefined;
-  /** Of the new run; absent for that of the old one. */
+  /** Workflow id of the new run; by default that of the original. */
   readonly workflowId?: string | undefined;
   readonly version?: number | undefined;
   readonly input?: Value | undefined;
-  /** False leaves out the signals and updates that came behind that place. */
+  /** If false, signals and updates that arrived after that position are dropped. */
   readonly keepSignals?: boolean | undefined;
   /** True makes the new run wait in the queue of its workflow. */
   readonly queued?: boolean | undefined;
 }
 
-/** Answer of `POST /runs`, `/runs/{id}/fork` and `/runs/{id}/rerun`: status 201 when it started a run, else 200. */
+/** Response of `POST /runs`, `/runs/{id}/fork` and `/runs/{id}/rerun`: status 201 if a run was started, otherwise 200. */
 export interface StartedAnswer {
   readonly workflowId: string;
   readonly runNumber: number;
   readonly started: boolean;
 }
 
-/**
- * `POST /runs/{id}/signals/{name}`: 204. The header `idempotency-key` is the signal's id: the same
- * one is delivered once.
- */
+/** `POST /runs/{id}/signals/{name}`: 204. The `idempotency-key` header is the signal id: signals with the same id are delivered once. */
 export interface SignalBody {
   readonly payload?: Value | undefined;
 }
@@ -369,9 +355,9 @@ export interface MessageBody {
   readonly input?: Value | undefined;
 }
 
-/** What the handler of a query or an update answered. */
+/** Result of a query or update handler. */
 export interface MessageAnswer {
-  /** Absent when it answered nothing. */
+  /** Absent if the handler returned nothing. */
   readonly value?: Value | undefined;
 }
 
@@ -380,9 +366,9 @@ export interface ReasonBody {
   readonly reason?: string | undefined;
 }
 
-/** Every error: `application/problem+json`. */
+/** Body of every error response, as `application/problem+json`. */
 export interface ProblemAnswer {
-  /** `urn:raftwork:error:` and the code. */
+  /** `urn:raftwork:error:` followed by the code. */
   readonly type: string;
   readonly status: number;
   /** Stable, such as `ERR_WORKFLOW_NOT_FOUND`. */
@@ -390,37 +376,37 @@ export interface ProblemAnswer {
   readonly detail: string;
   /** True when the same call may succeed later, unchanged. */
   readonly retryable: boolean;
-  /** What is wrong with a body, a parameter or an input, by path. */
+  /** Validation problems of a body, parameter or input, by path. */
   readonly issues?: readonly { readonly path: string; readonly message: string }[] | undefined;
   /** The role that the call needs; only with status 403. */
   readonly neededRole?: Role | undefined;
 }
 
-// What the API answers about queues of runs.
+// Queues of runs.
 
-/** Limits of a queue; what is absent is no limit. */
+/** Limits of a queue. An absent field means no limit. */
 export interface QueueLimitsAnswer {
   readonly concurrency?: number | undefined;
-  /** `per` in ms, or a text such as "1m". */
+  /** `per` is in ms, or a string such as "1m". */
   readonly rate?: { readonly limit: number; readonly per: number | string } | undefined;
-  /** The same for the runs with one `queueKey`. */
+  /** Limits for the runs that share a `queueKey`. */
   readonly perKey?: Omit<QueueLimitsAnswer, "perKey"> | undefined;
 }
 
 /** `GET /queues/{name}`. */
 export interface QueueAnswer {
   readonly name: string;
-  /** Nothing begins until it is resumed. */
+  /** No run starts while the queue is paused. */
   readonly isPaused: boolean;
-  /** Runs that wait to begin. */
+  /** Number of runs waiting to start. */
   readonly waiting: number;
-  /** Runs that have begun and not ended. */
+  /** Number of runs that have started and not ended. */
   readonly running: number;
-  /** Null when the node that answers knows none. */
+  /** Null if the answering node knows no limits for the queue. */
   readonly limits: QueueLimitsAnswer | null;
-  /** True when they were set by hand, false when they are those of the code. */
+  /** True if the limits were set at run time, false if they come from the code. */
   readonly areLimitsSet: boolean;
-  /** Runs by key, null for those without one; all of it null when there are more than 100. */
+  /** Counts by queue key (`key` is null for runs without one); null if there are more than 100 keys. */
   readonly keys:
     | readonly {
         readonly key: string | null;
@@ -430,7 +416,7 @@ export interface QueueAnswer {
     | null;
 }
 
-// What the API is given and answers about schedules.
+// Schedules.
 
 /** A schedule. Times are in ms since 1970, durations in ms. */
 export interface ScheduleAnswer {
@@ -452,27 +438,27 @@ export interface ScheduleAnswer {
     | "cancelOther"
     | "terminateOther"
     | "allowAll";
-  /** Of the runs that it starts. Absent when there is none or values are hidden. */
+  /** Input of the runs that it starts. Absent if there is none or values are hidden. */
   readonly input?: Value | undefined;
   readonly attributes: Readonly<Record<string, Value>>;
   readonly memo: Readonly<Record<string, Value>>;
   readonly runTimeout: number | null;
-  /** Time since which it is paused; null when it is not. */
+  /** When the schedule was paused; null if it is not paused. */
   readonly pausedAt: number | null;
-  /** Why, in the words of whoever paused it; null for nothing. */
+  /** Reason given for the pause; null if there is none. */
   readonly pauseReason: string | null;
   /** At most 10, none while it is paused. */
   readonly nextTimes: readonly number[];
-  /** At most 10, the newest first. */
+  /** At most 10, newest first. */
   readonly recentRuns: ReadonlyArray<{
     readonly workflowId: string;
     readonly runNumber: number;
     readonly scheduledTime: number;
     readonly startedAt: number;
   }>;
-  /** Why the last start did not succeed, as name and message; null when it did. */
+  /** Name and message of the error of the last start; null if it succeeded. */
   readonly lastError: string | null;
-  /** Times that have got no run because the run `workflowId` is still in progress; null if there are none. */
+  /** Scheduled times that were skipped because the run `workflowId` is still in progress; null if there are none. */
   readonly skipped: {
     readonly since: number;
     readonly count: number;
@@ -480,7 +466,7 @@ export interface ScheduleAnswer {
   } | null;
 }
 
-/** `GET /schedules?limit=&cursor=`, the newest first. `GET /schedules/{schedule}` answers with one of them. */
+/** `GET /schedules?limit=&cursor=`, newest first. `GET /schedules/{schedule}` returns a single schedule. */
 export interface SchedulesAnswer {
   readonly asOf: AsOf;
   readonly schedules: readonly ScheduleAnswer[];
@@ -493,17 +479,17 @@ export interface TriggeredAnswer {
   readonly workflowId: string;
 }
 
-/** `POST /schedules/{schedule}/backfill`: times in ms since 1970 or as ISO texts, both included. It answers 204. */
+/** `POST /schedules/{schedule}/backfill`: 204. Both ends are inclusive, in ms since 1970 or as ISO strings. */
 export interface BackfillBody {
   readonly from: number | string;
   readonly to: number | string;
-  /** Also starts the times that have had a run. @defaultValue false */
+  /** Also starts runs for times that already had one. @defaultValue false */
   readonly rerun?: boolean | undefined;
 }
 
-// Answers about streams.
+// Streams.
 
-/** One part of a stream. A `reset` says that the step is tried again: what it has written so far is void. */
+/** One part of a stream. A `reset` means that the step is retried: discard what it wrote before. */
 export interface StreamPartAnswer {
   readonly type: "chunk" | "reset";
   readonly offset: number;
@@ -514,55 +500,55 @@ export interface StreamPartAnswer {
 }
 
 /**
- * `GET /runs/{id}/streams/{name}?run=&from=0&limit=500`. With `accept: application/x-ndjson` each
- * line is one part, and `?follow=true` waits for further ones until the run has ended.
+ * `GET /runs/{id}/streams/{name}?run=&from=0&limit=500`. With `accept: application/x-ndjson` each line is one part, and `?follow=true`
+ * streams new parts until the run ends.
  */
 export interface StreamAnswer {
   readonly asOf: AsOf;
   readonly workflowId: string;
   readonly runNumber: number;
   readonly parts: readonly StreamPartAnswer[];
-  /** `from` of the next page, which may have none yet; null when the run has ended and these are the last. */
+  /** `from` of the next page, which may still be empty; null if the run has ended and these are the last parts. */
   readonly next: number | null;
   readonly areValuesHidden: boolean;
 }
 
-// What the API is given and answers about the cluster: its members, the workflows that they have, and how both have fared.
+// The cluster: its members, their workflows, and statistics of both.
 
-/** How runs have gone that ended since `since` of the answer. */
+/** Statistics of the runs that ended after the response's `since`. */
 export interface RunFigures {
   readonly completed: number;
-  /** Failed, or ran out of time. */
+  /** Failed or timed out. */
   readonly failed: number;
-  /** From start to end, in ms: half of the newest completed runs took no longer. Null when there are none. */
+  /** Median duration of the newest completed runs, in ms; null if there are none. */
   readonly medianMs: number | null;
-  /** The same for 95 of 100. */
+  /** 95th percentile of the same durations. */
   readonly highMs: number | null;
-  /** Time of these runs in a start delay, a debounce or a queue. */
+  /** Time that these runs spent in a start delay, debounce or queue. */
   readonly waitMs: Percentiles;
   /** Time from the end of that wait to the end of the run. */
   readonly executionMs: Percentiles;
 }
 
-/** The median and the 95th percentile of a time; null when there are no runs. */
+/** Median and 95th percentile of a duration; null if there are no runs. */
 export interface Percentiles {
   readonly medianMs: number | null;
   readonly highMs: number | null;
 }
 
-/** How attempts of a step have gone. */
+/** Statistics of the attempts of a step. */
 export interface StepFigures {
   readonly name: string;
   readonly attempts: number;
   readonly failed: number;
-  /** Time that all attempts took together, in ms. */
+  /** Total duration of all attempts, in ms. */
   readonly totalMs: number;
 }
 
 /** One version of a workflow. */
 export interface WorkflowVersionAnswer {
   readonly version: number;
-  /** Nodes that have it, in order. */
+  /** Sorted ids of the nodes that have this version. */
   readonly nodeIds: readonly string[];
   readonly activeRuns: number;
   readonly ended: RunFigures;
@@ -574,24 +560,24 @@ export interface WorkflowVersionAnswer {
   } | null;
 }
 
-/** One workflow with its versions, the newest first. */
+/** One workflow with its versions, newest first. */
 export interface WorkflowAnswer {
   readonly name: string;
   readonly activeRuns: number;
   readonly versions: readonly WorkflowVersionAnswer[];
-  /** At most 30, those that took most time first. */
+  /** At most 30 steps, by total duration, longest first. */
   readonly steps: readonly StepFigures[];
 }
 
-/** `GET /workflows`, by name. */
+/** `GET /workflows`, sorted by name. */
 export interface WorkflowsAnswer {
   readonly asOf: AsOf;
   readonly workflows: readonly WorkflowAnswer[];
-  /** Time since which runs and steps that ended are in the figures: at most a day ago. */
+  /** Start of the period that the statistics cover; at most a day ago. */
   readonly since: number;
 }
 
-/** One member of the cluster. What only the node itself can tell is null when it does not answer. */
+/** One member of the cluster. Fields that only the node itself can report are null if it does not respond. */
 export interface MemberAnswer {
   readonly nodeId: string;
   readonly address: string;
@@ -603,9 +589,9 @@ export interface MemberAnswer {
   /** Log entries that another node has applied and this one has not. */
   readonly behind: number | null;
   readonly appliedIndex: number | null;
-  /** The last log entry that it knows to be committed. */
+  /** Index of the last log entry that it knows to be committed. */
   readonly commitIndex: number | null;
-  /** Bytes of its data directory. */
+  /** Size of its data directory. */
   readonly diskBytes: number | null;
   /** Memory of its process (resident set size). */
   readonly memoryBytes: number | null;
@@ -628,45 +614,45 @@ export interface ClusterAnswer {
   readonly term: number;
   readonly members: readonly MemberAnswer[];
   readonly brokenLinks: readonly BrokenLinkAnswer[];
-  /** "2 of 3 voters answer: the cluster works, and stops when one more is lost." */
+  /** One-sentence status, such as "2 of 3 voters answer: the cluster works, and stops when one more is lost." */
   readonly standing: string;
 }
 
-/** `POST /cluster/transfer`: leadership goes to `to`, or to the voter that is furthest. */
+/** `POST /cluster/transfer`: transfers leadership to `to`, or to the most up-to-date voter. */
 export interface TransferBody {
   readonly to?: string | undefined;
-  /** Time that steps of the leader get to end before, such as "10s". */
+  /** Time that the leader's running steps get to finish first, such as "10s". */
   readonly drain?: string | number | undefined;
 }
 
-/** Its answer: who leads then. */
+/** Response of `POST /cluster/transfer`: the new leader. */
 export interface TransferredAnswer {
   readonly leaderNodeId: string;
 }
 
-/** `POST /cluster/leave`: the node that is asked leaves. */
+/** `POST /cluster/leave`: the node that receives the request leaves the cluster. */
 export interface LeaveBody {
-  /** Time that its steps get to end before, such as "10s". */
+  /** Time that its running steps get to finish first, such as "10s". */
   readonly drain?: string | number | undefined;
 }
 
-/** Its answer: which node that was. */
+/** Response of `POST /cluster/leave`: the node that left. */
 export interface LeftAnswer {
   readonly nodeId: string;
 }
 
 /**
- * `GET /cluster/figures`: how the cluster went in the last 15 minutes, as the node has seen it. Each
- * list has one figure for each of `times`, the oldest first; null where it is not known.
+ * `GET /cluster/figures`: cluster statistics of the last 15 minutes, as this node observed them. Each list has one value for each of
+ * `times`, oldest first; null means unknown.
  */
 export interface FiguresAnswer {
   readonly asOf: AsOf;
   readonly times: readonly number[];
-  /** Events of runs that were committed, by second. */
+  /** Committed run events per second. */
   readonly commits: readonly number[];
-  /** How long a commit took, in ms, while this node led: half of them took no longer. */
+  /** Median commit latency while this node was the leader, in ms. */
   readonly commitMedianMs: readonly (number | null)[];
-  /** The same for 95 of 100. */
+  /** 95th percentile of the commit latency. */
   readonly commitHighMs: readonly (number | null)[];
   /** Log entries that another node had applied and this one had not. */
   readonly behind: readonly {

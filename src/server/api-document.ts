@@ -1,4 +1,4 @@
-/** The document of the API, OpenAPI 3.1, made of the table of routes. */
+/** Generates the OpenAPI 3.1 document from the route table. */
 import type { JsonSchema } from "@valibot/to-json-schema";
 import * as v from "valibot";
 import { ownVersion } from "../util/own-version.ts";
@@ -6,7 +6,7 @@ import * as answers from "./answer-schemas.ts";
 import { API_PATH } from "./paths.ts";
 import type { Route } from "./route.ts";
 
-/** A document of OpenAPI 3.1, as JSON. */
+/** An OpenAPI 3.1 document, as JSON. */
 export interface ApiDocument {
   readonly openapi: "3.1.0";
   readonly info: { readonly title: string; readonly version: string };
@@ -39,7 +39,7 @@ const PART_TEXTS: Readonly<Record<string, string>> = {
   name: "Name of the signal, query or update, percent-encoded",
 };
 
-/** Parameters that every route takes. */
+/** Query parameter that every route accepts. */
 const VALUES = {
   name: "values",
   in: "query",
@@ -52,7 +52,7 @@ const PROBLEM = {
   content: { "application/problem+json": { schema: refTo("Problem") } },
 };
 
-/** Makes the document. */
+/** Builds the OpenAPI document for the routes. */
 export async function apiDocument(routes: readonly Route[]): Promise<ApiDocument> {
   const { toJsonSchema } = await import("@valibot/to-json-schema");
   const schemaOf = (schema: v.GenericSchema, typeMode: "input" | "output"): JsonSchema => {
@@ -69,7 +69,7 @@ export async function apiDocument(routes: readonly Route[]): Promise<ApiDocument
   return {
     openapi: "3.1.0",
     info: { title: "Raftwork", version: ownVersion() },
-    // Relative to this document, so it is right below `basePath` and behind a proxy with a prefix.
+    // Relative to this document, so it stays correct under `basePath` and behind a proxy that adds a prefix.
     servers: [{ url: "../.." }],
     security: [{ token: [] }, {}],
     paths,

@@ -1,6 +1,6 @@
 /**
- * ServerApp answers requests: it finds the route, asks who the caller is, checks what was sent, and
- * turns errors into problems. How requests come in is not its matter.
+ * Handles HTTP requests: finds the route, authenticates the caller, validates the input, and maps errors to `application/problem+json`
+ * responses. It does not depend on how requests arrive.
  */
 
 import { randomUUID } from "node:crypto";
@@ -19,29 +19,28 @@ import type { PageFiles } from "./page-files.ts";
 import { API_PATH, decodePart, pathBelow } from "./paths.ts";
 import type { Caller, Route, RouteParts } from "./route.ts";
 
-/** What an app stands on. */
 export interface ServerAppOptions extends RouteParts {
   readonly health: Health;
   readonly metrics: Metrics;
-  /** Whether `/metrics` asks nobody who they are. */
+  /** True if `/metrics` needs no authentication. */
   readonly areMetricsOpen: boolean;
-  /** Null when there is to be none. */
+  /** Null if the dashboard is disabled. */
   readonly page: PageFiles | null;
   readonly routes: readonly Route[];
-  /** Takes a line for each call that is to change something. */
+  /** Receives one line for each mutating call. */
   readonly audit: Logger;
 }
 
-/** A request on its way through the app. */
-interface Asked {
+/** A request that is being handled. */
+interface RequestContext {
   readonly request: Request;
   readonly env: RequestBindings;
   readonly caller: Caller;
-  /** The run or node that is meant, once it is known; for the audit log. */
+  /** The affected run or node, once known; for the audit log. */
   readonly about: { workflowId: string | null; nodeId?: string };
 }
 
-/** What each answer has: nothing of ours is kept, framed, guessed or led elsewhere. */
+/** Security headers of every response: no foreign content, framing, MIME sniffing or referrer. */
 const HEADERS: Readonly<Record<string, string>> = {
   "content-security-policy":
     "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'",
@@ -49,21 +48,21 @@ const HEADERS: Readonly<Record<string, string>> = {
   "referrer-policy": "no-referrer",
 };
 
-/** Paths that have no route in the table. */
+/** Paths that are not in the route table. */
 const PROBES: ReadonlySet<string> = new Set(["/live", "/ready", "/health", "/metrics"]);
 
-/** Bytes of a body beside the value in it. */
+/** Allowance for the parts of a body other than its value, in bytes. */
 const BODY_EXTRA_BYTES = 64 * 1024;
-/** Caller of a route that everybody may use. */
-const NOBODY: Caller = { name: "nobody", role: "metrics", hasSession: false };
-/** Ids of requests that callers give; others get one of ours. */
+/** Caller of a route that needs no authentication. */
+const UNAUTHENTICATED: Caller = { name: "nobody", role: "metrics", hasSession: false };
+/** Accepted form of a caller's request id. Any other id is replaced with a generated one. */
 const REQUEST_ID = /^[\w.-]{1,64}$/;
 
-/** Answers requests. */
+/** The request handler of a server. */
 export class ServerApp {
   readonly #options: ServerAppOptions;
   readonly #hono: Hono<{ Bindings: RequestBindings }>;
-  /** Path of the route that answers a request; those that are no routes of the API are not in it. */
+  /** Method and path pattern of the API route that handles a request. Other requests have no entry. */
   readonly #routes = new WeakMap<Request, string>();
 
   constructor(options: ServerAppOptions) {
@@ -116,13 +115,13 @@ export class ServerApp {
     });
   }
 
-  /** Answers one request. `env` has its socket, where there is one. */
+  /** Handles one request. `env` has its socket, if there is one. */
   async fetch(request: Request, env: RequestBindings = {}): Promise<Response> {
     const { basePath, metrics } = this.#options;
-    const began = performance.now();
+    const startedAt = performance.now();
     const response = await this.#hono.fetch(request, env);
-    const route = this.#routes.get(request) ?? routeBeside(pathBelow(basePath, request.url));
-    metrics.answered({ route, code: response.status }, performance.now() - began);
+    const route = this.#routes.get(request) ?? fallbackRoute(pathBelow(basePath, request.url));
+    metrics.answered({ route, code: response.status }, performance.now() - startedAt);
     for (const [name, value] of Object.entries(HEADERS)) response.headers.set(name, value);
     if (!response.headers.has("cache-control")) response.headers.set("cache-control", "no-store");
     return response;
@@ -132,33 +131,33 @@ export class ServerApp {
     const { access } = this.#options;
     const { method, role } = route;
     this.#routes.set(request, `${method} ${route.path}`);
-    const caller = role === null ? NOBODY : await access.allow(request, env, role);
+    const caller = role === null ? UNAUTHENTICATED : await access.allow(request, env, role);
     if (method !== "GET") access.checkChange(request);
-    const asked: Asked = { request, env, caller, about: { workflowId: null } };
+    const context: RequestContext = { request, env, caller, about: { workflowId: null } };
     const isChange = method !== "GET" && (role === "operate" || role === "admin");
-    if (!isChange) return this.#answer(route, asked);
+    if (!isChange) return this.#answer(route, context);
     const requestId = request.headers.get("x-request-id") ?? "";
     const id = REQUEST_ID.test(requestId) ? requestId : randomUUID();
     try {
-      const response = await this.#answer(route, asked);
-      this.#audit(route, asked, { id, outcome: `${response.status}` });
+      const response = await this.#answer(route, context);
+      this.#audit(route, context, { id, outcome: `${response.status}` });
       response.headers.set("x-request-id", id);
       return response;
     } catch (error) {
-      this.#audit(route, asked, { id, outcome: problemOf(error).code });
+      this.#audit(route, context, { id, outcome: problemOf(error).code });
       throw error;
     }
   }
 
-  async #answer(route: Route, asked: Asked): Promise<Response> {
-    const { request, env, caller } = asked;
+  async #answer(route: Route, context: RequestContext): Promise<Response> {
+    const { request, env, caller } = context;
     const { access, basePath, node } = this.#options;
     const url = new URL(request.url);
     const { values, ...given } = parametersOf(url.searchParams);
     const query = checked(v.strictObject(route.query ?? {}), given, "the query");
     const exact = checked(v.optional(v.picklist(["plain", "exact"])), values, "values");
     const path = partsOf(route.path, pathBelow(basePath, request.url).slice(API_PATH.length));
-    const { about } = asked;
+    const { about } = context;
     const { id = null, schedule, nodeId: asMember } = path;
     about.workflowId = schedule === undefined ? id : scheduleRunId(schedule);
     if (asMember !== undefined) about.nodeId = asMember;
@@ -178,10 +177,10 @@ export class ServerApp {
     return new Response(JSON.stringify(answer.body), { status, headers });
   }
 
-  /** One line for each call that is to change something. It has no values. */
+  /** Logs one line for a mutating call, without any values. */
   #audit(
     route: Route,
-    { request, env, caller, about }: Asked,
+    { request, env, caller, about }: RequestContext,
     { id, outcome }: { readonly id: string; readonly outcome: string },
   ): void {
     const { access, audit } = this.#options;
@@ -207,17 +206,17 @@ export class ServerApp {
     const { page } = this.#options;
     if (page === null) return new Response("This server has no page.\n", { status: 404 });
     const name = path.replace(/^\//, "");
-    // Express takes off the path at which it has mounted this, and keeps the whole here.
+    // Express strips its mount path from the URL and keeps the full URL in `originalUrl`.
     const { originalUrl = request.url } = (incoming ?? {}) as { readonly originalUrl?: string };
     const { pathname } = new URL(originalUrl, request.url);
-    // No redirect to the address with a slash at its end: Next.js sends that one back here.
+    // Do not redirect to the URL with a trailing slash: Next.js redirects that one back here.
     if (name === "" && !pathname.endsWith("/")) return page.fromAbove(pathname);
     return page.answer(name, request.headers.get("if-none-match"));
   }
 }
 
-/** What a request is counted under that is for none of the routes: paths of strangers make no series of their own. */
-function routeBeside(path: string): string {
+/** Returns the metrics label of a request that matches no API route. Unknown paths share a label, so they create no new series. */
+function fallbackRoute(path: string): string {
   if (PROBES.has(path)) return `GET ${path}`;
   return path.startsWith(`${API_PATH}/`) ? "none" : "page";
 }
@@ -231,13 +230,13 @@ function wrongMethod(found: string, methods: readonly string[]): Response {
   return response;
 }
 
-/** What a probe gets: the status says all, the word is for people. */
-function oneWord(isWell: boolean, [well, ill]: readonly [string, string]): Response {
+/** Returns a probe response. Probes read the status; the word is for people. */
+function oneWord(isOk: boolean, [okWord, failedWord]: readonly [string, string]): Response {
   const headers = { "content-type": "text/plain; charset=utf-8" };
-  return new Response(`${isWell ? well : ill}\n`, { status: isWell ? 200 : 503, headers });
+  return new Response(`${isOk ? okWord : failedWord}\n`, { status: isOk ? 200 : 503, headers });
 }
 
-/** One that is given several times is a list. */
+/** Returns the query parameters. A repeated parameter becomes a list. */
 function parametersOf(given: URLSearchParams): Record<string, string | string[]> {
   const names = new Set(given.keys());
   return Object.fromEntries(
@@ -258,7 +257,7 @@ function partsOf(pattern: string, path: string): Record<string, string> {
   return Object.fromEntries(named);
 }
 
-// Errors as HTTP answers: `application/problem+json` with the code of the error.
+// Error responses: `application/problem+json` with the error's code.
 
 const STATUS_BY_CODE: ReadonlyMap<string, number> = new Map([
   ["ERR_INVALID_ARGUMENT", 400],
@@ -296,10 +295,10 @@ const STATUS_BY_CODE: ReadonlyMap<string, number> = new Map([
   ["ERR_WAIT_TIMEOUT", 504],
 ]);
 
-/** After so many seconds a client may ask again when the server says 429 or 503. */
+/** Default `retry-after` of a 429 or 503 response, in seconds. */
 const RETRY_AFTER_S = 1;
 
-/** What an error is to the caller. An error that is none of ours says nothing of itself. */
+/** Converts an error to a problem body. Details of an error that is not a RaftworkError are not exposed. */
 function problemOf(error: unknown): ProblemAnswer {
   if (!(error instanceof RaftworkError)) {
     const detail = "The server has failed; the log of its node says why";
@@ -314,14 +313,13 @@ function problemOf(error: unknown): ProblemAnswer {
   return { ...known, issues: error.issues };
 }
 
-/** The answer for an error. */
 function problemResponse(error: unknown): Response {
   const body = problemOf(error);
   const headers = new Headers({ "content-type": "application/problem+json" });
   if (error instanceof NotSignedInError) headers.set("www-authenticate", "Bearer");
   const retryAfterS = error instanceof RequestRefusedError ? error.retryAfterS : RETRY_AFTER_S;
-  const mayComeBack = body.status === 429 || body.status === 503;
-  if (mayComeBack && retryAfterS !== null) headers.set("retry-after", `${retryAfterS}`);
+  const mayRetry = body.status === 429 || body.status === 503;
+  if (mayRetry && retryAfterS !== null) headers.set("retry-after", `${retryAfterS}`);
   return new Response(JSON.stringify(body), { status: body.status, headers });
 }
 

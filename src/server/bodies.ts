@@ -1,14 +1,14 @@
-/** Reads and checks what callers send. */
+/** Reads and validates request bodies and parameters. */
 import * as v from "valibot";
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { strictText } from "../util/file-text.ts";
 import { parseJson } from "../util/json-text.ts";
 
 /**
- * The body of a request as its schema has it. One that is empty is taken as `{}`.
+ * Parses a request body and validates it against the schema. An empty body counts as `{}`.
  *
- * @throws {InvalidArgumentError} when it is not JSON in UTF-8, has an integer that would be rounded, or does not fit.
- * @throws {PayloadTooLargeError} when it has more than `limitBytes`; the rest is not read.
+ * @throws {InvalidArgumentError} if it is not UTF-8 JSON, has an integer that would be rounded, or does not match the schema.
+ * @throws {PayloadTooLargeError} if it exceeds `limitBytes`; the rest is not read.
  */
 export async function bodyOf<T>(
   request: Request,
@@ -21,9 +21,9 @@ export async function bodyOf<T>(
   return checked(schema, parsed.value, "the body");
 }
 
-/** @throws {InvalidArgumentError} naming the first field that is wrong. */
-export function checked<T>(schema: v.GenericSchema<unknown, T>, given: unknown, what: string): T {
-  const result = v.safeParse(schema, given);
+/** Validates a value against a schema. @throws {InvalidArgumentError} naming the first invalid field. */
+export function checked<T>(schema: v.GenericSchema<unknown, T>, input: unknown, what: string): T {
+  const result = v.safeParse(schema, input);
   if (result.success) return result.output;
   const [issue] = result.issues;
   const { message, received: found } = issue;
@@ -33,7 +33,7 @@ export function checked<T>(schema: v.GenericSchema<unknown, T>, given: unknown, 
     const known = "entries" in schema ? Object.keys(schema.entries as object).join(", ") : "";
     throw new InvalidArgumentError({ field, expected: `one of ${known || "none"}`, found });
   }
-  // Messages of our own begin like this, those of the library go on with what it received.
+  // Our messages start with "Expected ". Those of valibot also include the received value.
   const isOwn = message.startsWith("Expected ") && !message.includes(" but received ");
   const expected = isOwn ? message.slice("Expected ".length) : (issue.expected ?? message);
   throw new InvalidArgumentError({ field, expected, found });

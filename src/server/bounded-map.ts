@@ -1,15 +1,15 @@
-/** Maps by names that users choose: they have an end, however many names there are. */
+/** Maps keyed by user-chosen names, with a bounded size. */
 
-/** Workflows, and steps of one workflow, that are counted by themselves. The others are counted together. */
+/** Limit on workflows, and on steps per workflow, that are counted separately. Further ones are counted together. */
 const NAMES_MAX = 500;
 const OTHER = "other";
 
-/** The value of a name, or that of all names past the limit. */
+/** Returns the value for a name, creating it if needed. Names beyond the limit share one value. */
 export function bounded<T>(all: Map<string, T>, name: string, make: () => T): T {
   const known = all.get(name);
   if (known !== undefined) return known;
-  const kept = all.size < NAMES_MAX ? name : OTHER;
-  const value = all.get(kept) ?? make();
-  all.set(kept, value);
+  const key = all.size < NAMES_MAX ? name : OTHER;
+  const value = all.get(key) ?? make();
+  all.set(key, value);
   return value;
 }

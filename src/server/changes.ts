@@ -1,7 +1,6 @@
 /**
- * ChangeFeed says which runs have changed, five times a second at most, as server-sent events. A
- * node can set 80,000 checkpoints a second, so what happened is not told: readers ask again for
- * what they show.
+ * Reports which runs have changed, as server-sent events, at most five times a second. A node can commit 80,000 checkpoints a second, so
+ * events carry no details: readers fetch what they display again.
  */
 import type { RunWatcher } from "../workflow/calls/run-waits.ts";
 import type { ChangesEvent } from "./answers.ts";
@@ -10,21 +9,21 @@ import { HEARTBEAT_MS, STREAMING_HEADERS } from "./streaming.ts";
 
 /** Time between two events, in ms. */
 const PERIOD_MS = 200;
-/** Runs that one event names. */
+/** Maximum number of runs listed in one event. */
 const RUNS_MAX = 100;
-/** A reader that is behind by so many bytes is cut off, and comes back. */
+/** A reader with this many unread bytes is disconnected and has to reconnect. */
 const BEHIND_BYTES_MAX = 256 * 1024;
 
 interface Reader {
-  /** The one run of which it wants to hear; null for all. */
+  /** The run that the reader subscribed to; null for all. */
   readonly workflowId: string | null;
   readonly controller: ReadableStreamDefaultController<Uint8Array>;
   readonly end: () => void;
-  /** When something was written to it last. */
+  /** Time of the last write. */
   toldAt: number;
 }
 
-/** The feed of one server. It watches the node only while somebody reads. */
+/** The change feed of one server. It watches the node only while it has readers. */
 export class ChangeFeed {
   readonly #node: ServedNode;
   readonly #readers = new Set<Reader>();
@@ -39,11 +38,11 @@ export class ChangeFeed {
     this.#node = node;
   }
 
-  /** A stream for one reader; it ends when `signal` is aborted. */
+  /** Opens a stream for one reader. The stream ends when `signal` is aborted. */
   open(workflowId: string | null, signal: AbortSignal): Response {
     let reader: Reader | null = null;
     const leave = (): void => {
-      if (reader !== null) this.#leave(reader);
+      if (reader !== null) this.#removeReader(reader);
     };
     const stream = new ReadableStream<Uint8Array>(
       {
@@ -56,7 +55,7 @@ export class ChangeFeed {
             },
             toldAt: 0,
           };
-          this.#enter(reader);
+          this.#addReader(reader);
         },
         cancel: leave,
       },
@@ -71,12 +70,12 @@ export class ChangeFeed {
   close(): void {
     this.#isClosed = true;
     for (const reader of this.#readers) {
-      this.#leave(reader);
+      this.#removeReader(reader);
       reader.end();
     }
   }
 
-  #enter(reader: Reader): void {
+  #addReader(reader: Reader): void {
     if (this.#isClosed) {
       reader.end();
       return;
@@ -86,7 +85,7 @@ export class ChangeFeed {
     this.#send(reader, { runs: [], more: true, cluster: true });
   }
 
-  #leave(reader: Reader): void {
+  #removeReader(reader: Reader): void {
     this.#readers.delete(reader);
     if (this.#readers.size > 0) return;
     this.#stopWatching?.();
@@ -120,7 +119,7 @@ export class ChangeFeed {
       }),
     ];
     const timer = setInterval(() => {
-      this.#tell();
+      this.#broadcast();
     }, PERIOD_MS);
     timer.unref();
     return () => {
@@ -129,7 +128,7 @@ export class ChangeFeed {
     };
   }
 
-  #tell(): void {
+  #broadcast(): void {
     const runs = [...this.#runs];
     const change = { runs, more: this.#hasMore, cluster: this.#hasClusterChange };
     this.#runs = new Set();
@@ -156,7 +155,7 @@ export class ChangeFeed {
       controller.enqueue(this.#encoder.encode(text));
       return;
     }
-    this.#leave(reader);
+    this.#removeReader(reader);
     reader.end();
   }
 }

@@ -1,4 +1,4 @@
-/** Routes that tell of the cluster: its members, and which workflows they have. */
+/** Cluster routes: read the members and their workflows, remove members, and transfer leadership. */
 import * as v from "valibot";
 import { COMMAND_NAME } from "../commands/command-run.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
@@ -18,10 +18,10 @@ import { type Route, route } from "./route.ts";
 import type { ServedNode } from "./served-node.ts";
 import type { WorkflowFigures } from "./workflow-figures.ts";
 
-/** Every node has these of itself, and nobody starts them. */
+/** Built-in workflows. Every node has them, and users do not start them directly. */
 const BUILT_IN: ReadonlySet<string> = new Set([COMMAND_NAME, SCHEDULE_WORKFLOW]);
 
-/** The routes. */
+/** Routes that read the cluster. */
 export const clusterReads: readonly Route[] = [
   route({
     method: "GET",
@@ -53,7 +53,7 @@ export const clusterReads: readonly Route[] = [
   }),
 ];
 
-/** One version of a workflow, while it is put together. */
+/** Accumulator for one version of a workflow. */
 interface FoundVersion {
   readonly nodeIds: Set<string>;
   activeRuns: number;
@@ -115,8 +115,6 @@ async function clusterOf(node: ServedNode): Promise<ClusterAnswer> {
   return { asOf: node.asOf(), ...stats, standing: quorumText(stats) };
 }
 
-// Routes that change the cluster: who is a member of it, and who leads.
-
 const duration = v.union([v.number(), v.string()]);
 const transferBody: v.GenericSchema<unknown, TransferBody> = v.strictObject({
   to: v.optional(v.string()),
@@ -128,7 +126,7 @@ const leaveBody: v.GenericSchema<unknown, LeaveBody> = v.strictObject({
 });
 const left: v.GenericSchema<LeftAnswer> = v.object({ nodeId: v.string() });
 
-/** The routes. */
+/** Routes that change the membership or the leader. */
 export const clusterCalls: readonly Route[] = [
   route({
     method: "DELETE",

@@ -1,8 +1,8 @@
-/** Errors of the HTTP server: why a request was not taken. */
+/** Errors with which the HTTP server refuses a request. */
 import { RaftworkError } from "../errors/index.ts";
 import type { Role } from "./answers.ts";
 
-/** The request names nobody, or its token is wrong or has expired. */
+/** The request has no credentials, or its token is wrong or has expired. */
 export class NotSignedInError extends RaftworkError {
   readonly code = "ERR_NOT_SIGNED_IN";
   readonly retryable = false;
@@ -12,7 +12,7 @@ export class NotSignedInError extends RaftworkError {
   }
 }
 
-/** The caller is known, and may not do this. */
+/** The caller is authenticated, but its role does not allow the call. */
 export class RoleTooLowError extends RaftworkError {
   readonly code = "ERR_ROLE_TOO_LOW";
   readonly retryable = false;
@@ -25,13 +25,13 @@ export class RoleTooLowError extends RaftworkError {
   }
 }
 
-/** The request is none that the server takes. */
+/** The server does not accept the request; `status` and the message give the reason. */
 export class RequestRefusedError extends RaftworkError {
   readonly code = "ERR_REQUEST_REFUSED";
   readonly retryable: boolean;
-  /** Status of the HTTP answer. */
+  /** HTTP status of the response. */
   readonly status: number;
-  /** Seconds after which it may be sent again; null when that would not help. */
+  /** Seconds to wait before a retry; null if a retry would not help. */
   readonly retryAfterS: number | null;
 
   constructor(refused: {

@@ -1,4 +1,4 @@
-/** Figures are what a server counts for its page: how runs of each workflow have gone, and how the cluster went of late. */
+/** Statistics that a server collects for its page: run and step outcomes per workflow, commit latency, and recent cluster activity. */
 
 import { listRequest } from "../api/list-request.ts";
 import type { ActiveRun, RunEndedEffect } from "../machine/effects.ts";
@@ -12,24 +12,24 @@ import type { ServedNode } from "./served-node.ts";
 import { attemptOf, type StepAttempt } from "./step-attempts.ts";
 import { WorkflowFigures } from "./workflow-figures.ts";
 
-/** The figures of one node, from now on. */
+/** The statistics of one node. Collection starts on construction. */
 export class Figures {
   readonly cluster: ClusterFigures;
   readonly shapes: RunShapes;
   readonly #seen: SeenRuns;
   readonly #earlier: EarlierRuns;
-  readonly #stopSeeing: () => void;
+  readonly #stopWatching: () => void;
 
   constructor(node: ServedNode) {
     const { group } = node.core;
     this.#seen = new SeenRuns(group);
-    this.#stopSeeing = group.watchers.add(this.#seen);
+    this.#stopWatching = group.watchers.add(this.#seen);
     this.#earlier = new EarlierRuns(node, this.#seen);
     this.shapes = new RunShapes(node);
     this.cluster = new ClusterFigures(node, this.#seen);
   }
 
-  /** Those of workflows, also of runs that ended before this node was served. `now` is the time of the cluster. */
+  /** Returns the workflow statistics, including runs that ended before the server opened. `now` is the cluster time. */
   async workflows(now: number): Promise<WorkflowFigures> {
     await this.#earlier.added();
     const { figures } = this.#seen;
@@ -37,21 +37,21 @@ export class Figures {
     return figures;
   }
 
-  /** Counts no more. */
+  /** Stops collecting. */
   close(): void {
-    this.#stopSeeing();
+    this.#stopWatching();
     this.cluster.close();
   }
 }
 
-// SeenRuns counts what this node sees happen to runs, whoever leads: so every node's page can show it. It stands on the way
-// of every step, so an event costs an addition and a look into two maps.
-
-/** The counts of one node. */
+/**
+ * Counts the run events that this node applies, whether or not it is the leader, so that every node's page can show them. It is on the hot
+ * path of every step: an event costs one addition and two map lookups.
+ */
 export class SeenRuns implements RunWatcher {
-  /** How runs and steps of each workflow have gone. */
+  /** Run and step statistics per workflow. */
   readonly figures: WorkflowFigures;
-  /** How long commits took of late. */
+  /** Recent commit latencies. */
   readonly lengths: CommitLengths;
   readonly #reader: WorkflowGroup["reader"];
   readonly #openedAt: number;
@@ -67,7 +67,7 @@ export class SeenRuns implements RunWatcher {
     this.lengths = new CommitLengths({ leads: () => group.leads, now });
   }
 
-  /** Events of runs that were committed. */
+  /** Number of committed run events. */
   get committed(): number {
     return this.#committed;
   }
@@ -99,21 +99,20 @@ export class SeenRuns implements RunWatcher {
   }
 }
 
-// EarlierRuns adds to the figures what ended before they were counted: a node that was started a moment ago still has
-// the runs of the day. They are read when somebody first asks, at most 200 of them, and no more after 256 MiB of history.
+// Runs that ended before the server opened. They are read on the first request: at most 200 runs, and no more after 256 MiB of history.
 
 const RUNS_MAX = 200;
 const BYTES_MAX = 256 * 1024 * 1024;
-/** Events at the beginning of a run whose attempts are counted. */
+/** Only the attempts among this many events at the start of a history are counted. */
 const EVENTS_MAX = 1000;
 const DAY_MS = 24 * 60 * 60_000;
 
-/** The runs that one node had when its server opened. */
+/** Adds earlier runs to the statistics, so that a node that has just started still shows the last day. */
 class EarlierRuns {
   readonly #node: ServedNode;
   readonly #seen: SeenRuns;
   readonly #figures: WorkflowFigures;
-  /** Time of the cluster from which on all is counted anyway. */
+  /** Cluster time at which live counting started. */
   readonly #before: number;
   #adding: Promise<void> | null = null;
 
@@ -124,10 +123,10 @@ class EarlierRuns {
     this.#before = seen.figures.since;
   }
 
-  /** Resolves when they are in the figures. */
+  /** Resolves when the earlier runs have been added, or reading them has failed. */
   added(): Promise<void> {
     this.#adding ??= this.#add().catch((error: unknown) => {
-      // No majority answers. What is counted already is told all the same.
+      // No quorum. The counts so far are still returned, and the next request retries.
       this.#node.core.logger.debug({ err: error }, "earlier runs could not be read");
       this.#adding = null;
     });
@@ -163,43 +162,42 @@ class EarlierRuns {
   }
 }
 
-// CommitLengths measures how long commits take on the node that leads: an entry of the log bears the time at which the leader made
-// it, and it is looked at once it has been applied here. Other nodes have clocks of their own, so they measure nothing.
+// Commit latency. A log entry carries the time at which the leader created it, which is compared with the time at which it is applied.
+// Only the leader measures, because other nodes have different clocks.
 
-/** Commits that are measured between two looks, and how many events lie between two of them once there are more. */
+/** Maximum number of commits measured between two calls of `take`. */
 const LENGTHS_MAX = 500;
 
-/** How long commits took, in ms. */
+/** Commit latency, in ms. */
 interface CommitFigures {
-  /** Half of them took no longer. */
   readonly medianMs: number;
-  /** 95 of 100 took no longer. */
+  /** 95th percentile. */
   readonly highMs: number;
 }
 
-/** The commits since the last look. */
+/** Samples the latency of the commits since the last `take`. */
 export class CommitLengths {
   readonly #leads: () => boolean;
   readonly #now: () => number;
   #lengths: number[] = [];
-  /** Each so many-th event is measured, so that the measured ones are spread over the whole time. */
+  /** Every n-th event is measured, so that the samples are spread over the whole period. */
   #stride = 1;
   #events = 0;
 
-  /** `now` is the time by the clock of the log. */
+  /** `now` returns the current log time. */
   constructor({ leads, now }: { readonly leads: () => boolean; readonly now: () => number }) {
     this.#leads = leads;
     this.#now = now;
   }
 
-  /** An event of that time was applied. */
+  /** Called when an event with this log time is applied. */
   applied(machineTime: number): void {
     this.#events += 1;
     if (this.#events % this.#stride !== 0 || this.#lengths.length >= LENGTHS_MAX) return;
     if (this.#leads()) this.#lengths.push(Math.max(0, this.#now() - machineTime));
   }
 
-  /** Tells of all since the last call; null when this node has committed nothing. */
+  /** Returns the latency since the last call; null if no commit was measured. */
   take(): CommitFigures | null {
     const sorted = this.#lengths.sort((one, other) => one - other);
     this.#lengths = [];
@@ -210,37 +208,37 @@ export class CommitLengths {
   }
 }
 
-// ClusterFigures keeps how the cluster went in the last quarter of an hour: each node with a server notes a moment every
-// 5 s, for its page. The moments have one size and their number is bounded, so their memory is, too.
+// Cluster statistics of the last 15 minutes. Each node with a server takes a sample every 5 s. The size and number of samples are bounded,
+// so memory is too.
 
-/** Time between two moments, in ms. */
+/** Interval between samples, in ms. */
 const PERIOD_MS = 5000;
-const MOMENTS_MAX = 180;
-/** Time that a member gets to say how it stands, in ms. */
+const SAMPLES_MAX = 180;
+/** Timeout of a member's stats request, in ms. */
 const STATS_MS = 1000;
 
-interface Moment {
+interface Sample {
   readonly time: number;
   readonly commits: number;
   readonly lengths: CommitFigures | null;
-  /** Entries by node. */
+  /** Replication lag in log entries, by node id. */
   readonly behind: ReadonlyMap<string, number>;
 }
 
-/** Counts what is committed. */
+/** Source of commit counts and latencies. */
 interface CommitCount {
   readonly committed: number;
   readonly lengths: Pick<CommitLengths, "take">;
 }
 
-/** The figures of the cluster as one node has seen them. */
+/** Cluster statistics as one node observed them. */
 export class ClusterFigures {
   readonly #node: ServedNode;
   readonly #count: CommitCount;
   readonly #timer: NodeJS.Timeout;
-  #moments: readonly Moment[] = [];
+  #samples: readonly Sample[] = [];
   #before: { readonly at: number; readonly committed: number };
-  #isLooking = false;
+  #isSampling = false;
 
   constructor(node: ServedNode, count: CommitCount) {
     this.#node = node;
@@ -250,47 +248,47 @@ export class ClusterFigures {
     this.#timer.unref();
   }
 
-  /** Notes how it goes now. */
+  /** Takes a sample. */
   async look(): Promise<void> {
     const { core } = this.#node;
-    if (this.#isLooking || core.standing !== "open") return;
-    this.#isLooking = true;
+    if (this.#isSampling || core.standing !== "open") return;
+    this.#isSampling = true;
     try {
-      const moment = await this.#moment();
-      this.#moments = [...this.#moments, moment].slice(-MOMENTS_MAX);
+      const sample = await this.#takeSample();
+      this.#samples = [...this.#samples, sample].slice(-SAMPLES_MAX);
     } catch (error) {
       core.logger.debug({ err: error }, "no figures of the cluster: the node closes");
     } finally {
-      this.#isLooking = false;
+      this.#isSampling = false;
     }
   }
 
-  /** All moments, each figure in a list of its own. */
+  /** Returns all samples, with one list per statistic. */
   answer(): FiguresAnswer {
-    const moments = this.#moments;
-    const nodeIds = new Set(moments.flatMap(({ behind }) => [...behind.keys()]));
+    const samples = this.#samples;
+    const nodeIds = new Set(samples.flatMap(({ behind }) => [...behind.keys()]));
     return {
       asOf: this.#node.asOf(),
-      times: moments.map(({ time }) => time),
-      commits: moments.map(({ commits }) => commits),
-      commitMedianMs: moments.map(({ lengths }) => lengths?.medianMs ?? null),
-      commitHighMs: moments.map(({ lengths }) => lengths?.highMs ?? null),
+      times: samples.map(({ time }) => time),
+      commits: samples.map(({ commits }) => commits),
+      commitMedianMs: samples.map(({ lengths }) => lengths?.medianMs ?? null),
+      commitHighMs: samples.map(({ lengths }) => lengths?.highMs ?? null),
       behind: [...nodeIds].toSorted().map((nodeId) => ({
         nodeId,
-        entries: moments.map(({ behind }) => behind.get(nodeId) ?? null),
+        entries: samples.map(({ behind }) => behind.get(nodeId) ?? null),
       })),
     };
   }
 
-  /** Notes no more. */
+  /** Stops sampling. */
   close(): void {
     clearInterval(this.#timer);
   }
 
-  async #moment(): Promise<Moment> {
+  async #takeSample(): Promise<Sample> {
     const { group } = this.#node.core;
     const { members } = this.#node.runtime.cluster.info();
-    const told = await Promise.all(
+    const reports = await Promise.all(
       members
         .filter(({ isConnected }) => isConnected)
         .map(async ({ nodeId }) => {
@@ -298,8 +296,8 @@ export class ClusterFigures {
           return { nodeId, stats };
         }),
     );
-    const newest = Math.max(...told.map(({ stats }) => stats?.appliedIndex ?? 0));
-    const behind = told.flatMap(({ nodeId, stats }): [string, number][] =>
+    const newest = Math.max(...reports.map(({ stats }) => stats?.appliedIndex ?? 0));
+    const behind = reports.flatMap(({ nodeId, stats }): [string, number][] =>
       stats === null ? [] : [[nodeId, newest - stats.appliedIndex]],
     );
     return {

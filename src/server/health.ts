@@ -1,16 +1,13 @@
-/**
- * Health answers probes: `live` says whether a restart would help, `ready` whether calls may come,
- * and `health` why not.
- */
+/** Health probes: `live` reports whether the node needs a restart, `ready` whether it can take calls, and `health` why not. */
 import * as v from "valibot";
 import { listRequest } from "../api/list-request.ts";
 import { brokenLinksText, hasMajority } from "../view/cluster.ts";
 import type { HealthAnswer, HealthCheck } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 
-/** How long a node may know of no leader and still take calls, in ms: they wait for the next one. */
+/** How long a node stays ready without a known leader, in ms. Meanwhile calls wait for the next leader. */
 const LEADERLESS_MS = 5000;
-/** How long a follower may take to apply what is committed and still take calls, in ms. */
+/** How long a follower may take to apply committed entries and stay ready, in ms. */
 const BEHIND_MS = 5000;
 /** How long a probe waits for a node that has just opened or is behind, in ms. */
 const CATCHING_UP_MS = 1000;
@@ -30,7 +27,7 @@ export const healthAnswer: v.GenericSchema<HealthAnswer> = v.object({
 /** The health of one node. */
 export class Health {
   readonly #node: ServedNode;
-  /** Whether the node has once had all that was committed when it opened. */
+  /** True once the node has applied everything that was committed when it opened. */
   #hasCaughtUp = false;
   /** The read in flight. */
   #catchingUp: Promise<void> | null = null;
@@ -55,7 +52,7 @@ export class Health {
     return this.#node.core.standing !== "failed";
   }
 
-  /** Whether calls may come, and why not. */
+  /** Runs the readiness checks. */
   async look(): Promise<HealthAnswer> {
     const { standing } = this.#node.core;
     if (standing === "open") {
@@ -70,7 +67,7 @@ export class Health {
     return { ready: Object.values(checks).every(({ ok }) => ok), checks };
   }
 
-  /** Ends with the server. */
+  /** Called when the server closes. */
   close(): void {
     this.#stopListening();
   }
@@ -126,16 +123,18 @@ export class Health {
     const info = this.#node.core.clusterAdmin.info();
     const { members, brokenLinks } = info;
     if (brokenLinks.length > 0) return `This node knows no leader. ${brokenLinksText(info)}`;
-    const silent = members.filter(({ role, isConnected }) => role === "voter" && !isConnected);
-    if (silent.length === 0) return "No leader is known: one is being elected";
-    const names = silent.map(({ nodeId }) => nodeId).join(", ");
+    const unresponsive = members.filter(
+      ({ role, isConnected }) => role === "voter" && !isConnected,
+    );
+    if (unresponsive.length === 0) return "No leader is known: one is being elected";
+    const names = unresponsive.map(({ nodeId }) => nodeId).join(", ");
     const state = hasMajority(members)
       ? "This node knows no leader"
       : "This node reaches no quorum";
     return `${state}: these nodes do not answer: ${names}. Start them, or repair the network`;
   }
 
-  /** A read that a majority has confirmed shows that this node is up to date. */
+  /** A read confirmed by a majority proves that this node is up to date. */
   async #readOnce(): Promise<void> {
     const startedAt = Date.now();
     const wasBehind = this.#isBehind();
@@ -147,13 +146,13 @@ export class Health {
       // The lower limit for recovery keeps a node near the limit from flapping.
       if (Date.now() - startedAt < (wasBehind ? CATCHING_UP_MS : BEHIND_MS)) this.#behindAt = null;
     } catch {
-      // No majority answers, or the node closes. The next probe tries again.
+      // No quorum, or the node is closing. The next probe retries.
     } finally {
       this.#catchingUp = null;
     }
   }
 
-  /** Waits for the read in flight. If that was an old one, a new one shows how the node is now. */
+  /** Waits for the read in flight. If the node still seems behind, waits for a new read, because that one may have been stale. */
   async #readAgain(): Promise<void> {
     if (this.#catchingUp !== null) await this.#catchingUp;
     if (this.#hasCaughtUp && !this.#isBehind()) return;
@@ -161,7 +160,7 @@ export class Health {
     await this.#catchingUp;
   }
 
-  /** Waits for a read, but no longer than a probe should. */
+  /** Waits for a read, for at most `CATCHING_UP_MS`. */
   async #catchUp(): Promise<void> {
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<void>((resolve) => {

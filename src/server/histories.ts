@@ -1,4 +1,4 @@
-/** Histories: pages of events, events as lines, and the shape of a run in a list. */
+/** Reads histories: as pages of events, as JSON lines, and as the shape (activity strip) of a run in a list. */
 import type { HistoryEvent } from "../api/description.ts";
 import { type EncodedEvent, encodedEvent, originalOf } from "../api/history-view.ts";
 import type { RunTarget } from "../api/service.ts";
@@ -18,11 +18,11 @@ import {
   type ValueView,
 } from "./values.ts";
 
-/** Which events a page has. */
+/** Request for a page of events. */
 export interface HistoryPage {
   readonly target: RunTarget;
   readonly from: number | undefined;
-  /** Events at the end, if `from` is not given. */
+  /** Number of events from the end; used only if `from` is undefined. */
   readonly last: number | undefined;
   readonly limit: number;
   /** Longer values are sent as previews; undefined for no limit on values or on the page. */
@@ -30,25 +30,25 @@ export interface HistoryPage {
   readonly view: ValueView;
 }
 
-/** Events as they come. */
+/** Request for events as JSON lines. */
 export interface HistoryLines extends Omit<HistoryPage, "limit"> {
   /** Undefined for all. */
   readonly limit: number | undefined;
-  /** Waits for those to come. */
+  /** If true, also streams new events until the run ends. */
   readonly follow: boolean;
   readonly request: Request;
 }
 
-/** Pieces of a shape. */
+/** Maximum number of pieces in a shape. */
 const PIECES_MAX = 24;
-/** Events at the end of a history that its shape is made of. */
+/** A shape is built from this many events at the end of the history. */
 const SHAPE_EVENTS = 500;
-/** The attempts of a history of more bytes are cached: values are stored with their events, so reading them is expensive. */
+/** Attempts are cached for histories of at least this size. Values are stored with their events, so reading them is expensive. */
 const CACHED_FROM_BYTES = 256 * 1024;
-/** Runs in that cache. */
+/** Maximum number of runs in that cache. */
 const CACHED_RUNS_MAX = 500;
 
-/** One page of events. @throws {WorkflowNotFoundError} */
+/** Returns one page of events. @throws {WorkflowNotFoundError} */
 export async function historyPage(node: ServedNode, page: HistoryPage): Promise<HistoryAnswer> {
   const { view, valueBytesMax } = page;
   const found = await node.find(page.target);
@@ -78,10 +78,10 @@ export async function historyPage(node: ServedNode, page: HistoryPage): Promise<
   };
 }
 
-/** Events as JSON, one a line; with `follow` until the run has ended. @throws {WorkflowNotFoundError} */
+/** Streams events as JSON lines; with `follow`, until the run ends. @throws {WorkflowNotFoundError} */
 export async function eventLines(node: ServedNode, lines: HistoryLines): Promise<Response> {
   const { last, limit, follow, request } = lines;
-  // A run that is not there is told by the status, which goes out before the first line.
+  // Look the run up first: the status reports a missing run, and is sent before the first line.
   const { workflowId, runNumber, historyLength } = await node.find(lines.target);
   const from = lines.from ?? (last === undefined ? 0 : Math.max(0, historyLength - last));
   const run = node.runtime.getRun(workflowId, { runNumber });
@@ -105,7 +105,10 @@ interface ReadAttempts {
   readonly attempts: readonly Attempt[];
 }
 
-/** Makes the shapes of listed runs: when their steps worked, of a long history its end. No value is decoded or kept. */
+/**
+ * Builds the shapes of listed runs: the periods in which their steps ran. For a long history only the end is used. No value is decoded or
+ * retained.
+ */
 export class RunShapes {
   readonly #node: ServedNode;
   /** Least recently used first. */
@@ -120,7 +123,7 @@ export class RunShapes {
   /** Returns the shape of a run. */
   async of(row: RunRow): Promise<readonly ShapePiece[]> {
     if (row.historyBytes < CACHED_FROM_BYTES) return piecesOf(await this.#read(row, undefined));
-    // With the time: run numbers start again when all runs of an id have been removed.
+    // The key includes the start time, because run numbers restart when all runs of an id have been removed.
     const key = `${row.startedAt} ${row.runNumber} ${row.workflowId}`;
     const reading = this.#reading.then(async () => {
       const { historyLength } = row;
@@ -153,7 +156,7 @@ export class RunShapes {
   }
 }
 
-/** Cut where nothing worked for longest, so that the pieces are at most 24. */
+/** Merges attempts into at most 24 pieces, splitting at the longest idle gaps. */
 function piecesOf(unsorted: readonly ShapePiece[]): readonly ShapePiece[] {
   const attempts = unsorted.toSorted((one, other) => one.startedAt - other.startedAt);
   const gaps: { readonly at: number; readonly gapMs: number }[] = [];

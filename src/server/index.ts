@@ -1,12 +1,12 @@
 /** `raftwork/server`: the HTTP API and the page of a node. */
 
-/** What the API is given and answers. */
+/** Request and response types of the API. */
 export type * from "./answers.ts";
 export type * from "./answers.ts";
 export type * from "./answers.ts";
 export type * from "./answers.ts";
 export type * from "./answers.ts";
-/** Why a request was refused. */
+/** Errors for refused requests. */
 export { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
 /** Opens the server of a node. */
 export { type RaftworkServer, serve } from "./serve.ts";

@@ -1,6 +1,6 @@
 /**
- * Metrics are the figures of a node for Prometheus. They are made when somebody asks; prom-client
- * writes them, and adds those of the process.
+ * Prometheus metrics of a node: runs and steps, Raft and storage, and HTTP requests. Samples are computed on each scrape; prom-client
+ * formats them and adds the process metrics.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../machine/effects.ts";
@@ -16,7 +16,7 @@ import { bounded } from "./bounded-map.ts";
 import type { ServedNode } from "./served-node.ts";
 import { attemptOf } from "./step-attempts.ts";
 
-/** A registry of prom-client. */
+/** A prom-client registry. */
 export interface MetricsRegistry {
   readonly contentType: string;
   registerMetric(metric: never): void;
@@ -30,17 +30,17 @@ export class Metrics {
   readonly #counts: RunCounts;
   readonly #requests = new HttpTimes();
   readonly #stopCounting: () => void;
-  readonly #given: MetricsRegistry | null;
+  readonly #userRegistry: MetricsRegistry | null;
   #registry: Promise<MetricsRegistry> | null = null;
-  /** Of those that are in the registry. */
+  /** Names of the registered metrics. */
   #names: string[] = [];
   #leaderChanges = 0;
 
-  /** `given` is a registry of the user's own, which has other metrics, too; null for one of ours. */
-  constructor(node: ServedNode, given: MetricsRegistry | null) {
+  /** `userRegistry` is the user's own registry, which has other metrics too. If null, the server creates one. */
+  constructor(node: ServedNode, userRegistry: MetricsRegistry | null) {
     const { group, events } = node.core;
     this.#node = node;
-    this.#given = given;
+    this.#userRegistry = userRegistry;
     this.#counts = new RunCounts(group);
     const undo = [
       group.watchers.add(this.#counts),
@@ -51,27 +51,28 @@ export class Metrics {
     this.#stopCounting = () => {
       for (const undoOne of undo) undoOne();
     };
-    // Of a registry of their own users ask without us.
-    if (given !== null) this.#register(given);
+    // Register now: users read their own registry without going through the server.
+    if (userRegistry !== null) this.#register(userRegistry);
   }
 
-  /** The server has answered a request, after so many ms. */
+  /** Records a request and its duration. */
   answered(request: AnsweredRequest, tookMs: number): void {
     this.#requests.add(request, tookMs);
   }
 
-  /** The text for `/metrics`. */
+  /** Returns the response for `/metrics`. */
   async answer(): Promise<Response> {
-    this.#registry ??= this.#given === null ? this.#make() : Promise.resolve(this.#given);
+    this.#registry ??=
+      this.#userRegistry === null ? this.#make() : Promise.resolve(this.#userRegistry);
     const registry = await this.#registry;
     const headers = { "content-type": registry.contentType };
     return new Response(await registry.metrics(), { headers });
   }
 
-  /** Counts no more, and takes its metrics out of the user's registry. */
+  /** Stops counting and removes the metrics from the user's registry. */
   close(): void {
     this.#stopCounting();
-    for (const name of this.#names) this.#given?.removeSingleMetric(name);
+    for (const name of this.#names) this.#userRegistry?.removeSingleMetric(name);
     this.#names = [];
   }
 
@@ -101,7 +102,7 @@ export class Metrics {
     }
   }
 
-  /** What has happened since the server was opened. */
+  /** Returns the counters and histograms that start when the server opens. */
   #counted(): Metric[] {
     const counts = this.#counts;
     const counter = (name: string, help: string, samples: Metric["samples"]): Metric => {
@@ -154,7 +155,7 @@ export class Metrics {
   }
 }
 
-/** Returns a metric with the members that a registry of prom-client uses. */
+/** Returns a metric with the members that a prom-client registry uses. */
 function registered({ name, help, type, samples }: Metric): object {
   /** The samples at the last reset. Nothing is cleared, because the page shows some of the same counts. */
   let atReset: ReturnType<Metric["samples"]> = [];
@@ -172,7 +173,7 @@ function registered({ name, help, type, samples }: Metric): object {
         value: sample.value - (before.get(keyOf(sample)) ?? 0),
       });
       const values = before.size === 0 ? now : now.map(since);
-      // For OpenMetrics the registry takes `_total` off `metric.name`, and adds it to each sample.
+      // For OpenMetrics, the registry strips `_total` from `metric.name` and appends it to each sample.
       return { name: metric.name, help, type, aggregator: "sum", values };
     },
     reset: (): void => {
@@ -182,12 +183,12 @@ function registered({ name, help, type, samples }: Metric): object {
   return metric;
 }
 
-// Metrics that a node has of itself, beside those of what happened to runs (run-counts.ts).
+// Metrics read from the node's own state. `RunCounts` provides those of run events.
 //
-// Invariant: what is true of the whole cluster is told by the node that leads, and 0 elsewhere. So a sum over all nodes is right, and
-// each event is counted once.
+// Invariant: the leader reports cluster-wide values and other nodes report 0, so a sum over all nodes is correct and counts each event
+// once.
 
-/** A metric as prom-client takes it. */
+/** A metric in the form that prom-client expects. */
 interface Metric {
   readonly name: string;
   readonly help: string;
@@ -195,7 +196,7 @@ interface Metric {
   readonly samples: () => Sample[] | Promise<Sample[]>;
 }
 
-/** Metrics of one node that is open; of one that has closed there are no samples. */
+/** Returns the metrics of a node. They have no samples unless the node is open. */
 export function nodeMetrics(core: NodeCore): Metric[] {
   const figures = sharedFigures(core);
   const metrics = [
@@ -211,7 +212,7 @@ export function nodeMetrics(core: NodeCore): Metric[] {
       try {
         return await samples();
       } catch (error) {
-        // One failure must not cost the other metrics. A node that has closed meanwhile is no failure.
+        // One failing metric must not fail the others. If the node has closed meanwhile, the error is expected.
         if (core.standing === "open")
           core.logger.warn({ err: error, metric: name }, "metric left out");
         return [];
@@ -348,22 +349,18 @@ function one(value: number | boolean): Sample[] {
   return [{ labels: {}, value: Number(value) }];
 }
 
-/** The Raft host is asked once for all metrics that are written together. */
+/** Shares one request to the Raft host among all metrics of a scrape. */
 function sharedFigures(core: NodeCore): () => Promise<HostFigures> {
-  let asked: Promise<HostFigures> | null = null;
+  let inFlight: Promise<HostFigures> | null = null;
   return () => {
-    asked ??= core.hostFigures().finally(() => {
-      asked = null;
+    inFlight ??= core.hostFigures().finally(() => {
+      inFlight = null;
     });
-    return asked;
+    return inFlight;
   };
 }
 
-// RunCounts counts what happens to runs while its node leads, so that a sum over all nodes counts
-// each event once. It stands on the way of every step: an event costs a look into two maps, and all
-// else is done when somebody asks.
-//
-// Caveat: what is committed in the moment in which leadership moves may be counted by nobody.
+// Counts of run events.
 
 const STEP_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300];
 const RUN_SECONDS = [0.01, 0.05, 0.25, 1, 5, 30, 60, 600, 3600, 21_600, 86_400, 604_800];
@@ -392,7 +389,12 @@ interface WorkflowCounts {
   mismatches: number;
 }
 
-/** The counts of one node. */
+/**
+ * Counts run events while this node is the leader, so that a sum over all nodes counts each event once. It is on the hot path of every
+ * step: an event costs two map lookups, and all other work happens on a scrape.
+ *
+ * Caveat: events that commit during a leader change may not be counted by any node.
+ */
 export class RunCounts implements RunWatcher {
   readonly #group: Pick<WorkflowGroup, "leads" | "reader">;
   readonly #workflows = new Map<string, WorkflowCounts>();
@@ -431,41 +433,41 @@ export class RunCounts implements RunWatcher {
     executed.add(durationMs - waitMs);
   }
 
-  /** Each node computes by itself, so each counts its own. */
+  /** Every node executes the workflow itself, so followers count their mismatches too. */
   determinismMismatch({ workflowName }: ActiveRun): void {
     this.#of(workflowName).mismatches += 1;
   }
 
-  /** Runs that have started. */
+  /** Started runs. */
   started(): Sample[] {
     return this.#each(({ started }, workflow) => [{ labels: { workflow }, value: started }]);
   }
 
-  /** Runs that have ended, by how. */
+  /** Ended runs, by status. */
   ended(): Sample[] {
     return this.#each(({ ended }, workflow) =>
       [...ended].map(([status, value]) => ({ labels: { workflow, status }, value })),
     );
   }
 
-  /** Times of ended runs, as a histogram with this name. */
+  /** Durations of ended runs, as a histogram with this name. */
   runSeconds(name: string, time: "took" | "waited" | "executed"): Sample[] {
     return this.#each((counts, workflow) => histogramOf(name, counts[time].spread(), { workflow }));
   }
 
-  /** Attempts of steps, by how they ended. */
+  /** Step attempts, by outcome. */
   attempts(): Sample[] {
     return this.#eachStep(({ attempts }, labels) =>
       [...attempts].map(([outcome, value]) => ({ labels: { ...labels, outcome }, value })),
     );
   }
 
-  /** How long attempts took, as a histogram with this name. */
+  /** Durations of step attempts, as a histogram with this name. */
   stepSeconds(name: string): Sample[] {
     return this.#eachStep(({ took }, labels) => histogramOf(name, took.spread(), labels));
   }
 
-  /** Values that were computed otherwise than before. */
+  /** Computed values that differed from the committed ones. */
   mismatches(): Sample[] {
     return this.#each(({ mismatches }, workflow) => [{ labels: { workflow }, value: mismatches }]);
   }
@@ -493,23 +495,23 @@ export class RunCounts implements RunWatcher {
   }
 }
 
-// HttpTimes counts how long requests took, by route and status.
+// HTTP request durations, by route and status.
 
-/** What a request is counted under. */
+/** Labels of a request. */
 interface AnsweredRequest {
   /** Method and path of its route, without ids. */
   readonly route: string;
-  /** Status of the answer. */
+  /** HTTP status of the response. */
   readonly code: number;
 }
 
 const SECONDS = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60];
 
-/** The requests of one server. */
+/** Request durations of one server. */
 class HttpTimes {
   readonly #times = new Map<string, { readonly labels: Sample["labels"]; took: Distribution }>();
 
-  /** A request was answered, after so many ms. */
+  /** Records a request and its duration. */
   add({ route, code }: AnsweredRequest, tookMs: number): void {
     const key = `${code} ${route}`;
     const known = this.#times.get(key) ?? {
@@ -520,7 +522,7 @@ class HttpTimes {
     known.took.add(tookMs);
   }
 
-  /** All of them, as a histogram with this name. */
+  /** Returns all durations as a histogram with this name. */
   samples(name: string): Sample[] {
     return [...this.#times.values()].flatMap(({ labels, took }) =>
       histogramOf(name, took.spread(), labels),
@@ -528,13 +530,11 @@ class HttpTimes {
   }
 }
 
-// Samples are the values of a metric, as prom-client takes them.
-
-/** One sample of a metric. */
+/** One sample of a metric, in the form that prom-client expects. */
 interface Sample {
   readonly labels: Readonly<Record<string, string | number>>;
   readonly value: number;
-  /** Where it is not the metric's own: `…_bucket`, `…_sum`, `…_count`. */
+  /** Set if it differs from the metric's name: `…_bucket`, `…_sum`, `…_count`. */
   readonly metricName?: string;
 }
 

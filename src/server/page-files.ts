@@ -1,7 +1,6 @@
 /**
- * PageFiles are the files of the built page, in the folder `ui` beside the server's own file. They
- * are few and small, so all are kept, and what is asked for is looked up by its name: no path from
- * outside reaches the disk.
+ * Serves the files of the built page from the `ui` folder next to the server bundle. They are few and small, so all are held in memory and
+ * looked up by name: no request path reaches the file system.
  */
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
@@ -25,14 +24,14 @@ const TYPES: Readonly<Record<string, string>> = {
   ".txt": "text/plain; charset=utf-8",
 };
 
-/** Where the folder lies: beside the bundle, or in the built package while the sources run. */
+/** Locations of the folder: next to the bundle, or in the built package when running from source. */
 const FOLDERS = ["./ui/", "../../lib/ui/"];
 
-/** The page. */
+/** The static files of the page. */
 export class PageFiles {
   #files: ReadonlyMap<string, PageFile> | null = null;
 
-  /** The answer for a path below the page's own, such as `page.js`; "" is the page itself. */
+  /** Returns the response for a path relative to the page, such as `page.js`; "" is the page itself. */
   answer(name: string, ifNoneMatch: string | null): Response {
     this.#files ??= readFiles();
     const file = this.#files.get(name === "" ? "index.html" : name);
@@ -45,7 +44,10 @@ export class PageFiles {
     return new Response(text, { status: isMissing && name === "" ? 200 : 404, headers });
   }
 
-  /** The page itself for a path without a slash at its end, above which its other files would be looked for. */
+  /**
+   * Serves the page for a path without a trailing slash. Links are rewritten, because the browser would resolve them against the parent
+   * path.
+   */
   async fromAbove(path: string): Promise<Response> {
     const { status, headers, body } = this.answer("", null);
     headers.delete("etag");

@@ -1,14 +1,14 @@
-/** Paths: what stands before the server's own, and ids in them. */
+/** Request paths: the base path, and the decoding of ids. */
 import { InvalidArgumentError } from "../errors/index.ts";
 
-/** Below this all routes of the API stand. */
+/** Prefix of all API routes. */
 export const API_PATH = "/api/v1";
 
 /**
- * A part of a path as it was meant. `~` and base64url stand for ids that do not pass: some proxies
- * decode `%2F`, and nothing lets `..` through.
+ * Decodes a path segment. `~` plus base64url encodes ids that would not survive in a URL: some proxies decode `%2F`, and `..` is always
+ * normalized away.
  *
- * @throws {InvalidArgumentError} when it is no well-formed text.
+ * @throws {InvalidArgumentError} if the segment does not decode to well-formed text.
  */
 export function decodePart(part: string, field: string): string {
   try {
@@ -21,7 +21,7 @@ export function decodePart(part: string, field: string): string {
   }
 }
 
-/** The path of a request below `basePath`, which a framework may have taken off already. */
+/** Returns the request path relative to `basePath`, which a framework may already have stripped. */
 export function pathBelow(basePath: string, url: string): string {
   const { pathname } = new URL(url);
   if (basePath === "/") return pathname;

@@ -1,4 +1,4 @@
-/** Schemas of the parameters behind the question mark: they are texts, and become what handlers use. */
+/** Schemas of query parameters. They convert strings to the types that handlers use. */
 import * as v from "valibot";
 import { plainName } from "../util/plain-name.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
@@ -8,16 +8,16 @@ import type { RunStatusText } from "./answers.ts";
 /** Schema of a parameter. */
 export type Parameter<T> = v.GenericSchema<string | undefined, T>;
 
-/** A text that may be left out. */
+/** An optional string. */
 export const text: Parameter<string | undefined> = v.optional(v.string());
 
-/** `true` or `false`, which is what it is when it is left out. */
+/** `true` or `false`; false if omitted. */
 export const flag: Parameter<boolean> = v.pipe(
   v.optional(v.picklist(["true", "false"], "Expected true or false"), "false"),
-  v.transform((given) => given === "true"),
+  v.transform((input) => input === "true"),
 );
 
-/** A whole number within a range; undefined when it is left out. */
+/** An integer within a range; undefined if omitted. */
 export function whole({ min, max }: { min: number; max: number }): Parameter<number | undefined> {
   const expected = `Expected a whole number of ${min} to ${max}`;
   return v.optional(
@@ -31,37 +31,37 @@ export function whole({ min, max }: { min: number; max: number }): Parameter<num
   );
 }
 
-/** A time in ms since 1970, or as ISO text; undefined when it is left out. */
+/** A time in ms since 1970 or as an ISO string; undefined if omitted. */
 export const time: Parameter<number | undefined> = v.optional(
   v.pipe(
     v.string(),
-    v.check((given) => !Number.isNaN(timeOf(given)), `Expected ms since 1970, or ${TIME_FORMS}`),
+    v.check((input) => !Number.isNaN(timeOf(input)), `Expected ms since 1970, or ${TIME_FORMS}`),
     v.transform(timeOf),
   ),
 );
 
-function timeOf(given: string): number {
-  return /^\d+$/.test(given) ? Number(given) : parseTime(given);
+function timeOf(input: string): number {
+  return /^\d+$/.test(input) ? Number(input) : parseTime(input);
 }
 
 const STATUS_BY_NAME = new Map(STATUSES.map((one) => [plainName(one), one]));
 
-/** Status of runs, several with commas between; undefined for all. */
+/** Comma-separated run statuses; undefined for all. */
 export const statuses: Parameter<RunStatusText[] | undefined> = v.optional(
   v.pipe(
     v.string(),
-    v.transform((given) =>
-      given.split(",").map((one) => STATUS_BY_NAME.get(plainName(one)) ?? one),
+    v.transform((input) =>
+      input.split(",").map((one) => STATUS_BY_NAME.get(plainName(one)) ?? one),
     ),
     v.array(status),
   ),
 );
 
-/** A text that may be given several times; undefined when it is left out. */
+/** A repeatable string; undefined if omitted. */
 export const texts: v.GenericSchema<string | string[] | undefined, readonly string[] | undefined> =
   v.optional(
     v.pipe(
       v.union([v.string(), v.array(v.string())]),
-      v.transform((given) => [given].flat()),
+      v.transform((input) => [input].flat()),
     ),
   );

@@ -1,4 +1,4 @@
-/** Routes of queues of runs: how one stands, and what is set of it. */
+/** Queue routes: describe, pause, resume, and set limits. */
 import * as v from "valibot";
 import type { QueueLimitOptions } from "../api/queue.ts";
 import type { WorkflowQueue } from "../api/queue-handle.ts";
@@ -19,7 +19,7 @@ const limitsBody: v.GenericSchema<unknown, { readonly limits: QueueLimitsAnswer 
   });
 const noBody: v.GenericSchema<unknown, object> = v.strictObject({});
 
-/** The routes. */
+/** The queue routes. */
 export const queueCalls: readonly Route[] = [
   route({
     method: "GET",

@@ -1,4 +1,4 @@
-/** The table of all routes below `/api/v1`. */
+/** The table of all routes under `/api/v1`. */
 import * as v from "valibot";
 import { apiDocument } from "./api-document.ts";
 import { clusterCalls, clusterReads } from "./cluster-routes.ts";
@@ -10,9 +10,9 @@ import { scheduleRoutes } from "./schedules.ts";
 import { sessionRoutes } from "./sessions.ts";
 import { streamReads } from "./stream-reads.ts";
 
-let made: ReturnType<typeof apiDocument> | null = null;
+let cachedDocument: ReturnType<typeof apiDocument> | null = null;
 
-/** All of them. */
+/** All API routes. */
 export const ROUTES: readonly Route[] = [
   ...runReads,
   ...streamReads,
@@ -29,8 +29,8 @@ export const ROUTES: readonly Route[] = [
     summary: "This document",
     answers: { 200: v.looseObject({ openapi: v.string() }) },
     handle: async () => {
-      made ??= apiDocument(ROUTES);
-      return { status: 200, body: await made };
+      cachedDocument ??= apiDocument(ROUTES);
+      return { status: 200, body: await cachedDocument };
     },
   }),
 ];

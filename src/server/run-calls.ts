@@ -1,4 +1,4 @@
-/** Routes that change runs, and queries: they are calls of a run's handle. */
+/** Routes that start, change or query runs. They delegate to the runtime and the run's handle. */
 import * as v from "valibot";
 import type { CallOptions, StartOptions, WorkflowRun } from "../api/run.ts";
 import type { Duration } from "../util/duration.ts";
@@ -57,9 +57,9 @@ const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject({
 
 const query = { run: whole({ min: 1, max: Number.MAX_SAFE_INTEGER }) };
 
-type Asked<Body> = RouteCall<{ run?: number | undefined }, Body>;
+type RunCall<Body> = RouteCall<{ run?: number | undefined }, Body>;
 
-/** The routes. */
+/** The routes that start, change or query runs. */
 export const runCalls: readonly Route[] = [
   route({
     method: "POST",
@@ -226,7 +226,7 @@ function started({ workflowId, runNumber }: WorkflowRun): {
   return { status: 201, body: { workflowId, runNumber: runNumber ?? 0, started: true } };
 }
 
-function runOf(call: Asked<unknown>): WorkflowRun {
+function runOf(call: RunCall<unknown>): WorkflowRun {
   const { workflowId, runNumber } = targetOf(call);
   return call.node.runtime.getRun(workflowId, runNumber === null ? undefined : { runNumber });
 }

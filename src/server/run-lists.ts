@@ -1,4 +1,4 @@
-/** Lists of runs, one page of rows, and counts. */
+/** Run lists: pages of rows, counts, CSV export, and the parsing of attribute filters. */
 import type { RunFilter } from "../api/description.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
 import type { WantedAttribute, WantedRange, WantedValue } from "../api/run-filter.ts";
@@ -12,37 +12,35 @@ import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer } from "./answe
 import type { RunShapes } from "./histories.ts";
 import type { ServedNode } from "./served-node.ts";
 
-/** Which runs are meant. */
+/** Filter for runs. */
 interface Selection {
   readonly status?: readonly RunStatusText[] | undefined;
   readonly workflow?: string | undefined;
   readonly version?: number | undefined;
-  /** Beginning of the workflow id. */
+  /** Prefix of the workflow id. */
   readonly prefix?: string | undefined;
-  /** As in attribute-terms.ts. */
+  /** Attribute terms; see `attributesIn`. */
   readonly attribute?: readonly string[] | undefined;
   readonly needsLook: boolean;
   readonly startedAfter?: number | undefined;
   readonly startedBefore?: number | undefined;
 }
 
-/** What a list is asked for. */
 interface RowsRequest extends Selection {
   readonly limit: number;
   readonly cursor?: string | undefined;
   readonly shape: boolean;
 }
 
-/** What a count is asked for. */
 interface CountsRequest extends Selection {
-  /** `status`, `workflow`, or `attribute:` and its name. */
+  /** `status`, `workflow`, or `attribute:` followed by a name. */
   readonly by?: string | undefined;
 }
 
-/** Pending operations of a row. */
+/** Maximum number of pending operations in a row. */
 const PENDING_MAX = 8;
 
-/** One page of rows. @throws {InvalidArgumentError} for a cursor of another list. */
+/** Returns one page of rows. @throws {InvalidArgumentError} for a cursor of another list. */
 export async function listRows(
   node: ServedNode,
   request: RowsRequest,
@@ -54,22 +52,22 @@ export async function listRows(
   const page = await group.calls.list(query, node.bounds());
   const asOf = node.asOf();
   const rows = page.runs.flatMap((run) => {
-    const glance = group.reader.glance(run);
-    return glance === null ? [] : [runRow(node, glance, asOf.time)];
+    const runStatus = group.reader.glance(run);
+    return runStatus === null ? [] : [runRow(node, runStatus, asOf.time)];
   });
   const withShape = async (row: RunRow): Promise<RunRow> => ({
     ...row,
     shape: await shapes.of(row),
   });
   const runs = request.shape ? await Promise.all(rows.map(withShape)) : rows;
-  // Lists leave them out.
+  // Lists omit the runs that implement schedules, so the count omits them too.
   const schedules = [...group.workflowsInUse()].filter(({ name }) => name === SCHEDULE_WORKFLOW);
   const running = schedules.reduce((count, { runs: own }) => count - own, group.activeRuns);
   const counts = { running, needsLook: group.reader.countNeedsLook().all };
   return { asOf, runs, nextCursor: page.nextCursor, counts };
 }
 
-/** How many runs there are. @throws {InvalidArgumentError} when `by` is none of those that there are. */
+/** Counts the matching runs. @throws {InvalidArgumentError} if `by` is not a known grouping. */
 export async function countRows(
   node: ServedNode,
   request: CountsRequest,
@@ -111,19 +109,21 @@ function groupingOf(by: string | undefined): CountBy {
   });
 }
 
-/** The row of a run at the time `now`. */
-export function runRow(node: ServedNode, glance: RunStatusSummary, now: number): RunRow {
-  const { group: _group, leaderNodeId: _leader, ...summary } = glance;
-  const worstFirst = glance.pendingOperations.toSorted((one, other) => other.attempt - one.attempt);
+/** Returns the row of a run at the time `now`. */
+export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: number): RunRow {
+  const { group: _group, leaderNodeId: _leader, ...summary } = runStatus;
+  const worstFirst = runStatus.pendingOperations.toSorted(
+    (one, other) => other.attempt - one.attempt,
+  );
   return {
     ...summary,
-    isNewest: node.core.group.reader.isNewest(glance),
-    standing: standingOf(glance, now).text,
+    isNewest: node.core.group.reader.isNewest(runStatus),
+    standing: standingOf(runStatus, now).text,
     pendingOperations: worstFirst.slice(0, PENDING_MAX),
   };
 }
 
-// Lists of runs as CSV, for spreadsheets. What users called their runs must not become a formula there.
+// CSV export for spreadsheets. User-chosen text must not be interpreted as a formula.
 
 const COLUMNS: Readonly<Record<string, (row: RunRow) => string>> = {
   workflowId: ({ workflowId }) => workflowId,
@@ -137,11 +137,11 @@ const COLUMNS: Readonly<Record<string, (row: RunRow) => string>> = {
   rootCause: ({ rootCause }) => rootCause ?? "",
 };
 
-/** The rows as a file to save. The header `x-next-cursor` has the cursor of the next page, if there is one. */
+/** Returns the rows as a CSV download. The `x-next-cursor` header has the cursor of the next page, if there is one. */
 export function csvResponse({ runs, nextCursor }: RunsAnswer): Response {
   const lines = runs.map((row) => Object.values(COLUMNS).map((column) => cellOf(column(row))));
   const text = [Object.keys(COLUMNS), ...lines].map((cells) => `${cells.join(",")}\r\n`).join("");
-  // Without the mark Excel takes the file for one in the encoding of its country, and "Müller" for "MÃ¼ller".
+  // Without a byte order mark, Excel assumes the local encoding and shows "Müller" as "MÃ¼ller".
   const marked = `\ufeff${text}`;
   const headers = new Headers({
     "content-type": "text/csv; charset=utf-8",
@@ -151,26 +151,30 @@ export function csvResponse({ runs, nextCursor }: RunsAnswer): Response {
   return new Response(marked, { headers });
 }
 
-/** One cell. Spreadsheets take some beginnings for a formula, unless an apostrophe stands before it. */
+/** Escapes one cell. Spreadsheets treat some leading characters as a formula unless an apostrophe precedes them. */
 function cellOf(text: string): string {
   const safe = /^[=+\-@＝＋－＠\t\r\n]/.test(text) ? `'${text}` : text;
   return /[",\r\n]/.test(safe) ? `"${safe.replaceAll('"', '""')}"` : safe;
 }
 
-// Attributes as they stand in an address or on a command line: `customer=c-7`, `city^=Ber`, `total>=100`, `total<200`, `!hold`. A text
-// does not say of what kind it is, so `total=12` finds the number and the string.
+// Attribute filters in a URL or on the command line: `customer=c-7`, `city^=Ber`, `total>=100`, `total<200`, `!hold`. Terms are untyped,
+// so `total=12` matches both the number and the string.
 
 const TERM = /^(.+?)(\^=|>=|<|=)(.*)$/su;
 const TIME = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/u;
 const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/iu;
 
-/** What terms ask of attributes. Of several with one name and `=`, one has to fit. @throws {InvalidArgumentError} for one that is none. */
+/**
+ * Parses terms into an attribute filter. Several `=` terms with the same name are alternatives.
+ *
+ * @throws {InvalidArgumentError} for an invalid term, or terms that cannot be combined.
+ */
 export function attributesIn(terms: readonly string[]): RunFilter["attributes"] {
   const wanted = new Map<string, WantedAttribute>();
   for (const term of terms) {
-    const [name, asked] = partsOf(term);
+    const [name, condition] = partsOf(term);
     const before = wanted.get(name);
-    const both = before === undefined ? asked : together(before, asked);
+    const both = before === undefined ? condition : combine(before, condition);
     if (both === null && before !== undefined) {
       const expected = `one that fits to the others of ${JSON.stringify(name)}`;
       throw new InvalidArgumentError({ field: "attribute", expected, found: shown(term) });
@@ -182,7 +186,7 @@ export function attributesIn(terms: readonly string[]): RunFilter["attributes"] 
 
 function partsOf(term: string): readonly [name: string, wanted: WantedAttribute] {
   const [, name = "", operator, text = ""] = TERM.exec(term) ?? [];
-  // `total<=5`, `stage!=done` and `!hold=true` would look for odd names and values, and find nothing.
+  // Refuse `total<=5`, `stage!=done` and `!hold=true`: they would parse as unintended names or values and match nothing.
   const isOther = (operator === "<" && text.startsWith("=")) || /^!|!$/.test(name);
   switch (isOther ? null : operator) {
     case "=":
@@ -203,8 +207,8 @@ function partsOf(term: string): readonly [name: string, wanted: WantedAttribute]
   }
 }
 
-/** Two terms of one name; null when they do not go together. */
-function together(one: WantedAttribute, other: WantedAttribute): WantedAttribute {
+/** Combines two terms with the same name; returns null if they cannot be combined. */
+function combine(one: WantedAttribute, other: WantedAttribute): WantedAttribute {
   if (Array.isArray(one) && Array.isArray(other)) return [...one, ...other] as WantedValue[];
   if (!isRange(one) || !isRange(other)) return null;
   const isTwice = ("from" in one && "from" in other) || ("below" in one && "below" in other);
@@ -220,7 +224,7 @@ function isRange(wanted: WantedAttribute): wanted is AnyRange {
 function valuesOf(text: string): readonly WantedValue[] {
   const values: WantedValue[] = [text];
   const bound = boundOf(text);
-  // The rounded number would be the id of something else.
+  // A rounded integer could match a different id.
   if (typeof bound !== "string" && !isRoundedInteger(text)) values.push(bound);
   if (text === "true" || text === "false") values.push(text === "true");
   return values;

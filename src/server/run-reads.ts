@@ -23,17 +23,17 @@ import type { ServedNode } from "./served-node.ts";
 import { acceptsLines } from "./streaming.ts";
 import { shownPayload, shownPayloads, shownValues, type ValueView } from "./values.ts";
 
-/** Events of one answer. */
+/** Maximum number of events in one response. */
 const EVENTS_MAX = 1000;
 const EVENTS_DEFAULT = 500;
-/** The longest that a request waits for a result, in ms: proxies give up soon after it. */
+/** Maximum wait for a result, in ms. Proxies time out soon after that. */
 const WAIT_MS_MAX = 5 * 60_000;
 
 const runNumber = whole({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const index = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const byteCount = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
-/** Which runs are meant. */
+/** Query parameters that filter runs. */
 const selection = {
   status: statuses,
   workflow: text,
@@ -45,7 +45,7 @@ const selection = {
   startedBefore: time,
 };
 
-/** Which run a request means. */
+/** Returns the run that a request addresses. */
 export function targetOf({
   path,
   query,
@@ -56,7 +56,7 @@ export function targetOf({
   return { workflowId: path["id"] ?? "", runNumber: query.run ?? null };
 }
 
-/** The routes. */
+/** The routes that read runs. */
 export const runReads: readonly Route[] = [
   route({
     method: "GET",
@@ -72,7 +72,7 @@ export const runReads: readonly Route[] = [
     answers: { 200: runsAnswer },
     handle: async (call) => {
       const { node, query, request } = call;
-      checkSight(call, query.attribute !== undefined);
+      checkValueAccess(call, query.attribute !== undefined);
       const limit = query.limit ?? LIST_RUNS_DEFAULT;
       const body = await listRows(node, { ...query, limit }, call.figures.shapes);
       const isCsv = request.headers.get("accept")?.includes("text/csv") === true;
@@ -88,7 +88,7 @@ export const runReads: readonly Route[] = [
     answers: { 200: runCountsAnswer },
     handle: async (call) => {
       const { node, query } = call;
-      checkSight(
+      checkValueAccess(
         call,
         query.attribute !== undefined || query.by?.startsWith("attribute:") === true,
       );
@@ -153,22 +153,26 @@ function refuse(parameter: string, expected: string, found: string): never {
   throw new InvalidArgumentError({ field: `${parameter} in the query`, expected, found });
 }
 
-/** Whoever may not see values cannot find them out by looking for them. @throws {RequestRefusedError} */
-function checkSight(
+/**
+ * Refuses to filter or group by attributes if values are hidden from the caller, because that would reveal them.
+ *
+ * @throws {RequestRefusedError}
+ */
+function checkValueAccess(
   { view, caller }: Pick<RouteCall<unknown, unknown>, "view" | "caller">,
-  looksAtValues: boolean,
+  usesValues: boolean,
 ): void {
-  if (!view.areHidden || !looksAtValues) return;
+  if (!view.areHidden || !usesValues) return;
   const expected = "a caller who may see values, because attributes are asked for";
   throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
 }
 
-type Asked = RouteCall<
+type RunCall = RouteCall<
   { run?: number | undefined; wait?: string | undefined; valueBytesMax?: number | undefined },
   unknown
 >;
 
-async function describe(node: ServedNode, call: Asked): Promise<RunAnswer> {
+async function describe(node: ServedNode, call: RunCall): Promise<RunAnswer> {
   const { view } = call;
   const { valueBytesMax } = call.query;
   const described = await node.describe(targetOf(call));
@@ -200,10 +204,10 @@ async function describe(node: ServedNode, call: Asked): Promise<RunAnswer> {
   };
 }
 
-async function resultOf(node: ServedNode, call: Asked): Promise<ResultAnswer> {
+async function resultOf(node: ServedNode, call: RunCall): Promise<ResultAnswer> {
   const { view, request, query } = call;
-  const given = query.wait as Duration | undefined;
-  const waitMs = Math.min(parseDuration(given ?? 0, "wait"), WAIT_MS_MAX);
+  const wait = query.wait as Duration | undefined;
+  const waitMs = Math.min(parseDuration(wait ?? 0, "wait"), WAIT_MS_MAX);
   const target = targetOf(call);
   const known = { workflowId: target.workflowId, areValuesHidden: view.areHidden };
   const found = await node.find(target);

@@ -1,4 +1,4 @@
-/** Routes of schedules: they are calls of a schedule's handle. */
+/** Schedule routes. They delegate to the schedule's handle. */
 import * as v from "valibot";
 import type { Schedule, ScheduleDescription } from "../api/schedule.ts";
 import { LIST_RUNS_MAX } from "../model/limits.ts";
@@ -20,7 +20,7 @@ const backfillBody: v.GenericSchema<unknown, BackfillBody> = v.strictObject({
   rerun: v.optional(v.boolean()),
 });
 
-/** The routes. */
+/** The schedule routes. */
 export const scheduleRoutes: readonly Route[] = [
   route({
     method: "GET",
@@ -115,7 +115,7 @@ function answerOf(
   };
 }
 
-/** A text that is no time becomes an invalid date, which the call refuses. */
+/** A string that is not a time becomes an invalid Date, which `backfill` refuses. */
 function timeOf(given: number | string): Date | number {
   return typeof given === "number" ? given : new Date(parseTime(given));
 }

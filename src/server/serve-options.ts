@@ -1,4 +1,4 @@
-/** Options of `serve`, and their checks. */
+/** Options of `serve`, and their validation. */
 import { X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
@@ -7,88 +7,76 @@ import type { Role } from "./answers.ts";
 import type { MetricsRegistry } from "./metrics.ts";
 import { ROLES } from "./tokens.ts";
 
-/** Somebody who calls, as a function of the user's own has found. */
+/** A caller identified by `authenticate` or by a client certificate. */
 export interface KnownCaller {
   /** For the audit log and the page. */
   readonly name: string;
   readonly role: Role;
 }
 
-/** Who may call, and what for. */
+/** Authentication and roles of callers. */
 export interface AuthOptions {
   /**
-   * YAML file with the tokens: name, role and SHA-256 of each. `raftwork token create` makes a token
-   * and its line. It is read again when it changes.
+   * YAML file with the name, role and SHA-256 of each token. `raftwork token create` generates a token and its line. The file is reloaded
+   * when it changes.
    */
   readonly tokensFile?: string | undefined;
-  /** Callers by the name (CN) in their certificate; needs `tls.clients`. */
+  /** Callers identified by the common name (CN) of their certificate; requires `tls.clients`. */
   readonly clients?: readonly KnownCaller[] | undefined;
-  /**
-   * Role of callers who name nobody. "none" alone, without any other way to sign in, leaves the
-   * probes. @defaultValue "none"
-   */
+  /** Role of callers without credentials. With "none" and no other way to sign in, only the probes are served. @defaultValue "none" */
   readonly anonymous?: Role | "none" | undefined;
-  /**
-   * Says who sends a request, by a login or a JWT of your own; null for one that it does not know,
-   * who may still have a token.
-   */
+  /** Identifies the caller with your own login or JWT. Return null for an unknown caller, who may still present a token. */
   readonly authenticate?:
     | ((request: Request) => KnownCaller | null | Promise<KnownCaller | null>)
     | undefined;
 }
 
-/** TLS of the server: contents of PEM files, not paths. */
+/** TLS settings of the server: contents of PEM files, not paths. */
 export interface ServeTlsOptions {
   readonly cert: string | Uint8Array;
   readonly key: string | Uint8Array;
-  /** Authority of the certificates of clients. Never that of the cluster's nodes. */
+  /** CA of the client certificates. It must not be the CA of the cluster's nodes. */
   readonly ca?: string | Uint8Array | undefined;
-  /** Whether clients show a certificate. @defaultValue "none" */
+  /** Whether clients present a certificate. @defaultValue "none" */
   readonly clients?: "none" | "optional" | "required" | undefined;
 }
 
 /** Options of `serve`. */
 export interface ServeOptions {
   /**
-   * Address to listen at. Any other than one of this machine alone needs `auth` and `tls`.
+   * Address to listen on. Any address other than loopback requires `auth` and `tls`.
+   *
    * @defaultValue "127.0.0.1"
    */
   readonly host?: string | undefined;
-  /**
-   * Port to listen at; 0 for any free one. @defaultValue 7480, or the next free one of the ten from
-   * there on
-   */
+  /** Port to listen on; 0 for any free port. @defaultValue 7480, or the first free port up to 7489 */
   readonly port?: number | undefined;
-  /**
-   * False opens no port: requests come by `fetch` and `handler` alone. @defaultValue true
-   */
+  /** If false, no port is opened and requests arrive only through `fetch` and `handler`. @defaultValue true */
   readonly listen?: boolean | undefined;
-  /** Path below which everything is served, such as `/raftwork`. @defaultValue "/" */
+  /** Path prefix under which everything is served, such as `/raftwork`. @defaultValue "/" */
   readonly basePath?: string | undefined;
-  /** Address at which people reach the page, behind a proxy. @defaultValue that of the server */
+  /** Public URL of the page when it is behind a proxy. @defaultValue the server's own URL */
   readonly publicUrl?: string | undefined;
-  /** `terminatedElsewhere`: a proxy in front speaks TLS. @defaultValue none: plain HTTP */
+  /** Certificate and key, or `terminatedElsewhere` if a proxy terminates TLS. @defaultValue none: plain HTTP */
   readonly tls?: ServeTlsOptions | "terminatedElsewhere" | undefined;
-  /** @defaultValue none: who calls from this machine may do everything */
+  /** @defaultValue none: local callers may do everything */
   readonly auth?: AuthOptions | undefined;
-  /**
-   * `hidden`: nobody below admin sees inputs, results and variables. @defaultValue "shown"
-   */
+  /** With `hidden`, only admins see inputs, results and variables. @defaultValue "shown" */
   readonly values?: "shown" | "hidden" | undefined;
-  /** False serves the API without the page. @defaultValue true */
+  /** If false, the API is served without the page. @defaultValue true */
   readonly dashboard?: boolean | undefined;
   readonly metrics?: MetricsOptions | undefined;
 }
 
-/** Where figures go. */
+/** Options of the Prometheus metrics. */
 export interface MetricsOptions {
-  /** A registry of prom-client of your own, that gets ours, too. @defaultValue one of the server's */
+  /** Your own prom-client registry, to which Raftwork adds its metrics. @defaultValue a registry that the server creates */
   readonly registry?: MetricsRegistry | undefined;
-  /** True answers `/metrics` to everybody. @defaultValue false */
+  /** If true, `/metrics` needs no authentication. @defaultValue false */
   readonly anonymous?: boolean | undefined;
 }
 
-/** The same, checked and complete. */
+/** Validated options of `serve`, with defaults applied. */
 export interface CheckedOptions {
   readonly host: string;
   readonly port: number;
@@ -120,7 +108,7 @@ const PORT_MAX = 65_535;
 const LOOPBACK = /^(localhost|127(\.\d{1,3}){3}|::1)$/;
 const BASE_PATH = /^(\/|(\/[\w.~-]+)+)$/;
 
-/** @throws {InvalidArgumentError} naming the option. */
+/** Validates the options and applies defaults. @throws {InvalidArgumentError} naming the option. */
 export function checkServeOptions(options: ServeOptions | undefined): CheckedOptions {
   const given = optionsObject("serve", options, { known: KNOWN });
   const { host = "127.0.0.1", port = PORT_DEFAULT, basePath = "/", tls = null } = given;
@@ -148,12 +136,12 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
   return checked;
 }
 
-/** Whoever can reach the server from elsewhere has to say who they are, and nobody may overhear it. */
+/** A server that other machines can reach requires authentication and TLS. */
 function checkOpenHost({ auth, tls, host }: CheckedOptions): void {
   const where = `where others than this machine can call (host ${JSON.stringify(host)})`;
   const { tokensFile, clients, authenticate, anonymous = "none" } = auth ?? {};
   if (tokensFile === undefined && clients === undefined && authenticate === undefined) {
-    // Probes are answered, and nobody has a secret that could be overheard.
+    // Only probes are served, so there is no secret to protect.
     if (auth?.anonymous === "none") return;
     refuse("auth", `tokensFile, clients or authenticate ${where}`, auth ?? undefined);
   }
@@ -185,12 +173,12 @@ function checkTls(given: ServeOptions["tls"] | null): CheckedOptions["tls"] {
   return { ...tls, clients };
 }
 
-/** The contents of a PEM file as node:tls takes them. */
+/** Converts the contents of a PEM file to a type that node:tls accepts. */
 export function asPem(given: string | Uint8Array | undefined): string | Buffer | undefined {
   return given instanceof Uint8Array ? Buffer.from(given) : given;
 }
 
-/** What Node says of files that it cannot use, it says without the name of the option. */
+/** Validates the pair here, because Node's own error would not name the option. */
 function checkPair({ cert, key }: ServeTlsOptions): void {
   try {
     createSecureContext({ cert: asPem(cert), key: asPem(key) });
@@ -204,8 +192,7 @@ function checkPair({ cert, key }: ServeTlsOptions): void {
 const CERTIFICATES = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
- * Refuses the authority of the cluster's nodes for clients: whoever has a certificate of it may say
- * that they are any node.
+ * Refuses the cluster's CA as the client CA: the holder of any certificate that it signed can impersonate any node.
  *
  * @throws {InvalidArgumentError}
  */

@@ -1,4 +1,4 @@
-/** serve() opens the HTTP server of a node: the API, and the page that shows its runs. */
+/** `serve()` opens the HTTP server of a node (the API and the page) and manages its listening port. */
 import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
@@ -28,29 +28,25 @@ import { Tokens } from "./tokens.ts";
 
 /** The HTTP server of a node. */
 export interface RaftworkServer extends AsyncDisposable {
-  /**
-   * Address of the page, such as `http://127.0.0.1:7480/`; `publicUrl`, or the base path, of a
-   * server that has no port of its own.
-   */
+  /** URL of the page, such as `http://127.0.0.1:7480/`. For a server without its own port, this is `publicUrl` or the base path. */
   readonly url: string;
   /**
-   * Answers a request of the web: for Hono, Next.js and others. Without `auth` it needs the request
-   * of node:http, too, as `{ incoming }`: Hono has it in `context.env`.
+   * Handles a Fetch API request, for Hono, Next.js and others. Without `auth`, it also needs the node:http request as `{ incoming }`,
+   * which Hono provides in `context.env`.
    */
   readonly fetch: (request: Request, env?: object) => Promise<Response>;
-  /** Answers a request of node:http: for Express and Fastify. */
+  /** Handles a node:http request, for Express and Fastify. */
   readonly handler: (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void>;
-  /** Takes no more requests and ends the open ones. The runtime goes on. Idempotent. */
+  /** Stops accepting requests and ends the open ones. The runtime keeps running. Idempotent. */
   close(): Promise<void>;
 }
 
 /**
- * Serves the HTTP API and the page of a node. The server keeps no process alive, and closes with the
- * runtime.
+ * Serves the HTTP API and the page of a node. The server does not keep the process alive, and closes with the runtime.
  *
- * @throws {InvalidArgumentError} for an unknown option, a value out of range, or an address that
- * others can reach without `auth` and `tls`.
- * @throws {ListenFailedError} when the port is in use.
+ * @throws {InvalidArgumentError} for an unknown option, a value out of range, or a non-loopback address without `auth` and `tls`.
+ * @throws {ListenFailedError} if the port is in use.
+ *
  * @example
  * ```ts
  * const { url } = await serve(runtime);
@@ -105,7 +101,7 @@ export async function serve(
     closing ??= Promise.all([listening?.close(), note?.()]).then(() => {});
     return closing;
   };
-  // Of a node that has failed the server still says so, as long as the process lives.
+  // If the node has failed, the server stays open to report that for as long as the process lives.
   inside.whenReleased(() =>
     core.standing === "failed" ? watchers.parts.changes.close() : void close(),
   );
@@ -129,14 +125,14 @@ function withBody(
   return incoming;
 }
 
-/** What a server has that watches its node until it is closed. */
+/** The parts of a server that watch its node until they are closed. */
 interface Watchers {
   readonly parts: Pick<ServerAppOptions, "changes" | "figures" | "health" | "metrics">;
   readonly close: () => void;
 }
 
 function watchersOf(node: ServedNode, checked: CheckedOptions): Watchers {
-  // A registry may refuse them: then nothing else is open yet.
+  // Metrics come first: if the registry refuses them, nothing else has to be closed.
   const metrics = new Metrics(node, checked.metrics.registry ?? null);
   const parts = {
     metrics,
@@ -150,14 +146,13 @@ function watchersOf(node: ServedNode, checked: CheckedOptions): Watchers {
   return { parts, close };
 }
 
-// Listening is the port of a server: plain HTTP or TLS, opened once and closed in order.
+// The listening port: plain HTTP or TLS, with a graceful close.
 
-/** Answers the requests that come in. */
-type Answering = (request: Request, env: RequestBindings) => Promise<Response>;
+type RequestHandler = (request: Request, env: RequestBindings) => Promise<Response>;
 
-/** Ports that are tried one after the other when none is asked for. */
+/** Number of consecutive ports to try if no port is configured. */
 const PORTS_TRIED = 10;
-/** Time that open requests get to end, in ms. */
+/** Time that open requests get to finish on close, in ms. */
 const GRACE_MS = 2000;
 /**
  * Idle connections stay open for longer than the 60 s of most load balancers. Otherwise a balancer
@@ -176,8 +171,8 @@ class Listening {
     this.url = url;
   }
 
-  /** @throws {ListenFailedError} when the port is in use, or the address is none of this machine. */
-  static async open(options: CheckedOptions, answer: Answering): Promise<Listening> {
+  /** @throws {ListenFailedError} if the port is in use, or the address does not belong to this machine. */
+  static async open(options: CheckedOptions, answer: RequestHandler): Promise<Listening> {
     const { tls, basePath } = options;
     const fetch = (request: Request, env: RequestBindings): Promise<Response> =>
       answer(request, env);
@@ -203,7 +198,7 @@ class Listening {
           createServer,
           serverOptions: TIMEOUTS,
         });
-    // The runtime keeps the process alive; a server alone has nothing to do.
+    // Only the runtime keeps the process alive: the server is useless without it.
     server.on("connection", (socket: Socket) => {
       socket.unref();
     });
@@ -214,16 +209,16 @@ class Listening {
     return new Listening(server, `${isSecure ? "https" : "http"}://${host}:${port}${path}`);
   }
 
-  /** Address for commands on this machine. A certificate is for the public name, where there is one. */
+  /** Returns the URL for CLI commands on this machine. With TLS that is `publicUrl`, if set, because the certificate is for that name. */
   nearUrl(publicUrl: URL | null): string {
     const url = new URL(this.url);
     if (url.protocol === "https:" && publicUrl !== null) return publicUrl.href;
-    // A server that listens everywhere is here, too.
+    // A server that listens on all interfaces is also reachable over loopback.
     if (url.hostname === "0.0.0.0" || url.hostname === "[::]") url.hostname = "127.0.0.1";
     return url.href;
   }
 
-  /** Takes no more requests; those that are open get 2 s. */
+  /** Stops accepting requests. Open ones get 2 s to finish. */
   async close(): Promise<void> {
     const server = this.#server;
     await new Promise<void>((resolve) => {
@@ -239,7 +234,7 @@ class Listening {
   }
 }
 
-/** Listens at the port that is asked for, or at the first free one from the usual port on. */
+/** Listens on the configured port, or on the first free one starting at the default. */
 async function listen(
   server: ServerType,
   { host, port, isPortGiven }: CheckedOptions,

@@ -1,4 +1,4 @@
-/** ServedNode is the node that the server shows: the runtime, and what only its inside can tell. */
+/** The server's view of its node: the public runtime, and the internals that the public API does not expose. */
 import type { RunSummary } from "../api/description.ts";
 import type { CallBounds, DescribedRun, RunTarget } from "../api/service.ts";
 import { WorkflowNotFoundError } from "../errors/index.ts";
@@ -11,10 +11,10 @@ import type { AsOf } from "./answers.ts";
 
 /** How long a read may wait for a majority, in ms. */
 const READ_MS = 10_000;
-/** Behind every event. */
+/** A position after every event. */
 const END = Number.MAX_SAFE_INTEGER;
 
-/** A runtime and the node below it. */
+/** A runtime and its underlying node. */
 export class ServedNode {
   readonly runtime: WorkflowRuntime;
   readonly core: NodeCore;
@@ -24,19 +24,19 @@ export class ServedNode {
     this.core = core;
   }
 
-  /** The state of which an answer tells. @throws {RuntimeClosedError} */
+  /** Returns the log index and time that a response reflects. @throws {RuntimeClosedError} */
   asOf(): AsOf {
     const { group, nodeId } = this.core;
     return { index: group.appliedIndex, time: group.machineTimeNow(), nodeId };
   }
 
-  /** The bounds of a read. */
+  /** Returns the timeout and abort signal for a read. */
   bounds(): CallBounds {
     return { timeoutMs: READ_MS, abortSignal: undefined };
   }
 
   /**
-   * A run as it is after everything that was acknowledged before.
+   * Returns the summary of a run. The read is linearizable: it reflects every earlier acknowledged write.
    *
    * @throws {WorkflowNotFoundError} @throws {NoQuorumError}
    */

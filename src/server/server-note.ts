@@ -1,6 +1,6 @@
 /**
- * The note SERVER in a data directory says where the server of its node is, so that commands on the same machine find it. It
- * is there while the server is, and after a crash until the next one; nothing else relies on it.
+ * The `SERVER` file in a data directory records the URL of the node's server, so that CLI commands on the same machine can find it. It
+ * exists while the server is open, and after a crash until the next server replaces it. Nothing else relies on it.
  */
 import { randomUUID } from "node:crypto";
 import { readFile, rename, rm, writeFile } from "node:fs/promises";
@@ -9,13 +9,13 @@ import type { Logger } from "../util/logger.ts";
 
 const NAME = "SERVER";
 
-/** Writes the note, and returns the function that takes it back. A directory that takes none is no failure. */
+/** Writes the file and returns a function that removes it. A failed write only logs a warning. */
 export async function noteServer(
   { dataDir, url }: { readonly dataDir: string; readonly url: string },
   logger: Logger,
 ): Promise<() => Promise<void>> {
   const path = join(dataDir, NAME);
-  // A second server of the node replaces the note, and keeps it.
+  // A second server of the same node overwrites the file. The id keeps the first one from removing it.
   const text = `${JSON.stringify({ url, pid: process.pid, id: randomUUID() })}\n`;
   try {
     await writeFile(`${path}.new`, text);
@@ -29,7 +29,7 @@ export async function noteServer(
   };
 }
 
-/** Address of the server of a data directory's node; null when there is no note. */
+/** Returns the server URL recorded in a data directory; null if there is none. */
 export async function notedServer(dataDir: string): Promise<string | null> {
   try {
     const { url } = JSON.parse(await readFile(join(dataDir, NAME), "utf8")) as { url?: unknown };

@@ -1,4 +1,4 @@
-/** Routes of the page: who somebody is, and the cookie for which they trade their token. */
+/** Routes for the page: the caller's identity, session cookies, and the change feed. */
 import { serialize } from "hono/utils/cookie";
 import * as v from "valibot";
 import { ownVersion } from "../util/own-version.ts";
@@ -13,7 +13,7 @@ const sessionRequest: v.GenericSchema<unknown, SessionRequest> = v.strictObject(
   token: v.string(),
 });
 
-/** The routes. */
+/** The identity, session and change feed routes. */
 export const sessionRoutes: readonly Route[] = [
   route({
     method: "GET",
@@ -63,16 +63,16 @@ function meOf({ access, node }: RouteCall<unknown, unknown>, caller: Caller): Me
 
 function withCookie(
   { access, basePath, request }: RouteCall<unknown, unknown>,
-  given: { readonly session: string; readonly maxAgeS: number; readonly body: MeAnswer | null },
+  options: { readonly session: string; readonly maxAgeS: number; readonly body: MeAnswer | null },
 ): Response {
-  const cookie = serialize(SESSION_COOKIE, given.session, {
+  const cookie = serialize(SESSION_COOKIE, options.session, {
     httpOnly: true,
     sameSite: "Strict",
     secure: access.isOverTls(request),
     path: basePath,
-    maxAge: given.maxAgeS,
+    maxAge: options.maxAgeS,
   });
-  const { body } = given;
+  const { body } = options;
   if (body === null) return new Response(null, { status: 204, headers: { "set-cookie": cookie } });
   const headers = { "content-type": "application/json", "set-cookie": cookie };
   return new Response(JSON.stringify(body), { headers });

@@ -1,4 +1,4 @@
-/** Reads attempts of steps out of histories. */
+/** Extracts step attempts from history events. */
 import type { Failure } from "../model/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { parseOperationKey } from "../model/operation-key.ts";
@@ -8,11 +8,11 @@ export interface StepAttempt {
   /** Name of the step. */
   readonly step: string;
   readonly tookMs: number;
-  /** Null when it has completed. */
+  /** Null if the attempt succeeded. */
   readonly failure: Failure | null;
 }
 
-/** The attempt that an event ends; null for any other event. */
+/** Returns the attempt that an event ends; null for any other event. */
 export function attemptOf({ command }: RunEvent): StepAttempt | null {
   const { type } = command;
   if (type !== "Checkpoint" && type !== "StepAttemptFailed") return null;
@@ -25,7 +25,7 @@ export function attemptOf({ command }: RunEvent): StepAttempt | null {
   return { step, tookMs, failure: outcome.type === "failure" ? outcome.failure : null };
 }
 
-/** Hardly any name has a sign that is escaped in keys: to take all of them apart would take longer than all else here. */
+/** Parses the key only if the name has an escaped character. That is rare, and parsing every key would dominate the cost. */
 function nameIn(key: string, from: number): string {
   const name = key.slice(from, key.lastIndexOf("#"));
   return name.includes("%") ? (parseOperationKey(key).name ?? name) : name;

@@ -9,11 +9,11 @@ import { targetOf } from "./run-reads.ts";
 import { acceptsLines, jsonLinesResponse } from "./streaming.ts";
 import { shownValue, type ValueView } from "./values.ts";
 
-/** Parts of one answer. */
+/** Maximum number of parts in one response. */
 const PARTS_MAX = 1000;
 const PARTS_DEFAULT = 500;
 
-/** The routes. */
+/** The stream routes. */
 export const streamReads: readonly Route[] = [
   route({
     method: "GET",
@@ -36,7 +36,7 @@ export const streamReads: readonly Route[] = [
         const expected = "false without accept: application/x-ndjson";
         throw new InvalidArgumentError({ field: "follow in the query", expected, found: "true" });
       }
-      // A run that is not there is told by the status, which goes out before the first line.
+      // Look the run up first: the status reports a missing run, and is sent before the first line.
       const { workflowId, runNumber, status } = await node.find(targetOf(call));
       const run = node.runtime.getRun(workflowId, { runNumber });
       const abortSignal = request.signal;

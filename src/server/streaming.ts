@@ -6,7 +6,7 @@ export const STREAMING_HEADERS: Readonly<Record<string, string>> = {
   "x-accel-buffering": "no",
 };
 
-/** Longest silence on a response with heartbeats, in ms. Proxies commonly close one after 60 s. */
+/** Longest idle time of a response with heartbeats, in ms. Proxies commonly close an idle response after 60 s. */
 export const HEARTBEAT_MS = 15_000;
 
 const JSON_LINES = "application/x-ndjson";
@@ -34,7 +34,7 @@ export function jsonLinesResponse<T>(
   const body = new ReadableStream<Uint8Array>({
     pull: async (controller) => {
       const beat = (): void => {
-        // The size is 0 once the client has gone, too.
+        // `desiredSize` is also 0 once the client has disconnected.
         if ((controller.desiredSize ?? 0) > 0) controller.enqueue(encoder.encode("\n"));
       };
       const timer = hasHeartbeat ? setInterval(beat, HEARTBEAT_MS).unref() : undefined;

@@ -1,9 +1,9 @@
 /**
- * Tokens: who may call the server from elsewhere. The file has their SHA-256 only, a YAML list of
- * `{ name, role, sha256, expires }`. It is read again when it has changed. One that expires on a day holds on that day.
+ * API tokens, session cookies and roles. The tokens file holds only SHA-256 hashes, as a YAML list of `{ name, role, sha256, expires }`,
+ * and is reloaded when it changes. A token whose expiry is a date is valid through that day.
  *
- * A browser trades its token for a cookie, whose signature has the token's hash as key. So every
- * node with the same file knows it, nobody stores it, and it ends with its token.
+ * A browser exchanges its token for a cookie that is signed with the token's hash as the key. So every node with the same file can verify
+ * the cookie, no session is stored, and the cookie becomes invalid with its token.
  */
 
 import { createHash, createHmac, randomBytes, timingSafeEqual } from "node:crypto";
@@ -21,15 +21,15 @@ import type { Role } from "./answers.ts";
 export interface KnownToken {
   readonly name: string;
   readonly role: Role;
-  /** In hexadecimal digits. */
+  /** Hex-encoded. */
   readonly sha256: string;
-  /** ms since 1970; null for never. */
+  /** In ms since 1970; null if the token never expires. */
   readonly expiresAt: number | null;
 }
 
-/** Time between two looks for a changed file, in ms. */
+/** Minimum interval between checks for a changed file, in ms. */
 const CHECK_INTERVAL_MS = 1000;
-/** How long a cookie holds, in ms. */
+/** Lifetime of a session cookie, in ms. */
 export const SESSION_MS: number = 12 * 3_600_000;
 const TOKEN_BYTES = 32;
 
@@ -41,7 +41,7 @@ const entry = v.strictObject({
 });
 const entries = v.array(entry);
 
-/** Makes a token, and the line for the file. The token itself is kept nowhere. */
+/** Generates a token and its line for the tokens file. The token itself is not stored. */
 export function newToken({
   name,
   role: given,
@@ -53,7 +53,7 @@ export function newToken({
 }): { readonly token: string; readonly line: string } {
   const token = `rw_${randomBytes(TOKEN_BYTES).toString("base64url")}`;
   const fields = { name, role: given, sha256: hashOf(token), expires };
-  // JSON is YAML, too: a name may have anything in it.
+  // JSON is valid YAML, and escapes any character in the name.
   return { token, line: `- ${JSON.stringify(fields)}` };
 }
 
@@ -63,42 +63,42 @@ export class Tokens {
   readonly #logger: Logger;
   #known: readonly KnownToken[] = [];
   #version = "";
-  #lookedAt = 0;
+  #checkedAt = 0;
 
   private constructor(path: string, logger: Logger) {
     this.#path = path;
     this.#logger = logger;
   }
 
-  /** @throws {InvalidArgumentError} when the file is missing, or not what it should be. */
+  /** @throws {InvalidArgumentError} if the file is missing or invalid. */
   static async open(path: string, logger: Logger): Promise<Tokens> {
     const tokens = new Tokens(path, logger);
     await tokens.#read();
     return tokens;
   }
 
-  /** The token that a caller has sent; null when it is none, or has expired. */
+  /** Looks up the token that a caller sent. Returns null if it is unknown or has expired. */
   async find(token: string): Promise<KnownToken | null> {
-    await this.#look();
+    await this.#reloadIfChanged();
     const hash = Buffer.from(hashOf(token), "hex");
     let found: KnownToken | null = null;
-    // All of them are compared, whichever it is.
+    // No early exit, so that the timing does not reveal which token matched.
     for (const known of this.#known) {
       if (timingSafeEqual(Buffer.from(known.sha256, "hex"), hash)) found = known;
     }
     return found !== null && isValid(found) ? found : null;
   }
 
-  /** The value of a cookie that stands for a token. */
+  /** Returns the value of a session cookie for a token. */
   session(token: KnownToken): string {
     const endsAt = Math.min(Date.now() + SESSION_MS, token.expiresAt ?? Number.POSITIVE_INFINITY);
     const text = `${Buffer.from(token.name).toString("base64url")}.${endsAt}`;
     return `${text}.${signatureOf(text, token)}`;
   }
 
-  /** The token that a cookie stands for; null when it is over, or its token is. */
+  /** Returns the token of a session cookie; null if the cookie or its token is invalid or has expired. */
   async ofSession(session: string): Promise<KnownToken | null> {
-    await this.#look();
+    await this.#reloadIfChanged();
     const [name = "", endsAt = "", signature = ""] = session.split(".");
     if (!(Number(endsAt) > Date.now())) return null;
     const given = Buffer.from(signature);
@@ -109,9 +109,9 @@ export class Tokens {
     return this.#known.find((known) => isValid(known) && isOf(known)) ?? null;
   }
 
-  async #look(): Promise<void> {
-    if (Date.now() - this.#lookedAt < CHECK_INTERVAL_MS) return;
-    this.#lookedAt = Date.now();
+  async #reloadIfChanged(): Promise<void> {
+    if (Date.now() - this.#checkedAt < CHECK_INTERVAL_MS) return;
+    this.#checkedAt = Date.now();
     try {
       if ((await this.#versionNow()) !== this.#version) await this.#read();
     } catch (error) {
@@ -135,7 +135,7 @@ export class Tokens {
       if (!name.includes(REPLACEMENT)) continue;
       this.#logger.warn({ file: this.#path, token: name }, "the name of a token is not UTF-8");
     }
-    this.#lookedAt = Date.now();
+    this.#checkedAt = Date.now();
   }
 
   async #versionNow(): Promise<string> {
@@ -144,7 +144,11 @@ export class Tokens {
   }
 }
 
-/** Errors do not repeat what is in the file: it has secrets. @throws {InvalidArgumentError} naming the entry that is wrong. */
+/**
+ * Parses the tokens file. Errors do not quote the file, because it may contain secrets.
+ *
+ * @throws {InvalidArgumentError} naming the invalid entry.
+ */
 async function tokensOf(text: string, field: string): Promise<readonly KnownToken[]> {
   const expected = "a list of { name, role, sha256, expires }";
   const { isNode, parseDocument, visit } = await import("yaml");
@@ -156,7 +160,7 @@ async function tokensOf(text: string, field: string): Promise<readonly KnownToke
   const [problem] = document.errors;
   if (problem !== undefined) refuse(`not YAML (${problem.code})`, problem.pos[0]);
   visit(document, {
-    // Every field is text, also the name 007.
+    // Every field is a string, even a name such as 007.
     Scalar(_key, node) {
       if (["number", "boolean"].includes(typeof node.value)) node.value = node.source;
     },
@@ -208,12 +212,10 @@ function signatureOf(text: string, { sha256 }: KnownToken): string {
   return createHmac("sha256", Buffer.from(sha256, "hex")).update(text).digest("base64url");
 }
 
-// Roles: each may do all that those before it may.
-
-/** All of them, the lowest first. */
+/** All roles, lowest first. Each includes the permissions of those before it. */
 export const ROLES: readonly [Role, ...Role[]] = ["metrics", "read", "operate", "admin"];
 
-/** Whether a role may do what `needed` may. */
+/** Returns true if `role` includes the permissions of `needed`. */
 export function mayDo(role: Role, needed: Role): boolean {
   return ROLES.indexOf(role) >= ROLES.indexOf(needed);
 }

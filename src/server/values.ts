@@ -1,31 +1,31 @@
 /**
- * Values on their way between workflows and JSON. People get plain JSON; with `?values=exact` they
- * get what superjson makes of a value, and give it back in the same form.
+ * Converts between workflow values and API JSON. The default is plain JSON; with `?values=exact`, requests and responses use the superjson
+ * form.
  */
 import { decodePayload, encodePayload, isUndefinedPayload } from "../model/payload-codec.ts";
 import type { ExactValue, Value, ValuePreview } from "./answers.ts";
 
-/** How a caller wants values, and whether they may see them. */
+/** The value format that a caller requested, and whether values are hidden from it. */
 export interface ValueView {
   readonly isExact: boolean;
   readonly areHidden: boolean;
 }
 
-/** First byte of a payload that superjson has written. */
+/** First byte of a payload written by superjson. */
 const FORMAT_RICH = 1;
-/** The text of such a payload starts with this, and then has the value as plain JSON. */
+/** Prefix of the text of such a payload. The value follows as plain JSON. */
 const RICH_PREFIX = '{"json":';
-/** Bytes of values after which an answer with `valueBytesMax` takes no more. */
+/** A response with `valueBytesMax` takes no more values once it has this many bytes of them. */
 export const ANSWER_VALUE_BYTES: number = 256 * 1024;
 const decoder = new TextDecoder();
 
-/** A value in JSON; undefined when there is none to show. */
+/** Converts a value to JSON; returns undefined if it is undefined or hidden. */
 export function shownValue(value: unknown, view: ValueView): Value | undefined {
   if (view.areHidden || value === undefined) return undefined;
   return shownPayload(encodePayload(value, { field: "value", limitBytes: Infinity }), view);
 }
 
-/** The same for an encoded value. Its bytes are JSON already, so it is not rebuilt and encoded again. */
+/** Like `shownValue`, for an encoded value. Its bytes are already JSON, so it is not rebuilt and encoded again. */
 export function shownPayload(payload: Uint8Array, view: ValueView): Value | undefined {
   if (view.areHidden || isUndefinedPayload(payload)) return undefined;
   const written = JSON.parse(decoder.decode(payload.subarray(1))) as Value;
@@ -47,12 +47,12 @@ export function previewOf(
   if (bytes <= bytesMax || view.areHidden || isUndefinedPayload(payload)) return undefined;
   const isRich = payload[0] === FORMAT_RICH;
   const from = isRich ? 1 + RICH_PREFIX.length : 1;
-  // As a stream, so that a character that is cut in half is left out.
+  // Decode in stream mode, so that a truncated character is omitted.
   const text = new TextDecoder().decode(payload.subarray(from, from + bytesMax), { stream: true });
   return { text: isRich ? firstValueIn(text) : text, bytes };
 }
 
-/** Cuts JSON text at the end of its first value, if that is within the text: the types follow it. */
+/** Cuts JSON text at the end of its first value, if the text reaches that far. The type metadata follows that value. */
 function firstValueIn(text: string): string {
   let depth = 0;
   let isInString = false;
@@ -88,7 +88,7 @@ export function shownPayloads(
   return { values: Object.fromEntries(values), previews: Object.fromEntries(previews) };
 }
 
-/** All values of an object; none when they are hidden. */
+/** Converts all values of an object to JSON; returns an empty object if they are hidden. */
 export function shownValues(
   values: Readonly<Record<string, unknown>>,
   view: ValueView,
@@ -101,9 +101,9 @@ export function shownValues(
 }
 
 /**
- * The value that somebody has sent.
+ * Decodes a value that a caller sent.
  *
- * @throws {MalformedBytesError} when it should be exact and is none that superjson reads.
+ * @throws {MalformedBytesError} if `isExact` is set and superjson cannot read the value.
  */
 export function givenValue(value: Value | undefined, field: string, isExact: boolean): unknown {
   if (!isExact || value === undefined) return value;

@@ -1,8 +1,8 @@
 /**
- * WorkflowFigures says how the runs and steps of each workflow have gone in the last day. Every node counts what it
- * applies, whoever leads, so each of them can answer.
+ * Run and step statistics of each workflow for the last day. Every node counts the events that it applies, whether or not it is the
+ * leader, so any node can answer.
  *
- * They are kept in two halves of 12 hours: the older one goes as a whole.
+ * The counts are kept in two 12-hour halves; the older half is dropped as a whole.
  */
 
 import type { Percentiles, RunFigures, StepFigures } from "./answers.ts";
@@ -10,9 +10,9 @@ import { bounded } from "./bounded-map.ts";
 import type { StepAttempt } from "./step-attempts.ts";
 
 const HALF_MS = 12 * 60 * 60_000;
-/** Lengths of runs that are kept of a version, the newest. */
+/** Number of newest run durations retained per version and half. */
 const LENGTHS_MAX = 200;
-/** Steps that are told of a workflow. */
+/** Maximum number of steps reported per workflow. */
 const STEPS_MAX = 30;
 
 /** A run that has ended. */
@@ -29,9 +29,9 @@ export interface EndedRun {
 interface VersionTally {
   completed: number;
   failed: number;
-  /** Completed runs, in ms; the newest replace the oldest. */
+  /** Durations of completed runs, in ms; a ring buffer. */
   readonly lengths: number[];
-  /** Their waits, at the same positions. */
+  /** Their wait times, at the same positions. */
   readonly waits: number[];
 }
 
@@ -48,30 +48,30 @@ interface WorkflowTally {
 
 type Half = Map<string, WorkflowTally>;
 
-/** The figures of one node. */
+/** The workflow statistics of one node. */
 export class WorkflowFigures {
   #newer: Half = new Map();
   #older: Half = new Map();
   #newerSince: number;
   #since: number;
 
-  /** `now` is the time from which on it counts, by the clock of the cluster. */
+  /** `now` is the cluster time at which counting starts. */
   constructor(now: number) {
     this.#newerSince = now;
     this.#since = now;
   }
 
-  /** The time from which on all is counted. */
+  /** Start of the period that the counts cover. */
   get since(): number {
     return this.#since;
   }
 
-  /** What ended before it began to count has been added back to this time. */
+  /** Extends the covered period back to `time`, after earlier runs have been added. */
   reachesBackTo(time: number): void {
     this.#since = Math.min(this.#since, time);
   }
 
-  /** It is `time` now: what ended more than a day ago is forgotten. */
+  /** Advances to `time`, and drops counts that are too old. */
   upTo(time: number): void {
     const age = time - this.#newerSince;
     if (age < HALF_MS) return;
@@ -82,7 +82,7 @@ export class WorkflowFigures {
     this.#newerSince = time;
   }
 
-  /** A run has ended. */
+  /** Counts an ended run. */
   runEnded({ workflowName, workflowVersion, status, startedAt, closedAt, waitMs }: EndedRun): void {
     this.upTo(closedAt);
     const { versions } = this.#of(workflowName);
@@ -99,7 +99,7 @@ export class WorkflowFigures {
     } else if (status === "failed" || status === "timedOut") tally.failed += 1;
   }
 
-  /** An attempt of a step has ended. */
+  /** Counts an ended step attempt. */
   attemptEnded(workflowName: string, { step, tookMs, failure }: StepAttempt): void {
     const tally = bounded(this.#of(workflowName).steps, step, noAttempts);
     tally.attempts += 1;
@@ -107,7 +107,7 @@ export class WorkflowFigures {
     if (failure !== null) tally.failed += 1;
   }
 
-  /** How the runs of a version have gone. */
+  /** Returns the run statistics of a version. */
   runsOf(workflowName: string, workflowVersion: number): RunFigures {
     const found = this.#halves(workflowName).flatMap(({ versions }) => {
       const tally = versions.get(`${workflowVersion}`);
@@ -125,7 +125,7 @@ export class WorkflowFigures {
     };
   }
 
-  /** The steps of a workflow, those that took most time first. */
+  /** Returns the step statistics of a workflow, by total duration, longest first. */
   stepsOf(workflowName: string): StepFigures[] {
     const sums = new Map<string, StepTally>();
     for (const { steps } of this.#halves(workflowName)) {
