@@ -1,9 +1,9 @@
 /**
- * Active runs: what the machine keeps in memory of each run that has not ended, so that a checkpoint is
- * applied without reading anything.
+ * In-memory state of the runs that have not ended, so that applying a checkpoint needs no read. Also has the indexes of debounced and
+ * troubled runs, and the functions that load all this from rows.
  *
- * There may be a million of them asleep, so a run takes few bytes: its id is kept as a string, what many runs have in
- * common is there once, and what only runs with pending operations need is made when the first one comes.
+ * A million runs may be sleeping, so each must be small: the run id is stored as a string, values common to many runs are shared, and the
+ * map of pending operations is allocated only when needed.
  */
 
 import type { Attribute } from "../model/attribute.ts";
@@ -32,14 +32,14 @@ import { Queues } from "./queues.ts";
 
 export type { PendingOperation, StepProgress } from "./effects.ts";
 
-/** What a run is made of; `historyLength` follows from `lastSeq`. */
+/** Fields of a run to add; `historyLength` is derived from `lastSeq`. */
 export type NewRun = Omit<
   ActiveRun,
   "historyLength" | "pending" | "pendingOperations" | "is" | "pauseSeq"
 > & {
   /** @defaultValue null */
   readonly pauseSeq?: number | null | undefined;
-  /** The newest run that was forked from it. @defaultValue there is none */
+  /** The newest run that was forked from it. @defaultValue none */
   readonly forkedTo?: RunName | undefined;
 };
 
@@ -47,25 +47,25 @@ export type NewRun = Omit<
 export interface WorkflowInUse {
   readonly name: string;
   readonly version: number;
-  /** How many of them. */
+  /** Number of active runs. */
   readonly runs: number;
 }
 
-/** The same, as it is counted. */
+/** A WorkflowInUse with a mutable count. */
 interface CountedWorkflow extends WorkflowInUse {
   runs: number;
 }
 
-/** In memory a bit like those of RUN_FLAGS; its record has a field of its own for it. */
+/** In memory a bit next to those of RUN_FLAGS; the run record has a separate field. */
 const CANCEL_REQUESTED = 2 ** 29;
-/** The same of its pause. */
+/** Likewise for the pause. */
 const PAUSED = 2 ** 28;
 /** In memory only: it started executing without a wait. */
 const STARTED_AT_ONCE = 2 ** 27;
 
-/** Seqs of the pauses of runs that are paused. Few are, so that the others need no field for it. */
+/** Seq of the Pause of each paused run. Few runs are paused, so this saves a field on all others. */
 const pauseSeqs = new WeakMap<MachineRun, number>();
-/** The newest forks of active runs that have some: fewer still. */
+/** Newest fork of each active run that has one, which is rarer still. */
 const forks = new WeakMap<MachineRun, RunName>();
 /** When runs that had to wait started executing. */
 const executionStarts = new WeakMap<MachineRun, number>();
@@ -79,16 +79,16 @@ export class MachineRun implements ActiveRun, TailOwner {
   lastSeq: number;
   historyBytes: number;
   parkedThrough: number | null;
-  /** History that is not on disk. */
+  /** History rows that are not on disk yet. */
   tail: RowTail | null = null;
   readonly #workflow: CountedWorkflow;
   readonly #runId: string;
   /** Bits of RUN_FLAGS, and CANCEL_REQUESTED. */
   #bits: number;
-  /** Most sleeping runs have one pending operation, which needs no map: that is half of what a run takes. */
+  /** Most sleeping runs have a single pending operation. A map for it would be half of the run's memory. */
   #pending: PendingOperation | Map<string, PendingOperation> | null = null;
 
-  /** `workflow` is the run's own, in the one copy that all runs share. */
+  /** `workflow` is the run's definition, in the one copy that all its runs share. */
   constructor(run: NewRun, workflow: CountedWorkflow) {
     this.workflowId = run.workflowId;
     this.runNumber = run.runNumber;
@@ -101,12 +101,12 @@ export class MachineRun implements ActiveRun, TailOwner {
     this.parkedThrough = run.parkedThrough;
     this.pauseSeq = run.pauseSeq ?? null;
     if (run.forkedTo !== undefined) this.forked(run.forkedTo);
-    // A character for each byte: a sixth of what an array of its own takes. In one call, because what is put together
-    // bit by bit stays in pieces.
+    // One character per byte takes a sixth of the memory of a typed array. Built in one call, because a concatenated string stays in
+    // pieces.
     this.#runId = String.fromCharCode(...run.runId);
   }
 
-  /** The run begins or ends: it is counted once more or less. */
+  /** Updates the run count of its definition when the run starts or ends. */
   count(change: 1 | -1): void {
     this.#workflow.runs += change;
   }
@@ -127,7 +127,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     return (this.#bits & CANCEL_REQUESTED) !== 0;
   }
 
-  /** A Cancel is in its history now. */
+  /** Records that its history has a Cancel. */
   cancelled(): void {
     this.#bits |= CANCEL_REQUESTED;
   }
@@ -146,12 +146,12 @@ export class MachineRun implements ActiveRun, TailOwner {
     this.#bits |= PAUSED;
   }
 
-  /** The newest run that was forked from it; undefined when there is none. */
+  /** The newest run that was forked from it, if any. */
   get forkedTo(): RunName | undefined {
     return forks.get(this);
   }
 
-  /** Another run was forked from it. */
+  /** Records that another run was forked from it. */
   forked(to: RunName): void {
     forks.set(this, to);
   }
@@ -170,24 +170,23 @@ export class MachineRun implements ActiveRun, TailOwner {
     return this.#bits & ~(CANCEL_REQUESTED | PAUSED | STARTED_AT_ONCE);
   }
 
-  /** Whether something is true of it. */
   is(flag: RunFlag): boolean {
     return (this.#bits & RUN_FLAGS[flag]) !== 0;
   }
 
-  /** Something is true of it from now on; its record has to be written. */
+  /** Sets a flag. The caller must write the run record. */
   becomes(flag: RunFlag): void {
     this.#bits |= RUN_FLAGS[flag];
   }
 
-  /** A new copy at every call. */
+  /** Returns a new copy on every call. */
   get runId(): Uint8Array {
     const bytes = new Uint8Array(this.#runId.length);
     for (let at = 0; at < bytes.length; at += 1) bytes[at] = this.#runId.charCodeAt(at);
     return bytes;
   }
 
-  /** True when a command that names this run id is this run's. */
+  /** Returns true if this run has the run id. */
   hasRunId(runId: Uint8Array): boolean {
     if (runId.length !== this.#runId.length) return false;
     for (let at = 0; at < runId.length; at += 1) {
@@ -207,7 +206,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     return this.#pending.key === key ? this.#pending : undefined;
   }
 
-  /** Puts an operation in the place of the one of its key. */
+  /** Adds an operation, or replaces the one with the same key. */
   setPending(operation: PendingOperation): void {
     const pending = this.#pending;
     if (pending === null || (!(pending instanceof Map) && pending.key === operation.key)) {
@@ -227,29 +226,29 @@ export class MachineRun implements ActiveRun, TailOwner {
   }
 }
 
-/** Operation keys that are kept to be shared; when there are more of them, others are. */
+/** Maximum number of interned operation keys. The table is cleared when it is full. */
 const SHARED_KEYS_MAX = 1024;
 
-/** The active runs of a group by workflow id. Invariant: one at most of each. */
+/** The active runs of a group by workflow id. Invariant: at most one per workflow id. */
 export class ActiveRuns {
   readonly troubled: TroubledRuns = new TroubledRuns();
   readonly queues: Queues = new Queues();
   readonly debounced: DebouncedRuns<MachineRun> = new DebouncedRuns();
-  /** The state has the rows of status-fences.ts. False when that is not known. */
+  /** True if the state is known to have the fence rows (see starts.ts). */
   areFenced = false;
   readonly #byWorkflowId = new ChurnMap<string, MachineRun>();
-  /** Each definition once, by version and name, however many runs there are of it. */
+  /** One shared object per definition, by version and name. */
   readonly #workflows = new Map<string, CountedWorkflow>();
   #newestWorkflow: CountedWorkflow | null = null;
 
-  /** `sleep#0` and the like, of which every second run has one. */
+  /** Interned keys such as `sleep#0`, which many runs have. */
   readonly #keys = new Map<string, string>();
 
   get size(): number {
     return this.#byWorkflowId.size;
   }
 
-  /** An operation key that equals this one, if possible one that other runs have, too. */
+  /** Returns an equal operation key, if possible one shared with other runs. */
   sharedKey(key: string): string {
     const known = this.#keys.get(key);
     if (known !== undefined) return known;
@@ -258,12 +257,11 @@ export class ActiveRuns {
     return key;
   }
 
-  /** The active run of a workflow id. */
   get(workflowId: string): MachineRun | undefined {
     return this.#byWorkflowId.get(workflowId);
   }
 
-  /** All of them, in the order in which they were added. */
+  /** Returns all active runs in insertion order. */
   values(): Iterable<MachineRun> {
     return this.#byWorkflowId.values();
   }
@@ -291,14 +289,13 @@ export class ActiveRuns {
     run.count(-1);
   }
 
-  /** Puts an operation of a run in the place of the one of its key. */
+  /** Adds an operation to a run, or replaces the one with the same key. */
   setPending(run: MachineRun, operation: PendingOperation): void {
     const before = run.pending(operation.key);
-    run.setPending(this.#kept(operation));
+    run.setPending(this.#compact(operation));
     this.#changed(run, before, operation);
   }
 
-  /** Forgets a pending operation of a run. */
   removePending(run: MachineRun, operation: PendingOperation): void {
     run.removePending(operation.key);
     this.#changed(run, operation, undefined);
@@ -314,25 +311,25 @@ export class ActiveRuns {
     this.debounced.changed(run, before, now);
   }
 
-  /** An operation in as few bytes as it can be kept in: its key and place are those that others have, too. */
-  #kept(operation: PendingOperation): PendingOperation {
+  /** Returns the most compact form of an operation: its key and queue entry are shared with other runs. */
+  #compact(operation: PendingOperation): PendingOperation {
     const { deadline, attempt, progress, child, place, debounceKey } = operation;
     const key = this.sharedKey(operation.key);
-    // Without a spread where there may be a million: with one, the object takes 250 bytes more.
+    // No spread, since there may be a million timers: with one, the object takes 250 bytes more.
     const timer = { key, deadline, attempt, progress };
     if (child !== undefined) return { ...timer, child };
     const kept = place === undefined ? timer : this.queues.placed(timer, place);
     return debounceKey === undefined ? kept : { ...kept, debounceKey };
   }
 
-  /** Definitions of which there are active runs. */
+  /** Returns the definitions that have active runs. */
   *workflows(): Iterable<WorkflowInUse> {
     for (const workflow of this.#workflows.values()) if (workflow.runs > 0) yield workflow;
   }
 
   #workflow({ workflowName: name, workflowVersion: version }: NewRun): CountedWorkflow {
     const newest = this.#newestWorkflow;
-    // Most runs are of the definition that the one before was of.
+    // Most runs have the same definition as the previous one.
     if (newest !== null && newest.name === name && newest.version === version) return newest;
     const key = `${version} ${name}`;
     const workflow = this.#workflows.get(key) ?? { name, version, runs: 0 };
@@ -342,48 +339,46 @@ export class ActiveRuns {
   }
 }
 
-// DebouncedRuns finds the run that waits to begin for later starts with its key. It is kept as batches are applied and made anew when a state is
-// loaded; nothing of it is state itself.
+// Debounced runs. The index is not state: it is updated by apply and rebuilt on load.
 
-/** Of one group, by workflow and key. */
+/** The runs of one group that wait to start, by workflow name and debounce key. */
 class DebouncedRuns<R extends ActiveRun> {
   readonly #byKey = new ChurnMap<string, R>();
 
-  /** The run that later starts of a workflow are for. One that was cancelled ends without having begun, and is for none. */
+  /** Returns the run that later starts join. A cancelled run ends without starting, so it cannot be joined. */
   find(workflowName: string, debounceKey: string): R | undefined {
     const run = this.#byKey.get(nameOf(workflowName, debounceKey));
     return run?.cancelRequested === true ? undefined : run;
   }
 
-  /** An operation of a run has changed: what is known of it was `before`, and is `now`; undefined for nothing. */
+  /** Called when an operation of a run changes from `before` to `now`; undefined means not pending. */
   changed(run: R, before: PendingOperation | undefined, now: PendingOperation | undefined): void {
     if (now?.debounceKey !== undefined) {
       if (!run.cancelRequested) this.#byKey.set(nameOf(run.workflowName, now.debounceKey), run);
     } else if (before?.debounceKey !== undefined) {
       const name = nameOf(run.workflowName, before.debounceKey);
-      // Another one may wait in the place of one that was cancelled.
+      // Another run may have replaced a cancelled one.
       if (this.#byKey.get(name) === run) this.#byKey.delete(name);
     }
   }
 }
 
-/** Neither has a control character. */
+/** Neither part contains a control character. */
 function nameOf(workflowName: string, debounceKey: string): string {
   return `${workflowName}\n${debounceKey}`;
 }
 
-// TroubledRuns knows which runs a human should look at, as far as the state tells: runs that have failed, and active ones with a step that
-// fails again and again, or has given up and paused its run. It is kept as batches are applied and made anew when a state is loaded;
-// nothing of it is state itself.
+// Troubled runs need an operator's attention: failed runs, and active runs with a step that fails repeatedly or has exhausted its attempts
+// and paused the run. The index is not state: it is updated by apply and rebuilt on load.
 //
-// Invariant: a failed run counts while no later run of its workflow id has begun and it is not forgotten.
+// Invariant: a failed run counts until a later run of its workflow id starts or it is deleted.
 
-/** From so many failed attempts on, a step that is tried again is told of. */
+/** A step that is being retried is reported from this many failed attempts on. */
 const TROUBLED_ATTEMPTS = 3;
 
 /** The troubled runs of one group. */
 export class TroubledRuns {
-  /** How many have failed. */
+  /** Number of failed runs. */
   failed = 0;
   readonly #retrying = new ChurnSet<ActiveRun>();
   readonly #exhausted = new ChurnSet<ActiveRun>();
@@ -394,17 +389,17 @@ export class TroubledRuns {
     return this.#blockedSchedules;
   }
 
-  /** Active runs with a step that has failed {@link TROUBLED_ATTEMPTS} times and is tried again. */
+  /** Active runs with a step that has failed {@link TROUBLED_ATTEMPTS} times and is being retried. */
   get retrying(): ReadonlyRuns {
     return this.#retrying;
   }
 
-  /** Active runs that are paused because the attempts of a step are used up. */
+  /** Active runs that are paused because a step has exhausted its attempts. */
   get exhausted(): ReadonlyRuns {
     return this.#exhausted;
   }
 
-  /** An operation of a run has changed: what is known of it was `before`, and is `now`; undefined for nothing. */
+  /** Called when an operation of a run changes from `before` to `now`; undefined means not pending. */
   changed(
     run: ActiveRun,
     before: PendingOperation | undefined,
@@ -414,7 +409,7 @@ export class TroubledRuns {
     else if (isTroubled(before)) this.look(run);
   }
 
-  /** Looks at a run anew. */
+  /** Classifies a run again. */
   look(run: ActiveRun): void {
     const isExhausted = run.is("exhausted");
     if (isExhausted) this.#exhausted.add(run);
@@ -423,7 +418,7 @@ export class TroubledRuns {
     else this.#retrying.delete(run);
   }
 
-  /** A run has these attributes now. */
+  /** Called with the new attributes of a run. */
   attributesChanged(run: ActiveRun, attributes: readonly Attribute[]): void {
     if (run.workflowName !== SCHEDULE_WORKFLOW) return;
     const blockedBy = attributes.find(({ name }) => name === SCHEDULE_BLOCKED_BY)?.value;
@@ -431,7 +426,7 @@ export class TroubledRuns {
     else this.#blockedSchedules.delete(run);
   }
 
-  /** The run has ended. */
+  /** Called when a run has ended. */
   ended(run: ActiveRun): void {
     this.#retrying.delete(run);
     this.#exhausted.delete(run);
@@ -439,7 +434,7 @@ export class TroubledRuns {
   }
 }
 
-/** Some runs, to be read. */
+/** A read-only set of runs. */
 interface ReadonlyRuns extends Iterable<ActiveRun> {
   readonly size: number;
   has(run: ActiveRun): boolean;
@@ -454,13 +449,12 @@ function hasTrouble(run: ActiveRun): boolean {
   return false;
 }
 
-// Loading: what a host hands to a new machine, from the rows it has read.
+// Loading: converts the rows that a host has read into input for a new machine.
 
 /**
- * An active run from its record and the last row of its history.
- *
- * @throws {MalformedBytesError} when a row is not what it should be.
- * @throws {InvariantError} when the run has ended.
+ * Builds an active run from its record and the last row of its history.
+ * @throws {MalformedBytesError} if a row is malformed.
+ * @throws {InvariantError} if the run has ended.
  */
 export function loadedRun(
   name: RunName,
@@ -490,13 +484,16 @@ export function loadedRun(
   };
 }
 
-/** A pending operation from its row, and the run that it belongs to. */
+/** A decoded pending operation and the run that it belongs to. */
 export interface LoadedOperation {
   readonly run: RunName;
   readonly operation: PendingOperation;
 }
 
-/** A pending operation from its row. @throws {MalformedBytesError} when the row is none. */
+/**
+ * Decodes a pending operation from its row.
+ * @throws {MalformedBytesError} if the row is malformed.
+ */
 export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperation {
   const { deadline, attempt, ...rest } = decodeOperationRecord(value);
   const { startedAttempt, interruptions, lastHeartbeat, replicaId = 0 } = rest;
@@ -508,7 +505,10 @@ export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperati
   return { run, operation: { key, deadline, attempt, progress, child, place, debounceKey } };
 }
 
-/** Takes what somebody has set of a queue. @throws {MalformedBytesError} when the row is none. */
+/**
+ * Loads the pause flag and limits set for a queue.
+ * @throws {MalformedBytesError} if the row is malformed.
+ */
 export function restoreQueue(queues: Queues, { key, value }: StateRow): void {
   const record = decodeQueueRecord(value);
   queues.change(parseQueueKey(key), (queue) => {
@@ -516,7 +516,10 @@ export function restoreQueue(queues: Queues, { key, value }: StateRow): void {
   });
 }
 
-/** Takes starts of a queue, the oldest first. @throws {MalformedBytesError} when the row is none. */
+/**
+ * Loads one row of a queue's starts. Rows must be loaded oldest first.
+ * @throws {MalformedBytesError} if the row is malformed.
+ */
 export function restoreStarts(queues: Queues, { key, value }: StateRow): void {
   const { name, machineTime } = parseQueueStartsKey(key);
   const counts = decodeQueueStarts(value);

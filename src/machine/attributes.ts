@@ -1,7 +1,7 @@
 /**
- * Attributes of runs, and the keys by which a run is found with them. They stay when it ends, and go with its record.
+ * Attributes of runs, and the index keys for finding runs by them. They outlive the run's end and are deleted with its record.
  *
- * Invariant: each value that the row of a run has is one key among `attribute/`, and nothing else is there.
+ * Invariant: `attribute/` has exactly one key for each value in a run's row, and no other keys.
  */
 import {
   type Attribute,
@@ -19,16 +19,16 @@ import { APPLIED, type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { appendEvent, type Entry, putRunRecord } from "./run-events.ts";
 
-/** A run, as its attributes know it. */
+/** The fields of a run that attributes need. */
 type AttributedRun = RunName & { readonly startedAt: number; readonly flags: number };
 
-/** The attributes of a run, hidden ones among them. */
+/** Returns the attributes of a run, including hidden ones. */
 export function attributesOf(source: RowSource, run: AttributedRun): readonly Attribute[] {
   if ((run.flags & RUN_FLAGS.hasAttributes) === 0) return [];
   return readValue(source, attributesKey(run), decodeAttributes) ?? [];
 }
 
-/** Gives a run that begins its attributes. Its record is written afterwards. */
+/** Sets the attributes of a new run. The caller writes the run record afterwards. */
 export function giveAttributes(
   run: MachineRun,
   attributes: readonly Attribute[],
@@ -39,7 +39,7 @@ export function giveAttributes(
   putAttributes(run, { before: [], after: attributes }, changes);
 }
 
-/** The run has changed its attributes. */
+/** Applies a run's change to its attributes. */
 export function setAttributes(
   run: MachineRun,
   entry: Entry<AttributesSet>,
@@ -52,7 +52,7 @@ export function setAttributes(
   return APPLIED;
 }
 
-/** Changes the attributes of a run whose record is written afterwards, if it had none. */
+/** Changes the attributes of a run. If it had none, the caller must write the run record afterwards. */
 export function changeAttributes(
   run: MachineRun,
   { attributes, removed }: Pick<AttributesSet, "attributes" | "removed">,
@@ -65,7 +65,7 @@ export function changeAttributes(
   run.becomes("hasAttributes");
 }
 
-/** The run is forgotten. */
+/** Deletes the attributes of a run that is being deleted. */
 export function forgetAttributes(run: AttributedRun, changes: BatchChanges): void {
   if ((run.flags & RUN_FLAGS.hasAttributes) === 0) return;
   for (const key of keysOf(run, attributesOf(changes, run))) changes.remove(key);
@@ -77,10 +77,10 @@ function putAttributes(
   { before, after }: { before: readonly Attribute[]; after: readonly Attribute[] },
   changes: BatchChanges,
 ): void {
-  const wanted = keysOf(run, after);
-  const known = keysOf(run, before);
-  for (const key of known) if (!wanted.has(key)) changes.remove(key);
-  for (const key of wanted) if (!known.has(key)) changes.put(key, NO_VALUE);
+  const newKeys = keysOf(run, after);
+  const oldKeys = keysOf(run, before);
+  for (const key of oldKeys) if (!newKeys.has(key)) changes.remove(key);
+  for (const key of newKeys) if (!oldKeys.has(key)) changes.put(key, NO_VALUE);
   changes.putReadable(attributesKey(run), encodeAttributes(after));
   changes.runs.troubled.attributesChanged(run, after);
 }

@@ -1,8 +1,8 @@
 /**
- * What one batch does: changes of the state, effects and results, gathered while its commands are applied.
+ * Collects the state changes, effects and results of one batch while its commands are applied. Also has the constant results and KnownIds.
  *
- * Commands of one batch see what those before them did: rows that a later command may read are kept by key
- * until the batch is done. Rows that apply never reads (history, timers, indexes) are only listed.
+ * A command sees the changes of earlier commands in its batch: rows that a later command may read are indexed by key until the batch is
+ * done. Rows that apply never reads (history, timers, indexes) are only listed.
  */
 import type { MalformedBytesError } from "../errors/index.ts";
 import type { RowTail } from "../model/row-tail.ts";
@@ -12,7 +12,7 @@ import type { ActiveRuns } from "./active-runs.ts";
 import type { CommandResult, Effect } from "./effects.ts";
 import type { RunSource } from "./run-view.ts";
 
-/** Value of rows that are there for their keys. */
+/** Value of rows whose key is all that matters. */
 export const NO_VALUE: Uint8Array = new Uint8Array(0);
 
 /** A batch that has been applied. */
@@ -22,21 +22,21 @@ export interface AppliedBatch {
   readonly machineTime: number;
   /** To be saved with `index` as applied index. */
   readonly changes: AppliedChanges;
-  /** In the order in which things happened. */
+  /** In the order in which they occurred. */
   readonly effects: readonly Effect[];
   /** One for each command of the batch, in its order. */
   readonly results: readonly CommandResult[];
 }
 
-/** Gathers what one batch does. */
+/** Collects the output of one batch. */
 export class BatchChanges implements RunSource {
   /** Machine time of the batch in ms. */
   readonly machineTime: number;
-  /** The machine's active runs, which change with the commands. */
+  /** The machine's active runs, which the commands modify. */
   readonly runs: ActiveRuns;
-  /** The machine's own, too. */
+  /** Also shared with the machine. */
   readonly knownIds: KnownIds;
-  /** Runs that have ended and are kept. */
+  /** Number of retained ended runs. */
   endedRuns: number;
   readonly effects: Effect[] = [];
   readonly results: CommandResult[] = [];
@@ -57,13 +57,13 @@ export class BatchChanges implements RunSource {
     this.endedRuns = before.endedRuns;
   }
 
-  /** A row as the commands before have left it. Only for rows that change by `putReadable`, `removeReadable`. */
+  /** Reads a row, including changes by earlier commands. Only for rows changed with `putReadable` and `removeReadable`. */
   get(key: string): Uint8Array | undefined {
     const changed = this.#readable.get(key);
     return changed === undefined ? this.#state.get(key) : (changed ?? undefined);
   }
 
-  /** The same for any row. It looks through all that this batch has changed: for what is seldom asked. */
+  /** Like `get`, for any row. Searches all changes of this batch, so use it only for rare reads. */
   getAny(key: string): Uint8Array | undefined {
     const at = this.#keys.lastIndexOf(key);
     return at < 0 ? this.#state.get(key) : (this.#values[at] ?? undefined);
@@ -79,7 +79,7 @@ export class BatchChanges implements RunSource {
     this.put(key, value);
   }
 
-  /** Removes a row that a later command of the same batch may look for. */
+  /** Removes a row that a later command of the same batch may read. */
   removeReadable(key: string): void {
     this.#readable.set(key, null);
     this.remove(key);
@@ -95,12 +95,12 @@ export class BatchChanges implements RunSource {
     this.#values.push(null);
   }
 
-  /** Has a new tail shown. */
+  /** Registers a new tail, so that readers of the state see its rows. */
   show(tail: RowTail): void {
     this.#tails.push(tail);
   }
 
-  /** The batch as a whole. */
+  /** Returns the applied batch. */
   done(index: number): AppliedBatch {
     return {
       index,
@@ -112,47 +112,47 @@ export class BatchChanges implements RunSource {
   }
 }
 
-// Results that have nothing to say but themselves.
+// Results without data, shared by all commands.
 
-/** The command did what it says. */
+/** The command took effect. */
 export const APPLIED: CommandResult = Object.freeze({ type: "applied" });
-/** Of another run than the active one, or of one that has ended. */
+/** The command's run is not the active one, or has ended. */
 export const NO_SUCH_RUN: CommandResult = Object.freeze({ type: "ignored", reason: "noSuchRun" });
-/** Of a timer or an operation that is not pending, or not due. */
+/** The timer or operation is not pending, or not due. */
 export const NOT_PENDING: CommandResult = Object.freeze({ type: "ignored", reason: "notPending" });
-/** It has happened already. */
+/** The command is a duplicate. */
 export const REPEATED: CommandResult = Object.freeze({ type: "ignored", reason: "repeated" });
 /** The request id belongs to a call of another kind. */
 export const OTHER_REQUEST: CommandResult = Object.freeze({
   type: "ignored",
   reason: "otherRequest",
 });
-/** No attempt of a paused run begins, and no timer fires. */
+/** The run is paused: no attempt starts and no timer fires. */
 export const PAUSED: CommandResult = Object.freeze({ type: "ignored", reason: "paused" });
-/** It speaks of an event that the history does not have. */
+/** The command refers to an event that is not in the history. */
 export const NOT_REACHED: CommandResult = Object.freeze({ type: "ignored", reason: "notReached" });
 
-// KnownIds tells of most new workflow ids that nothing is known of them, without a look at the state: ids that nobody chose begin with
-// the time (RFC 9562, section 5.7), so a new one comes after all others.
-//
-// Invariant: no row is there for a workflow id behind the last one. That rows go again changes nothing.
-
-/** How far in the order of keys there are workflow ids. */
+/**
+ * Recognizes most new workflow ids without reading the state: generated ids start with the time (RFC 9562, section 5.7), so a new one
+ * sorts after all others.
+ *
+ * Invariant: the state has no row for a workflow id after the last one. Deleting rows does not affect that.
+ */
 export class KnownIds {
-  /** The last one in the order of UTF-8 bytes; null while a host has not said what is in the state. */
+  /** Greatest id in UTF-8 byte order; null until the host has restored it. */
   #last: string | null = null;
 
-  /** What a host found when it loaded: the last id in the state, empty when there is none. */
+  /** Sets the greatest id that the host found in the state; empty if there is none. */
   restore(last: string): void {
     this.#last = last;
   }
 
-  /** Rows for an id are written now. */
+  /** Called when rows are written for an id. */
   add(workflowId: string): void {
     if (this.#last !== null && this.isNew(workflowId)) this.#last = workflowId;
   }
 
-  /** True when the state has nothing of an id for certain. */
+  /** Returns true only if the state certainly has no rows for the id. */
   isNew(workflowId: string): boolean {
     return this.#last !== null && compareUtf8(workflowId, this.#last) > 0;
   }

@@ -1,9 +1,9 @@
 /**
- * Children: runs whose end is waited for by an operation of another one.
+ * Child runs: runs whose end an operation of another run waits for.
  *
- * The parent has a row for each child that has not ended, the child one that names its parent. A child's end and the ChildEnded of its
- * parent are in one entry of the log, so nobody has to be told later. What a parent does to its children when it ends is work without a
- * bound: that goes into the outbox.
+ * The parent has a row for each open child, and the child has a row that names its parent. A child's end and its parent's ChildEnded are
+ * applied in one log entry, so no later notification is needed. Closing the children of an ended parent is unbounded work, so it goes
+ * through the outbox.
  */
 import { type ChildEnded, INHERITED_CHILD_PREFIX, type ParentRef } from "../model/command.ts";
 import type { RunStatusWord } from "../model/history-event.ts";
@@ -24,7 +24,7 @@ import type { BatchChanges } from "./batch-changes.ts";
 import { awaitChild, removePending } from "./operations.ts";
 import { appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts";
 
-/** Notes who waits for the end of a run that begins. Its record is written afterwards. */
+/** Records the parent of a run. The caller writes the run record afterwards. */
 export function linkToParent(run: MachineRun, parent: ParentRef, changes: BatchChanges): void {
   run.becomes("hasParent");
   changes.putReadable(parentKey(run), encodeParent(parent));
@@ -64,7 +64,7 @@ export function inheritChildren(
   }
 }
 
-/** A run with a parent has ended: the next event of the parent says how. One that continues as new has not: its next run is linked. */
+/** Reports the end of a child as the next event of its parent. Continue-as-new is not reported: the next run is linked instead. */
 export function tellParent(
   run: RunName,
   { status, ...last }: Entry & { status: RunStatusWord },
@@ -94,7 +94,7 @@ export function settleChild(
   removePending(parent, ending.key, changes);
 }
 
-/** A run ends: what becomes of its children is written down, to be done by a Deliver. */
+/** Called when a run ends: writes the calls that close its children to the outbox, for a later Deliver. */
 export function leaveChildren(run: MachineRun, status: RunStatusWord, changes: BatchChanges): void {
   let isAny = false;
   for (const { key, child } of run.pendingOperations()) {
@@ -106,7 +106,7 @@ export function leaveChildren(run: MachineRun, status: RunStatusWord, changes: B
   if (isAny) changes.effects.push({ type: "outboxGrew" });
 }
 
-/** The parent's run id makes the request known again: a workflow id has one child of a parent at a time. */
+/** The parent's run id serves as the request id: a workflow id has one child of a parent at a time. */
 function closingCall(
   parent: MachineRun,
   { workflowId, runNumber, policy }: ChildRecord,
@@ -116,7 +116,7 @@ function closingCall(
     workflowId,
     runNumber,
     requestId: parent.runId,
-    // What the child has become by continuing as new is meant, too.
+    // Also applies if the child has continued as new.
     follow: true,
     reason: `its parent ${parent.workflowId} has ended`,
   };

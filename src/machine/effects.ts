@@ -1,8 +1,8 @@
 /**
- * What applying a batch leads to, beside the state: results for those who proposed, effects for the engine.
+ * Output of applying a batch, besides the new state: results for the proposers and effects for the engine.
  *
- * Effects inform the engine of what is now state; they carry no decision. Whoever misses them (a start, an
- * installed snapshot) reads the state instead.
+ * Effects notify the engine of state changes and carry no decisions. A node that misses them (at startup, or by installing a snapshot)
+ * reads the state instead.
  */
 import type { Failure, Place } from "../model/command.ts";
 import type { RunEvent, RunStatusWord } from "../model/history-event.ts";
@@ -19,36 +19,36 @@ import type { RunName } from "../model/state-keys.ts";
 
 export type { CallOutcome, StartOutcome };
 
-/** How far a step that is being attempted is known to have come. */
+/** Recorded progress of a step's current attempt. */
 export interface StepProgress {
-  /** Newest attempt that is known to have begun and not to have failed; 0 for none. */
+  /** Newest attempt recorded as started and not as failed; 0 for none. */
   readonly startedAttempt: number;
-  /** Attempts in a row that did not end. */
+  /** Number of consecutive attempts that were interrupted. */
   readonly interruptions: number;
-  /** The state has details of a heartbeat. */
+  /** True if the state has heartbeat details. */
   readonly hasHeartbeat: boolean;
-  /** Replica where that attempt runs; 0 when it is not known. */
+  /** Replica that runs the attempt; 0 if unknown. */
   readonly replicaId: number;
 }
 
-/** A timer, or a step between two attempts or within one, as the machine keeps it in memory. Replaced, never changed. */
+/** In-memory form of a timer, or of a step during or between attempts. Immutable: a change replaces the object. */
 export interface PendingOperation {
   readonly key: string;
-  /** Machine time in ms at which its timer is due; null when it waits for no time. */
+  /** Machine time at which its timer is due, in ms; null if it has no timer. */
   readonly deadline: number | null;
   /** Failed attempts so far for a step's retry delay, 0 for a timer. */
   readonly attempt: number;
-  /** Null for a timer, and for a step of whose attempts nothing is known but that they failed. */
+  /** Null for a timer, and for a step for which only failed attempts are recorded. */
   readonly progress: StepProgress | null;
-  /** The child whose end is waited for; absent for all others, so that a timer takes no byte for it. */
+  /** The child that the operation waits for. Absent otherwise, so that a timer uses no memory for it. */
   readonly child?: ChildRecord | undefined;
-  /** Where the run waits for its place, or has it; absent for all others. */
+  /** The queue entry of a run that is waiting or admitted; absent otherwise. */
   readonly place?: Place | undefined;
-  /** Later starts with this key are for the run, which waits to begin; absent for all others. */
+  /** While the run waits to start, later starts with this key join it; absent otherwise. */
   readonly debounceKey?: string | undefined;
 }
 
-/** An active run as the machine keeps it in memory. What is not its identity moves with every command. */
+/** In-memory form of an active run. All fields but its identity change as commands are applied. */
 export interface ActiveRun extends HistorySize {
   readonly workflowId: string;
   readonly runNumber: number;
@@ -61,39 +61,39 @@ export interface ActiveRun extends HistorySize {
   readonly executingSince?: number | undefined;
   /** Seq of its newest history event. */
   readonly lastSeq: number;
-  /** A Cancel is in its history. */
+  /** True if its history has a Cancel. */
   readonly cancelRequested: boolean;
   /** Bits of RUN_FLAGS. */
   readonly flags: number;
-  /** Last seq it had consumed when it left the leader's memory; null when it never has, or an attempt has begun since. */
+  /** Last seq it had consumed when the leader suspended it; null if it was never suspended, or an attempt has started since. */
   readonly parkedThrough: number | null;
-  /** Seq of the Pause behind which it consumes nothing; null when it is not paused. */
+  /** Seq of the Pause after which it consumes no events; null if it is not paused. */
   readonly pauseSeq: number | null;
-  /** How long it is kept after its end, in ms; null: as the options of the leader say. */
+  /** Retention after its end, in ms; null to use the leader's options. */
   readonly retentionMs: number | null;
-  /** Whether something is true of it. */
+  /** Returns true if the flag is set. */
   is(flag: RunFlag): boolean;
-  /** The pending operation of a key. */
+  /** Returns the pending operation with this key. */
   pending(key: string): PendingOperation | undefined;
-  /** Its pending operations, in no order that means anything. */
+  /** Returns its pending operations, in no particular order. */
   pendingOperations(): Iterable<PendingOperation>;
 }
 
-/** A run was started; its first event is RunStart with seq 0. Its timers follow as effects of their own. */
+/** A run was started. Its first event is RunStart with seq 0; its timers follow as separate effects. */
 export interface RunStartedEffect {
   readonly type: "runStarted";
   readonly run: ActiveRun;
   readonly event: RunEvent;
 }
 
-/** An event was appended to the history of a run that goes on; a Signal or a Cancel, for instance. */
+/** An event, such as a Signal or a Cancel, was appended to the history of a run that remains active. */
 export interface HistoryAppendedEffect {
   readonly type: "historyAppended";
   readonly run: ActiveRun;
   readonly event: RunEvent;
 }
 
-/** A timer or a retry delay became state; it replaces the one that its operation had. */
+/** A timer or retry delay was stored. It replaces the operation's previous one. */
 export interface TimerSetEffect {
   readonly type: "timerSet";
   readonly run: ActiveRun;
@@ -104,55 +104,55 @@ export interface TimerSetEffect {
   readonly attempt: number;
 }
 
-/** A timer is no more: fired, cancelled, its operation is settled, or the next attempt has begun. */
+/** A timer was removed: it fired or was cancelled, its operation settled, or the next attempt started. */
 export interface TimerRemovedEffect {
   readonly type: "timerRemoved";
   readonly run: ActiveRun;
   readonly key: string;
 }
 
-/** An attempt is known to begin: its closure may be called now. */
+/** The start of an attempt is recorded, so its closure may be called. */
 export interface AttemptStartedEffect {
   readonly type: "attemptStarted";
   readonly run: ActiveRun;
   readonly key: string;
   readonly attempt: number;
-  /** Attempts in a row, before this one, that did not end. */
+  /** Number of consecutive interrupted attempts before this one. */
   readonly interruptions: number;
 }
 
-/** An attempt is alive. */
+/** An attempt sent a heartbeat. */
 export interface HeartbeatEffect {
   readonly type: "heartbeat";
   readonly run: ActiveRun;
   readonly key: string;
   readonly attempt: number;
-  /** A payload. */
+  /** Encoded as a payload. */
   readonly details: Uint8Array;
 }
 
-/** Streams of a run have become longer. */
+/** Parts were appended to streams of a run. */
 export interface StreamsGrewEffect {
   readonly type: "streamsGrew";
   readonly run: ActiveRun;
   readonly names: readonly string[];
 }
 
-/** A run was asked to end itself, for the first time. Its Cancel came as `historyAppended` just before. */
+/** Cancellation of a run was requested for the first time. Directly follows the `historyAppended` of its Cancel. */
 export interface CancelRequestedEffect {
   readonly type: "cancelRequested";
   readonly run: ActiveRun;
   readonly reason: string;
 }
 
-/** A run is known to have left the leader's memory; it need not be loaded until an event past `seq`. */
+/** The leader suspended a run. It need not be loaded until there is an event after `seq`. */
 export interface RunParkedEffect {
   readonly type: "runParked";
   readonly run: ActiveRun;
   readonly seq: number;
 }
 
-/** A run ended; `event` is its last. All its timers are gone. */
+/** A run ended; `event` is its last event. All its timers are removed. */
 export interface RunEndedEffect {
   readonly type: "runEnded";
   readonly run: ActiveRun;
@@ -160,13 +160,13 @@ export interface RunEndedEffect {
   readonly event: RunEvent;
 }
 
-/** Ended runs were forgotten. */
+/** Ended runs were deleted. */
 export interface RetiredEffect {
   readonly type: "retired";
   readonly runs: readonly RunName[];
 }
 
-/** What happened to one active run. */
+/** An effect on one active run. */
 export type RunEffect =
   | RunStartedEffect
   | HistoryAppendedEffect
@@ -179,24 +179,24 @@ export type RunEffect =
   | RunParkedEffect
   | RunEndedEffect;
 
-/** Nodes joined, left or moved. */
+/** Nodes joined, left or changed their address. */
 export interface MembersChangedEffect {
   readonly type: "membersChanged";
   readonly members: Members;
 }
 
-/** Runs that have ended have left something behind that is to be done to others. */
+/** Ended runs added calls for other runs to the outbox. */
 export interface OutboxGrewEffect {
   readonly type: "outboxGrew";
 }
 
-/** Somebody has paused a queue, had it go on, or changed its limits. */
+/** A queue was paused or resumed, or its limits changed. */
 export interface QueueChangedEffect {
   readonly type: "queueChanged";
   readonly name: string;
 }
 
-/** What the engine is told. */
+/** A notification for the engine. */
 export type Effect =
   | RunEffect
   | RetiredEffect
@@ -205,58 +205,69 @@ export type Effect =
   | QueueChangedEffect;
 
 /**
- * Answer to a RunStart.
+ * Result of a RunStart.
  *
- * With a signal also `closing`: the run is about to end, nothing has happened, and the same start may be made again. `historyLimit`: the signal would
- * have made the history of the run too large. Of a fork also `notFound`: the run that it is of is not kept any more.
+ * A start with a signal has two more outcomes. `closing`: the run is about to end, nothing has changed, and the start may be retried.
+ * `historyLimit`: the signal would have made the run's history too large. A fork can also be `notFound`: its source run is no longer
+ * retained.
  */
 export interface StartResult {
   readonly type: "start";
   readonly outcome: StartOutcome | "closing" | "historyLimit" | "notFound";
-  /** The run started or found. */
+  /** The run that was started or found. */
   readonly runNumber: number;
-  /** Of that run, when it was found by another key than the workflow id of the start. */
+  /** Workflow id of that run, if it was found by its debounce key. */
   readonly workflowId?: string | undefined;
-  /** Name and version of the run found, for messages. */
+  /** Name and version of the run that was found, for error messages. */
   readonly existing: { readonly workflowName: string; readonly workflowVersion: number } | null;
 }
 
 /**
- * Answer to a call from outside but a start.
+ * Result of an external call other than a start.
  *
- * `done`: delivered, requested, terminated. `notFound`: there is no such run. `closed`: it had ended, `status`
- * says how. `historyLimit`: the signal would have made the history too large. `repeated`: the run had been
- * asked to end itself already, or the promise was settled. `otherWorkflow`: it is a run of another workflow than was meant. `closing`: it is about to end.
+ * - `done`: delivered, requested or terminated.
+ * - `notFound`: there is no such run.
+ * - `closed`: the run had ended; `status` says how.
+ * - `historyLimit`: the signal would have made the history too large.
+ * - `repeated`: cancellation was already requested, or the promise was already settled.
+ * - `otherWorkflow`: the run belongs to a different workflow than the caller expected.
+ * - `closing`: the run is about to end.
  */
 export interface CallResult {
   readonly type: "call";
   readonly kind: Exclude<RequestKind, "start">;
   readonly outcome: CallOutcome;
-  /** The run it was for; 0 when there is none. */
+  /** The target run; 0 if there is none. */
   readonly runNumber: number;
-  /** How the run had ended when the outcome is `closed`, else null. */
+  /** Final status of the run if the outcome is `closed`, otherwise null. */
   readonly status: RunStatusWord | null;
 }
 
-/** Why a command did nothing. */
+/** Reason why a command had no effect. */
 export type IgnoredReason =
-  /** Of another run than the active one, or of one that has ended. */
+  /** The command's run is not the active one, or has ended. */
   | "noSuchRun"
   | "notPending"
   | "repeated"
   /** The request id belongs to a call of another kind. */
   | "otherRequest"
-  /** It speaks of an event that the history does not have. */
+  /** The command refers to an event that is not in the history. */
   | "notReached"
-  /** The run is paused: no attempt begins, and no timer fires. */
+  /** The run is paused: no attempt starts and no timer fires. */
   | "paused";
 
 /**
- * Answer to a MemberJoin, MemberLeave or MemberPublish.
+ * Result of a MemberJoin, MemberLeave or MemberPublish.
  *
- * `joined`: under a new replica id. `known`: it is a member already. `stale`: a newer directory of that node is.
- * `removed`: it was one, and its directory is not to be used again. `tooOld`: it does not know all commands that the members
- * know. `left`: it is one no more. `unknown`: it was none. `last`: there would be nobody left. `published`: so it is known.
+ * - `joined`: the node has a new replica id.
+ * - `known`: the node is already a member.
+ * - `stale`: a newer data directory of the node is a member.
+ * - `removed`: the node was removed, and its directory must not be used again.
+ * - `tooOld`: the node does not support all commands that the members support.
+ * - `left`: the node is no longer a member.
+ * - `unknown`: the node was not a member.
+ * - `last`: no member would remain.
+ * - `published`: the definitions are stored.
  */
 export interface MemberResult {
   readonly type: "member";
@@ -273,7 +284,7 @@ export interface MemberResult {
   readonly replicaId: number;
 }
 
-/** What became of one command; aligned with the batch's commands. */
+/** Result of one command of a batch. */
 export type CommandResult =
   | StartResult
   | CallResult
@@ -281,22 +292,22 @@ export type CommandResult =
   | { readonly type: "applied" }
   | { readonly type: "ignored"; readonly reason: IgnoredReason };
 
-/** A pending operation as the state has it. */
+/** A pending operation as stored in the state. */
 export interface OperationState {
   readonly key: string;
-  /** Machine time in ms at which its timer is due; null when it waits for no time. */
+  /** Machine time at which its timer is due, in ms; null if it has no timer. */
   readonly deadline: number | null;
   /** Failed attempts so far. */
   readonly attempt: number;
   readonly lastFailure: Failure | null;
-  /** Newest attempt that is known to have begun and not to have failed; 0 for none. */
+  /** Newest attempt recorded as started and not as failed; 0 for none. */
   readonly startedAttempt: number;
-  /** Attempts in a row that did not end. */
+  /** Number of consecutive attempts that were interrupted. */
   readonly interruptions: number;
   /** Details of its last heartbeat as a payload; null without one. */
   readonly lastHeartbeat: Uint8Array | null;
-  /** A promise that takes no settlement any more. @defaultValue false */
+  /** True for a promise that is already settled. @defaultValue false */
   readonly isSettled?: boolean | undefined;
-  /** Replica where the newest attempt runs. @defaultValue 0: it is not known */
+  /** Replica that runs the newest attempt. @defaultValue 0: unknown */
   readonly replicaId?: number | undefined;
 }

@@ -1,9 +1,10 @@
 /**
- * Forks: a run begins with events of another one. What these have settled is not done again; whatever follows is this run's own.
+ * Forks: a new run starts with events copied from another run. Operations settled in those events do not run again; everything after them
+ * is the fork's own.
  *
- * The copied events are as they were, with their times, so that the function comes to the same place by them. Behind them stands a Resume:
- * from there on the attempts and the time of what is pending are counted anew, and a pause is over. Then comes what was sent to the other
- * run later. A queued fork stops after the copied events until it is admitted.
+ * The copied events are unchanged, including their times, so that replay reaches the same point. A Resume follows them: it ends a pause,
+ * and attempts and timeouts of pending operations count from there. Then come the messages that the source run received later. A queued
+ * fork stops after the copied events until it is admitted.
  */
 import { type Resume, type RunFork, type StepAttemptFailed } from "../model/command.ts";
 import { isChildKey } from "../model/operation-key.ts";
@@ -28,7 +29,7 @@ import { findRun, type RunView, readHead } from "./run-view.ts";
 import { startResult } from "./start-policy.ts";
 import { startRun } from "./starts.ts";
 
-/** Starts a run with events of another one; a repeated request gets its first outcome. */
+/** Starts a fork. A repeated request gets its first outcome. */
 export function applyFork(command: RunFork, changes: BatchChanges): CommandResult {
   const { start } = command;
   const first = requestResult(start, changes);
@@ -51,14 +52,14 @@ function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   if (newest?.status === "running") {
     return startResult({ outcome: "alreadyRunning", runNumber }, newest);
   }
-  // Whoever forks it has seen that it failed.
+  // Forking the run acknowledges the failure.
   if (newest?.status === "failed") changes.runs.troubled.failed -= 1;
   const run = new Fork(command, source, changes).begin({ runNumber, runsKept });
   noteFork(source, run, changes);
   return startResult({ outcome: "started", runNumber: run.runNumber }, newest ?? null);
 }
 
-/** Whether all events are there that are to be copied. The last one of a run that has ended never is. */
+/** True if all events to copy exist. The last event of an ended run cannot be copied. */
 function isWhole(source: RunView, { start }: RunFork): boolean {
   const { runId, copiedThrough } = start.forkedFrom;
   const events = source.endSeq ?? source.historyLength;
@@ -67,7 +68,7 @@ function isWhole(source: RunView, { start }: RunFork): boolean {
   );
 }
 
-/** The run that was forked says which run has come of it. */
+/** Records the fork in its source run. */
 function noteFork(
   source: RunView,
   { workflowId, runNumber }: RunName,
@@ -81,7 +82,7 @@ function noteFork(
   } else changes.putReadable(runKey(source), encodeRunRecord({ ...source, forkedTo: to }));
 }
 
-/** One fork, while it is applied. */
+/** Applies one fork. */
 class Fork {
   readonly #command: RunFork;
   readonly #source: RunView;
@@ -95,7 +96,7 @@ class Fork {
     this.#recordOf = recordsOf(source, changes);
   }
 
-  /** Makes the run. `head` is that of its workflow id before. */
+  /** Creates the run. `head` is the previous head of its workflow id. */
   begin(head: { readonly runNumber: number; readonly runsKept: number }): MachineRun {
     const changes = this.#changes;
     const { start, kept, place, openChildren = [] } = this.#command;
@@ -117,7 +118,7 @@ class Fork {
       for (next = Math.max(next, from); next <= Math.min(through, last); next += 1) {
         const { command } = this.#recordOf(next);
         const event = copyOf({ command, machineTime: changes.machineTime });
-        if (isKept(event)) recordEvent(run, this.#taken(run, event), changes);
+        if (isKept(event)) recordEvent(run, this.#takeOver(run, event), changes);
       }
     }
     for (const key of openChildren) {
@@ -129,7 +130,7 @@ class Fork {
     return run;
   }
 
-  /** The first event: as old, and as long, as the one that it stands for, by which the function may have decided. */
+  /** Builds the first event with the time and size of the original, because the function may have branched on them. */
   #start(): Entry<RunFork["start"]> {
     const { start } = this.#command;
     if (start.forkedFrom.copiedThrough === 0) return entryOf(start, this.#changes.machineTime);
@@ -137,7 +138,7 @@ class Fork {
     return { ...entryOf(start, machineTime), commandBytes: historyBytes };
   }
 
-  /** The events, and what the state knows by them. */
+  /** Copies the events and rebuilds the state derived from them. */
   #copy(run: MachineRun, events: readonly Entry[]): void {
     const changes = this.#changes;
     const waiting = new Map<string, StepAttemptFailed>();
@@ -148,7 +149,7 @@ class Fork {
     for (const event of events) {
       const { command } = event;
       const isOver = command.type === "Update" && answered.has(command.requestId.join());
-      recordEvent(run, isOver ? event : this.#taken(run, event), changes);
+      recordEvent(run, isOver ? event : this.#takeOver(run, event), changes);
       if (command.type === "Cancel") run.cancelled();
       else if (command.type === "StepAttemptFailed") waiting.set(command.key, command);
       else if (command.type === "Checkpoint") waiting.delete(command.key);
@@ -161,7 +162,7 @@ class Fork {
     for (const failed of waiting.values()) takeOverAttempts(run, failed, changes);
   }
 
-  /** Stands in no log: it follows from the fork. */
+  /** Builds the Resume, which is derived from the fork and not in the log. */
   #resume({ workflowId, runNumber }: RunName): Entry<Resume> {
     const { start } = this.#command;
     const { requestId, forkedFrom } = start;
@@ -170,8 +171,8 @@ class Fork {
     return entryOf(resume, this.#changes.machineTime);
   }
 
-  /** A message that the run takes over: from here on its id is known for as long as this run is kept. */
-  #taken(run: MachineRun, event: Entry): Entry {
+  /** Takes over a message: its request id is retained for as long as this run is. */
+  #takeOver(run: MachineRun, event: Entry): Entry {
     const { command } = event;
     const changes = this.#changes;
     const from = this.#source;
@@ -188,7 +189,7 @@ class Fork {
       moveRequest(command, { from, to: run }, changes);
       return event;
     }
-    // The answer that somebody has been given stays. That of this run has an id of its own.
+    // A result already returned to a caller must not change, so this run's result gets its own id.
     const requestId = known === undefined ? command.requestId : mixed(command.requestId, run.runId);
     const { workflowId, runNumber } = run;
     const { machineTime } = changes;
@@ -201,7 +202,7 @@ class Fork {
   }
 }
 
-/** Reads a history by seq, also that of a run that has ended in this very batch. */
+/** Returns a function that reads a history by seq, even if the run ended in this batch. */
 export function recordsOf(source: RunView, changes: BatchChanges): (seq: number) => HistoryRecord {
   const active = changes.runs.get(source.workflowId);
   const tail = active?.runNumber === source.runNumber ? active.tail : null;
@@ -216,12 +217,12 @@ export function recordsOf(source: RunView, changes: BatchChanges): (seq: number)
   return (seq) => decodeHistoryRecord(packed?.[seq] ?? rowOf(seq));
 }
 
-/** What goes on with a fork although it came behind the copied events. */
+/** True for the events that a fork receives although they came after the copied ones. */
 function isKept({ command: { type } }: Entry): boolean {
   return type === "Signal" || type === "Update" || type === "ChildEnded";
 }
 
-/** An id that follows from two others, of which one is this run's alone. */
+/** Derives a request id that is unique to this run. */
 function mixed(requestId: Uint8Array, runId: Uint8Array): Uint8Array {
   return requestId.map((byte, at) => byte ^ (runId[at] ?? 0));
 }

@@ -1,18 +1,18 @@
 /**
- * Machine is the replicated state machine of one group: batches of commands in log order become state.
+ * The replicated state machine of one group: applies batches of commands, in log order, to the state.
  *
  * Invariants:
- * - It is deterministic and sees nothing but the state and the batch: no clock, no option, no codec, no dice.
- * - It is total: any bytes are applied, or refused with a typed error before anything has changed.
- * - A command that comes twice, late, or for another run than the active one does nothing.
- * - It reads by key only; the rows of an active run's pending operations are removed by the keys it has in memory.
- * - Seqs of a run are contiguous from 0; machine time never runs backwards.
+ * - Apply is deterministic and reads only the state and the batch: no clock, options, codecs or random numbers.
+ * - Apply is total: any bytes are either applied, or rejected with a typed error before anything has changed.
+ * - A duplicate or late command, or one for a run that is not active, has no effect.
+ * - Apply reads by key only. It removes the rows of an active run's pending operations by the keys in memory.
+ * - The seqs of a run are contiguous from 0. Machine time never decreases.
  *
- * How a host loads it: `restoreClock` with the MachineRecord under `machine`; `restoreLastId` with the last id of all heads and requests
- * (without it new ids are looked for as others are); then for each row under
- * `status/running/`: the run record and the last row of the run's history through `loadedRun` into `restoreRun`; then
- * each row of `allOperations()` through `loadedOperation` into `restoreOperation`; then batches after the applied index.
- * When a snapshot is installed the host makes a new machine and loads it in the same way.
+ * A host loads the machine in this order. First `restoreClock`, with the MachineRecord under `machine`. Then `restoreLastId`, with the
+ * greatest id of all heads and requests (without it, every new id is looked up in the state). Then, for each row under `status/running/`,
+ * `restoreRun` with `loadedRun` of the run record and the last history row. Then, for each row of `allOperations()`, `restoreOperation`
+ * with `loadedOperation`. Finally it applies the batches after the applied index. After installing a snapshot, the host creates a new
+ * machine and loads it the same way.
  */
 import { decodeBatch } from "../model/batch.ts";
 import { decodeCommand, type RunRef, type StreamWrite } from "../model/command.ts";
@@ -74,12 +74,12 @@ export class Machine {
   readonly #knownIds = new KnownIds();
   readonly #source: RunSource;
   #machineTime = 0;
-  /** Ended runs that are kept; null until the first batch, which reads it. */
+  /** Number of retained ended runs; null until first read from the state. */
   #endedRuns: number | null = null;
-  /** True while a batch is being applied, and for ever when that threw. */
+  /** True while a batch is being applied. Stays true if apply threw. */
   #isApplying = false;
 
-  /** `state` must show everything of earlier batches, whether or not it is on disk. */
+  /** `state` must reflect all earlier batches, whether or not they are on disk. */
   constructor({ group, state }: { group: number; state: StateReader }) {
     this.#group = group;
     this.#state = state;
@@ -96,12 +96,15 @@ export class Machine {
     return this.#machineTime;
   }
 
-  /** Runs that have ended and are kept. */
+  /** Number of retained ended runs. */
   get endedRuns(): number {
     return (this.#endedRuns ??= this.#readEndedRuns());
   }
 
-  /** Sets the clock while the host loads. @throws {InvariantError} when it would run backwards. */
+  /**
+   * Sets the clock during loading.
+   * @throws {InvariantError} if the clock would go backwards.
+   */
   restoreClock(machineTime: number): void {
     invariant(
       machineTime >= this.#machineTime,
@@ -110,12 +113,12 @@ export class Machine {
     this.#machineTime = machineTime;
   }
 
-  /** Takes the last workflow id in the state, in the order of UTF-8 bytes, while the host loads; empty when there is none. */
+  /** Sets the greatest workflow id in the state (in UTF-8 byte order) during loading; empty if there is none. */
   restoreLastId(workflowId: string): void {
     this.#knownIds.restore(workflowId);
   }
 
-  /** Takes an active run while the host loads. */
+  /** Adds an active run during loading. */
   restoreRun(run: NewRun): void {
     const added = this.#runs.add(run);
     if (added.is("exhausted")) this.#runs.troubled.look(added);
@@ -125,9 +128,8 @@ export class Machine {
   }
 
   /**
-   * Takes a pending operation of a run that was restored.
-   *
-   * @throws {InvariantError} when there is no such run.
+   * Adds a pending operation to a restored run.
+   * @throws {InvariantError} if the run is not active.
    */
   restoreOperation({ workflowId, runNumber }: RunName, operation: PendingOperation): void {
     const run = this.#runs.get(workflowId);
@@ -139,90 +141,89 @@ export class Machine {
     this.#runs.setPending(run, operation);
   }
 
-  /** Takes the count of runs that have failed and are the newest of their workflow ids, while the host loads. */
+  /** Sets the number of failed runs that are the newest of their workflow id, during loading. */
   restoreFailed(count: number): void {
     this.#runs.troubled.failed = count;
   }
 
-  /** Runs that a human should look at. */
+  /** Runs that need an operator's attention. */
   get troubled(): TroubledRuns {
     return this.#runs.troubled;
   }
 
-  /** What is known of queues, to be loaded and read. */
+  /** In-memory state of the queues, for loading and reading. */
   get queues(): Queues {
     return this.#runs.queues;
   }
 
-  /** How many runs are active. */
   get activeRunCount(): number {
     return this.#runs.size;
   }
 
-  /** The active run of a workflow id. Its `lastSeq` moves. */
+  /** Returns the active run of a workflow id. The object is live: its `lastSeq` advances. */
   activeRun(workflowId: string): ActiveRun | undefined {
     return this.#runs.get(workflowId);
   }
 
-  /** All active runs. Do not apply while you go through them. */
+  /** Returns all active runs. Do not apply a batch while iterating. */
   activeRuns(): Iterable<ActiveRun> {
     return this.#runs.values();
   }
 
-  /** Timers, retry delays and attempts of an active run; none when the run is not active. */
+  /** Returns the timers, retry delays and attempts of a run; none if the run is not active. */
   pendingOperations({ workflowId, runNumber }: RunName): Iterable<PendingOperation> {
     const run = this.#runs.get(workflowId);
     return run?.runNumber === runNumber ? run.pendingOperations() : [];
   }
 
-  /** A run by its number, the newest one without; undefined when there is none. Reads the state. */
+  /** Returns a run by its number (by default the newest), or undefined. Reads the state. */
   findRun(workflowId: string, runNumber?: number): RunView | undefined {
     return findRun(this.#source, workflowId, runNumber ?? null);
   }
 
-  /** Whether no later run of its workflow id has begun. Reads the state. */
+  /** Returns true if no later run of the workflow id has started. Reads the state. */
   isNewest({ workflowId, runNumber }: RunName): boolean {
     return readHead(this.#source, workflowId).runNumber === runNumber;
   }
 
-  /** The run that somebody means; undefined when there is none. Reads the state. */
+  /** Returns the run that a caller refers to, or undefined. Reads the state. */
   meantRun(meant: MeantRun): RunView | undefined {
     return findMeantRun(this.#source, meant);
   }
 
-  /** The nodes of the group. Reads the state. */
+  /** Returns the nodes of the group. Reads the state. */
   members(): Members {
     return readMembers(this.#state);
   }
 
-  /** What a member has published; undefined when it has not. Reads the state. */
+  /** Returns the definitions that a member has published, or undefined. Reads the state. */
   published(nodeId: string): Published | undefined {
     return readPublished(nodeId, this.#state);
   }
 
-  /** Definitions that active runs were started with, and how many of each. */
+  /** Returns the definitions that active runs were started with, each with its number of runs. */
   workflowsInUse(): Iterable<WorkflowInUse> {
     return this.#runs.workflows();
   }
 
-  /** The first outcome of a call from outside that has been applied; undefined when it is not known. Reads the state. */
+  /** Returns the first outcome of an applied external call, or undefined if it is unknown. Reads the state. */
   requestResult(command: RequestName): CommandResult | undefined {
     return requestResult(command, this.#source);
   }
 
-  /** What has become of what a step has written, once that is applied. Reads the state. */
+  /** Returns the result of a stream write that has been applied. Reads the state. */
   streamedResult(command: StreamWrite): StreamedResult {
     return streamedResult(this.#source, this.#runs.get(command.workflowId), command);
   }
 
-  /** An update that has been taken, with the seq of its answer; undefined when it is not known. Reads the state. */
+  /** Returns an accepted update with the seq of its result, or undefined if it is unknown. Reads the state. */
   updateRequest({ workflowId, requestId }: RequestRef): RequestRecord | undefined {
     const key = requestKey(workflowId, requestId);
     const found = readValue(this.#state, key, decodeRequestRecord);
     return found?.kind === "update" && found.outcome === "done" ? found : undefined;
   }
 
-  /** A pending operation with its last failure; undefined when it is not pending. Reads the state. */
+  /** Returns a pending operation with its last failure, or undefined if it is not pending. Reads the state. */
   operation(run: RunName, key: string): OperationState | undefined {
     const found = readValue(this.#state, operationStateKey(run, key), decodeOperationRecord);
     if (found === undefined) return undefined;
@@ -231,10 +232,9 @@ export class Machine {
   }
 
   /**
-   * Applies one batch. What it gives back owns its bytes; `batch.bytes` is not kept.
-   *
-   * @throws {MalformedBytesError} when the bytes are no batch of commands. Nothing has changed.
-   * @throws {UnknownCommandError} when a newer version wrote one of them. Nothing has changed.
+   * Applies one batch. The result owns its bytes; `batch.bytes` is not retained.
+   * @throws {MalformedBytesError} if the bytes are not a batch of commands. Nothing has changed.
+   * @throws {UnknownCommandError} if a newer version wrote one of the commands. Nothing has changed.
    */
   apply(batch: { index: number; bytes: Uint8Array }): AppliedBatch {
     invariant(!this.#isApplying, "the machine is in the middle of a batch, or one has failed");
@@ -242,7 +242,7 @@ export class Machine {
     const machineTime = Math.max(this.#machineTime, decoded.machineTime);
     const at = { group: this.#group, index: batch.index };
     const entries = decoded.commands.map((encoded): Entry => {
-      // The history row is the one copy that is made; the command is read from it, and keeps nothing else alive.
+      // The history row is the only copy made. The command is decoded from it, so it keeps no other buffer alive.
       const record = encodeHistoryRecord({ machineTime, command: encoded, historyBytes: 0 });
       const command = decodeCommand(commandOf(record, encoded.length), at);
       return { command, record, commandBytes: encoded.length };

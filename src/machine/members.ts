@@ -1,9 +1,9 @@
 /**
- * Members: which nodes the group has and what they can run, by command. Who votes is the consensus core's; the leader moves its
- * configuration towards what is written here.
+ * Applies membership commands: which nodes are in the group and which workflows they can run. Raft owns the set of voters; the leader
+ * moves its configuration towards the members stored here.
  *
- * Invariants: a replica id is given once; a node id has one replica at a time, that of its highest incarnation; there is always
- * a member once there was one; the lowest level of the members never falls, so that what a leader may propose stays known to all.
+ * Invariants: a replica id is assigned once. A node id has one replica at a time, that of its highest incarnation. The last member cannot
+ * leave. The lowest command level of the members never decreases, so all members support whatever a leader may propose.
  */
 import type { MemberChange, MemberJoin, MemberLeave, MemberPublish } from "../model/command.ts";
 import {
@@ -22,20 +22,20 @@ import { unreachable } from "../util/assert.ts";
 import type { BatchChanges } from "./batch-changes.ts";
 import type { MemberResult } from "./effects.ts";
 
-/** Replica id of the node that formed the group. */
+/** Replica id of the node that bootstrapped the group. */
 const FOUNDER_REPLICA_ID = 1;
 
-/** The members as the state has them. */
+/** Reads the members from the state. */
 export function readMembers(source: RowSource): Members {
   return readValue(source, MEMBERS_KEY, decodeMembers) ?? NO_MEMBERS;
 }
 
-/** What a member has published; undefined when it has not. */
+/** Reads the definitions that a member has published; undefined if it has not. */
 export function readPublished(nodeId: string, source: RowSource): Published | undefined {
   return readValue(source, publishedKey(nodeId), decodePublished);
 }
 
-/** Changes the members, or what one of them has published. */
+/** Changes the members, or the published definitions of one. */
 export function applyMemberChange(command: MemberChange, changes: BatchChanges): MemberResult {
   switch (command.type) {
     case "MemberJoin":
@@ -49,7 +49,7 @@ export function applyMemberChange(command: MemberChange, changes: BatchChanges):
   }
 }
 
-/** A node joins, moves, is of another version, or comes back empty. */
+/** A node joins, changes its address or version, or returns with an empty directory. */
 function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   const { nodeId, incarnation, address, commandLevel } = command;
   const known = readMembers(changes);
@@ -57,12 +57,12 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   if (before !== undefined && incarnation < before.incarnation) {
     return result("stale", before.replicaId);
   }
-  const isIt = before?.incarnation === incarnation;
-  if (!isIt && wasRemoved(command, known)) return result("removed", 0);
+  const isSameIncarnation = before?.incarnation === incarnation;
+  if (!isSameIncarnation && wasRemoved(command, known)) return result("removed", 0);
   if (known.members.length > 0 && commandLevel < levelOfAll(known.members)) {
     return result("tooOld", before?.replicaId ?? 0);
   }
-  if (isIt) {
+  if (isSameIncarnation) {
     if (address !== before.address || commandLevel !== before.commandLevel) {
       const changed = known.members.map((member) =>
         member === before ? { ...member, address, commandLevel } : member,
@@ -85,7 +85,6 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   return result("joined", replicaId);
 }
 
-/** A node is a member no more. */
 function leave(command: MemberLeave, changes: BatchChanges): MemberResult {
   const { nodeId, replicaId } = command;
   const known = readMembers(changes);
@@ -100,7 +99,7 @@ function leave(command: MemberLeave, changes: BatchChanges): MemberResult {
   return result("left", replicaId);
 }
 
-/** A member says what it can run. */
+/** Stores the definitions that a member can run. */
 function publish(command: MemberPublish, changes: BatchChanges): MemberResult {
   const { nodeId, incarnation, workflows, handsOver = false } = command;
   const member = readMembers(changes).members.find((one) => one.nodeId === nodeId);
@@ -114,12 +113,12 @@ function publish(command: MemberPublish, changes: BatchChanges): MemberResult {
   return result("published", replicaId);
 }
 
-/** Whether the directory is one that was given up. */
+/** True if the node's data directory was removed or replaced. */
 function wasRemoved({ nodeId, incarnation }: MemberJoin, { removed }: Members): boolean {
   return removed.some((member) => member.nodeId === nodeId && member.incarnation >= incarnation);
 }
 
-/** The founder says its own; others get the next one, never the founder's, even if they are named before it is. */
+/** The bootstrap node supplies its own replica id. Others get the next one, never the founder's, even if they are added first. */
 function replicaIdFor({ replicaId }: MemberJoin, known: Members): number {
   const isUsed = [...known.members, ...known.removed].some((one) => one.replicaId === replicaId);
   if (replicaId !== 0 && !isUsed) return replicaId;

@@ -1,8 +1,8 @@
 /**
- * Operations as far as the machine knows them: timers, attempts of steps, the delays between these, and promises that are settled.
+ * Pending operations in the state machine: timers, step attempts, retry delays and settled promises.
  *
- * Each has one row under `operation/`, and one under `timer/` while it has a deadline. First write wins for a
- * timer; for attempts the higher number does, and a lower or repeated one does nothing.
+ * Each has one row under `operation/`, and one under `timer/` while it has a deadline. For a timer the first write wins. For attempts the
+ * higher number wins, and a lower or repeated one has no effect.
  */
 import type {
   Place,
@@ -27,15 +27,15 @@ import { APPLIED, type BatchChanges, NO_VALUE, NOT_PENDING, REPEATED } from "./b
 import type { CommandResult } from "./effects.ts";
 import { appendEvent, type Entry, later, putRunRecord, removeRows } from "./run-events.ts";
 
-/** A duration counts from an instant within the ms that machine time shows, so a timer gets this on top. */
+/** Added to each timer, because its duration starts at some instant within the current ms of machine time. */
 const ROUNDING_MS = 1;
 
-/** What the rows have of an operation and the memory has not. */
+/** Fields of an operation that are stored in its row but not in memory. */
 type StoredDetails = Pick<OperationRecord, "failure" | "lastHeartbeat">;
 
 const NO_DETAILS: StoredDetails = Object.freeze({ failure: null, lastHeartbeat: null });
 
-/** The operation of a child stays until that has ended. Without `child`, it is that of a fork which has not adopted the child yet. */
+/** Adds the operation that waits for a child to end. Without `child`, it is a fork's placeholder for a child not adopted yet. */
 export function awaitChild(
   run: MachineRun,
   { key, child }: { readonly key: string; readonly child: ChildRecord | undefined },
@@ -45,23 +45,23 @@ export function awaitChild(
   putOperation(run, operation, { details: null, changes });
 }
 
-/** A run waits for its place in a queue, from a deadline on if there is one, or has it. */
+/** Stores the queue entry of a waiting or admitted run. With a deadline, the run is not admitted before then. */
 export function putPlace(
   run: MachineRun,
-  given: Pick<PendingOperation, "key" | "deadline" | "debounceKey"> & { readonly place: Place },
+  options: Pick<PendingOperation, "key" | "deadline" | "debounceKey"> & { readonly place: Place },
   changes: BatchChanges,
 ): void {
-  const { key, deadline } = given;
-  putOperation(run, { ...given, attempt: 0, progress: null }, { details: null, changes });
+  const { key, deadline } = options;
+  putOperation(run, { ...options, attempt: 0, progress: null }, { details: null, changes });
   if (deadline !== null) changes.effects.push({ type: "timerSet", run, key, deadline, attempt: 0 });
 }
 
-/** The deadline of a timer that is set now. */
+/** Returns the deadline of a timer that is set now. */
 export function deadlineAfter(machineTime: number, durationMs: number): number {
   return later(machineTime, durationMs + ROUNDING_MS);
 }
 
-/** Sets a timer; the first of a key is the one that counts. */
+/** Sets a timer. The first one with a key wins. */
 export function setTimer(
   run: MachineRun,
   { key, due, debounceKey }: Pick<TimerSet & PendingOperation, "key" | "due" | "debounceKey">,
@@ -76,7 +76,7 @@ export function setTimer(
   return APPLIED;
 }
 
-/** Gives a timer or a retry delay that is pending another deadline; whoever leads hears of it, also when that is the same. */
+/** Changes the deadline of a pending timer or retry delay. Notifies the leader even if the deadline is the same. */
 export function moveDeadline(
   run: MachineRun,
   operation: PendingOperation,
@@ -95,7 +95,7 @@ export function isTimerDue(run: MachineRun, key: string, machineTime: number): b
   return timer.attempt === 0 && machineTime >= timer.deadline;
 }
 
-/** Takes away a timer or a retry delay, and whatever else is known of the operation's attempts. */
+/** Removes a timer or retry delay, along with the record of the operation's attempts. */
 export function cancelTimer(run: MachineRun, key: string, changes: BatchChanges): CommandResult {
   const operation = run.pending(key);
   if (operation === undefined || isSettledPromise(operation)) return NOT_PENDING;
@@ -103,12 +103,12 @@ export function cancelTimer(run: MachineRun, key: string, changes: BatchChanges)
   return APPLIED;
 }
 
-/** True for a promise that takes no settlement any more; one that waits has a row only while its time runs. */
+/** True for a settled promise. An unsettled promise has a row only while its timeout is pending. */
 export function isSettledPromise({ key, deadline }: PendingOperation): boolean {
   return deadline === null && isPromiseKey(key);
 }
 
-/** Notes that a promise is settled, in the place of its timer. That stays known until the run ends. */
+/** Marks a promise as settled, replacing its timer. The mark stays until the run ends. */
 export function keepSettled(run: MachineRun, key: string, changes: BatchChanges): void {
   const before = run.pending(key);
   const settled = { key, deadline: null, attempt: 0, progress: null };
@@ -118,7 +118,7 @@ export function keepSettled(run: MachineRun, key: string, changes: BatchChanges)
   }
 }
 
-/** Forgets an operation that is settled; nothing when it is not pending. */
+/** Removes a settled operation. Does nothing if it is not pending. */
 export function removePending(run: MachineRun, key: string, changes: BatchChanges): void {
   const operation = run.pending(key);
   if (operation === undefined) return;
@@ -127,7 +127,7 @@ export function removePending(run: MachineRun, key: string, changes: BatchChange
   if (operation.deadline !== null) changes.effects.push({ type: "timerRemoved", run, key });
 }
 
-/** Notes that an attempt begins: it waits for no time any more. */
+/** Records the start of an attempt and removes its retry delay. */
 export function startAttempt(
   run: MachineRun,
   { key, attempt, interrupted = false }: Omit<StepAttemptStarted, "type">,
@@ -150,7 +150,7 @@ export function startAttempt(
   return APPLIED;
 }
 
-/** Notes where an attempt runs, and that it has begun if that is not known yet. */
+/** Records where an attempt runs, and its start if that is not recorded yet. */
 export function placeAttempt(
   run: MachineRun,
   command: StepPlaced,
@@ -160,17 +160,17 @@ export function placeAttempt(
   const before = run.pending(key);
   if (attempt <= (before?.attempt ?? 0) || isBefore(attempt, before)) return REPEATED;
   startAttempt(run, command, changes);
-  const begun = run.pending(key);
-  invariant(begun?.progress?.startedAttempt === attempt, () => `attempt ${attempt} has begun`);
-  const details = storedDetails(run, begun, changes);
-  const progress = { ...begun.progress, replicaId };
-  putOperation(run, { ...begun, progress }, { details, changes });
+  const started = run.pending(key);
+  invariant(started?.progress?.startedAttempt === attempt, () => `attempt ${attempt} has begun`);
+  const details = storedDetails(run, started, changes);
+  const progress = { ...started.progress, replicaId };
+  putOperation(run, { ...started, progress }, { details, changes });
   return APPLIED;
 }
 
 /**
- * A parked run waits for its next event or timer. An attempt under way is neither, so whoever starts while it is has to
- * bring the run into memory: nothing else would.
+ * A suspended run is loaded only for its next event or timer. An attempt in progress is neither, so this clears the mark to make the next
+ * leader load the run.
  */
 function unpark(run: MachineRun, changes: BatchChanges): void {
   if (run.parkedThrough === null || run.parkedThrough < run.lastSeq) return;
@@ -178,7 +178,7 @@ function unpark(run: MachineRun, changes: BatchChanges): void {
   putRunRecord(run, changes);
 }
 
-/** Notes that an attempt failed and when the next one is due. */
+/** Records that an attempt failed and when the next one is due. */
 export function failAttempt(
   run: MachineRun,
   entry: Entry<StepAttemptFailed>,
@@ -193,7 +193,7 @@ export function failAttempt(
   const lastHeartbeat =
     entry.command.lastHeartbeat ??
     (known ? storedDetails(run, before, changes).lastHeartbeat : null);
-  // An attempt that failed has ended: no interruption counts any more.
+  // A failed attempt has ended, so the count of interruptions is reset.
   const progress =
     lastHeartbeat === null
       ? null
@@ -204,7 +204,7 @@ export function failAttempt(
   return APPLIED;
 }
 
-/** Has a step go on at once whose attempts have failed in the run that this one was forked from. */
+/** Schedules an immediate retry of a step whose attempts failed in the source run of this fork. */
 export function takeOverAttempts(
   run: MachineRun,
   { key, attempt, failure }: StepAttemptFailed,
@@ -216,7 +216,7 @@ export function takeOverAttempts(
   changes.effects.push({ type: "timerSet", run, key, deadline, attempt });
 }
 
-/** Keeps the details of the last heartbeat of the attempt that is under way. */
+/** Stores the details of the running attempt's latest heartbeat. */
 export function keepHeartbeat(
   run: MachineRun,
   { key, attempt, details: heartbeat }: StepHeartbeat,
@@ -236,7 +236,7 @@ export function keepHeartbeat(
   return APPLIED;
 }
 
-/** True for an attempt before the one that is known to have begun. */
+/** True if a later attempt is recorded as started. */
 function isBefore(attempt: number, operation: PendingOperation | undefined): boolean {
   return attempt < (operation?.progress?.startedAttempt ?? 0);
 }
@@ -252,13 +252,13 @@ function storedDetails(
   return readValue(changes, key, decodeOperationRecord) ?? NO_DETAILS;
 }
 
-/** Puts an operation in the place of what was known of it, in memory and in the state. */
+/** Adds or replaces an operation, in memory and in the state. */
 function putOperation(
   run: MachineRun,
   operation: PendingOperation,
-  given: { details: StoredDetails | null; isSettled?: boolean; changes: BatchChanges },
+  options: { details: StoredDetails | null; isSettled?: boolean; changes: BatchChanges },
 ): void {
-  const { details, isSettled, changes } = given;
+  const { details, isSettled, changes } = options;
   const { key, deadline, attempt, progress, child, place, debounceKey } = operation;
   const before = run.pending(key);
   changes.runs.setPending(run, operation);

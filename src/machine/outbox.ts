@@ -1,4 +1,4 @@
-/** Deliver: what runs that have ended still have to do to others is done, and its rows go. A row that is gone has been carried out. */
+/** Applies Deliver: executes the calls that ended runs left in the outbox and removes their rows. A missing row is already done. */
 import type { Deliver } from "../model/command.ts";
 import { decodeOutbox, outboxKey } from "../model/run-links.ts";
 import { readValue } from "../model/state-rows.ts";
@@ -8,7 +8,7 @@ import { applyCall } from "./calls.ts";
 import type { CommandResult } from "./effects.ts";
 import { entryOf } from "./run-events.ts";
 
-/** Carries out these rows of the outbox. */
+/** Executes these rows of the outbox. */
 export function applyDeliver({ rows }: Deliver, changes: BatchChanges): CommandResult {
   for (const row of rows) {
     const key = outboxKey(row, row.key);

@@ -1,5 +1,6 @@
 /**
- * What becomes of a run's own commands, which name its run id and apply to no other run: outcomes, timers and attempts, and its end.
+ * Applies a run's own commands, which carry its run id and apply to no other run: outcomes, timers, attempts, calls to other runs, its
+ * end, and continue-as-new.
  */
 import {
   type Command,
@@ -56,10 +57,10 @@ import { findRun, readHead } from "./run-view.ts";
 import { applyStart, startRun } from "./starts.ts";
 import { endWriter, resetStreams, writeStreams } from "./streams.ts";
 
-/** A command of a run's own making: for that run, while it is active. */
+/** A command issued by a run. It applies only while that run is active. */
 type OwnCommand = Exclude<Extract<Command, RunRef>, RunStart>;
 
-/** Tells without making a new entry: this is asked for every checkpoint. */
+/** A type guard, so that no new entry is allocated: this is called for every checkpoint. */
 export function isOwn(entry: Entry): entry is Entry<OwnCommand> {
   const { command } = entry;
   return "runId" in command && command.type !== "RunStart";
@@ -109,7 +110,7 @@ export function applyToRun(
       return adoptChild(run, command, changes);
     case "Sent":
     case "ChildEnded":
-      // Apply writes them itself: nobody proposes one.
+      // Only apply writes these events; they are never proposed.
       return NOT_PENDING;
     case "Terminate":
       endRun(run, { ...entry, status: "terminated" }, changes);
@@ -134,7 +135,7 @@ function beginAttempt(
   return result;
 }
 
-/** The first answer counts: the next leader may propose it again. */
+/** The first result wins: the next leader may propose it again. */
 function answerUpdate(
   run: MachineRun,
   entry: Entry<UpdateCompleted>,
@@ -152,7 +153,7 @@ function fireTimer(
 ): CommandResult {
   const { key, settles = false } = entry.command;
   if (run.pauseSeq !== null) return PAUSED;
-  // One that is early stays, and one that waits for a place needs an Admit.
+  // A timer that fires early stays pending, and a queued run needs an Admit.
   const isDue = isTimerDue(run, key, changes.machineTime) && run.pending(key)?.place === undefined;
   if (!isDue) return NOT_PENDING;
   if (key === TIMEOUT_KEY) {
@@ -175,7 +176,7 @@ function park(run: MachineRun, { seq }: RunParked, changes: BatchChanges): Comma
   return APPLIED;
 }
 
-/** The run takes no signal and no update any more. */
+/** Makes the run reject further signals and updates. */
 function close(run: MachineRun, changes: BatchChanges): CommandResult {
   if (run.is("closing")) return REPEATED;
   run.becomes("closing");
@@ -183,7 +184,7 @@ function close(run: MachineRun, changes: BatchChanges): CommandResult {
   return APPLIED;
 }
 
-/** Ends a run when its function has seen all that was sent to it: what has been accepted is not lost. Else the function sees the rest first. */
+/** Ends a run if its function has seen all messages, so that no accepted one is lost. Otherwise it must see the rest first. */
 function endByFunction(
   run: MachineRun,
   entry: Entry<RunComplete | RunFail>,
@@ -199,16 +200,16 @@ function endByFunction(
   return APPLIED;
 }
 
-// Continuing as new: one run ends and the next one of its workflow id begins, in one command. What was sent to the first and nobody has
-// taken there is carried over.
+// Continue-as-new: one command ends a run and starts the next run of its workflow id. Messages that the first run has not consumed are
+// carried over.
 //
-// Invariant: each message that was accepted belongs to exactly one of the two runs. It stays a row in the history of the first, whose last
-// event says what has gone on.
+// Invariant: each accepted message belongs to exactly one of the two runs. Its row stays in the history of the first, whose last event
+// says which messages were carried over.
 
-/** Commands that are sent to a run from outside, and go on with it. */
+/** External commands that are carried over to the next run. */
 type Carried = Extract<Command, { readonly type: "Signal" | "Update" | "Cancel" }>;
 
-/** Ends a run as continued, and begins the next one with what is carried over. */
+/** Ends a run as continued, and starts the next one with the carried messages. */
 function continueAsNew(
   run: MachineRun,
   entry: Entry<RunContinueAsNew>,
@@ -216,13 +217,13 @@ function continueAsNew(
 ): CommandResult {
   const { command } = entry;
   const { workflowId, runNumber } = run;
-  // Before the end: it may pack these rows into one.
+  // Read these before ending the run, which may pack its rows into one.
   const carried = carriedEvents(run, command, changes);
   const paused = run.pauseSeq === null ? null : eventAt(run, run.pauseSeq, changes);
   const parent = run.is("changedParent") ? parentOf(run, changes) : command.start.parent;
   endRun(run, { ...entry, status: "continuedAsNew" }, changes);
   const { chainFrom = runNumber, ...head } = readHead(changes, workflowId);
-  // As they are now, which its leader need not have known.
+  // Use the current attributes, which the leader may not have seen when it proposed.
   const attributes = attributesOf(changes, run);
   const searchable = attributes.length === 0 ? undefined : attributes;
   const start = entryOf({ ...command.start, workflowId, searchable, parent }, changes.machineTime);
@@ -235,14 +236,14 @@ function continueAsNew(
     if (sent.type === "Cancel") takeCancel(next, { ...event, command: sent }, changes);
     else appendEvent(next, event, changes);
   }
-  // Behind a Cancel, which would resume it.
+  // The Pause comes last, because a Cancel would resume the run.
   if (paused?.command.type === "Pause") {
     pause(next, { ...paused, command: paused.command }, changes);
   }
   return APPLIED;
 }
 
-/** In the order of the log, each once, whatever the ranges say. */
+/** Returns the events to carry over in log order, each once, even if the ranges overlap. */
 function carriedEvents(
   run: MachineRun,
   { kept, consumedThrough }: RunContinueAsNew,
@@ -268,16 +269,16 @@ function eventAt(run: MachineRun, seq: number, changes: BatchChanges): Entry {
   return copyOf({ command, machineTime: changes.machineTime });
 }
 
-/** False for what the run did itself. */
+/** False for the run's own events. */
 function isCarried(entry: Entry): entry is Entry<Carried> {
   const { type } = entry.command;
   return type === "Signal" || type === "Update" || type === "Cancel";
 }
 
-// Send: a run calls another one, or itself. The call is carried out as if it had come from outside, and its outcome is the next event of
-// the sender, in the same entry: nothing of it can be half done, and no leader can lose it.
+// Send: a run calls another run, or itself. The call is applied like an external one, and its outcome becomes the sender's next event in
+// the same log entry. So it is atomic, and a change of leader cannot lose it.
 
-/** Carries out what a run sends. */
+/** Applies a call that a run sends. */
 function applySend(run: MachineRun, command: Send, changes: BatchChanges): CommandResult {
   const { call, child, key } = command;
   if (isRepeated(call, changes)) return REPEATED;
@@ -286,9 +287,9 @@ function applySend(run: MachineRun, command: Send, changes: BatchChanges): Comma
     call.type === "RunStart"
       ? applyStart(entryOf(call, machineTime), changes)
       : applyCall(entryOf(call, machineTime), changes);
-  // The run that was found takes no signal any more: the same start is made again when it has ended.
+  // The existing run no longer accepts signals. The start is retried after that run has ended.
   if (result.type === "start" && result.outcome === "closing") return NOT_REACHED;
-  // It may have ended the sender: by a start that takes its workflow id.
+  // The call may have ended the sender, by a start that replaces its workflow id.
   if (changes.runs.get(run.workflowId) !== run) return APPLIED;
   const sent = sentOf(command, result, changes);
   appendEvent(run, entryOf(sent, machineTime), changes);
@@ -303,14 +304,17 @@ function applySend(run: MachineRun, command: Send, changes: BatchChanges): Comma
   return APPLIED;
 }
 
-/** The engine makes the request id of the operation, so a known one has been carried out; that of a sender's own is everybody's. */
+/**
+ * The engine derives the request id from the operation, so a known id means a duplicate. An id chosen by the sender may also be used by
+ * other callers.
+ */
 function isRepeated(call: SentCall, changes: BatchChanges): boolean {
   if (call.type === "Signal" && call.keepId === true) return false;
   const known = requestResult(call, changes);
   return known !== undefined && !(known.type === "start" && known.outcome === "closing");
 }
 
-/** What the sender is told. */
+/** Builds the event that reports the outcome to the sender. */
 function sentOf(command: Send, result: CommandResult, changes: BatchChanges): Sent {
   const { workflowId, runId, key, call } = command;
   const sent = { type: "Sent", workflowId, runId, key } as const;
@@ -321,7 +325,7 @@ function sentOf(command: Send, result: CommandResult, changes: BatchChanges): Se
     return { ...sent, outcome, runNumber, status, existing };
   }
   if (result.type !== "call") {
-    // The id that the sender has given to a signal belongs to a call of another kind.
+    // The id that the sender chose for its signal belongs to a call of another kind.
     return { ...sent, outcome: "otherWorkflow", runNumber: 0, status: "running", existing: null };
   }
   const { outcome, runNumber, status } = result;
@@ -335,7 +339,7 @@ function sentOf(command: Send, result: CommandResult, changes: BatchChanges): Se
   };
 }
 
-/** What the error says that the sender gets. */
+/** Returns the details for the sender's error. */
 function detailsOf(
   outcome: Sent["outcome"],
   { workflowId, runNumber }: RunName,

@@ -1,8 +1,8 @@
 /**
- * Pauses: a paused run stands still at its place in the log. What was under way ends and becomes history, which its function consumes when
- * the run goes on; no attempt begins meanwhile, and no timer fires.
+ * Pausing and resuming runs. A paused run stops at its position in the log: no attempt starts and no timer fires. Attempts in progress
+ * finish and are added to the history, which the function consumes after the run resumes.
  *
- * Resuming moves the time in which the run must end by the length of the pause, and has steps that wait for another attempt tried at once.
+ * Resuming extends the run timeout by the length of the pause, and immediately retries steps that are in a retry delay.
  */
 import { type Cancel, type Pause, type Resume, TIMEOUT_KEY } from "../model/command.ts";
 import { decodeHistoryRecord } from "../model/run-record.ts";
@@ -15,7 +15,7 @@ import type { ActiveRun, CallOutcome } from "./effects.ts";
 import { moveDeadline } from "./operations.ts";
 import { appendEvent, type Entry, entryOf, later, putRunRecord } from "./run-events.ts";
 
-/** Has a run stand still behind this event. */
+/** Pauses a run after this event. */
 export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChanges): CallOutcome {
   if (run.pauseSeq !== null) return "repeated";
   appendEvent(run, entry, changes);
@@ -26,15 +26,15 @@ export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChange
   return "done";
 }
 
-/** Has a run go on; for steps only, one that is not paused, too. */
+/** Resumes a run. With `onlySteps`, retries its steps, even if the run is not paused. */
 export function resume(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): CallOutcome {
-  const isMeant = entry.command.onlySteps === true ? mayTryAgain(run) : run.pauseSeq !== null;
-  if (!isMeant) return "repeated";
-  goOn(run, entry, changes);
+  const isApplicable = entry.command.onlySteps === true ? mayTryAgain(run) : run.pauseSeq !== null;
+  if (!isApplicable) return "repeated";
+  applyResume(run, entry, changes);
   return "done";
 }
 
-/** True when steps of a run can be tried at once: they wait for another attempt, and nobody has paused the run but one of them. */
+/** True if steps of a run can be retried immediately: they are in a retry delay and the run is not paused, or one of them paused it. */
 export function mayTryAgain(run: ActiveRun): boolean {
   if (run.pauseSeq !== null) return run.is("exhausted");
   for (const { attempt, deadline } of run.pendingOperations()) {
@@ -43,7 +43,7 @@ export function mayTryAgain(run: ActiveRun): boolean {
   return false;
 }
 
-/** A cancelled run goes on, if it was paused: true then. The event that says so stands in no log. */
+/** Resumes a cancelled run if it is paused, and returns true if so. The Resume event is derived, not in the log. */
 export function resumeForCancel(
   run: MachineRun,
   { command }: Entry<Cancel>,
@@ -52,24 +52,24 @@ export function resumeForCancel(
   if (run.pauseSeq === null) return false;
   const { workflowId, runNumber, requestId, reason } = command;
   const resumed: Resume = { type: "Resume", workflowId, runNumber, requestId, reason };
-  goOn(run, entryOf(resumed, changes.machineTime), changes);
+  applyResume(run, entryOf(resumed, changes.machineTime), changes);
   return true;
 }
 
-function goOn(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): void {
+function applyResume(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): void {
   const pausedMs = run.pauseSeq === null ? null : changes.machineTime - pausedSince(run, changes);
   appendEvent(run, entry, changes);
   run.pauseSeq = null;
   putRunRecord(run, changes);
   for (const operation of run.pendingOperations()) {
-    const deadline = deadlineBehind(operation, pausedMs, changes);
+    const deadline = deadlineAfterResume(operation, pausedMs, changes);
     if (deadline !== null) moveDeadline(run, operation, { deadline, changes });
   }
   changes.runs.troubled.look(run);
 }
 
-/** When a timer is due that has waited for so long for its run to go on; null when nothing changes for it. */
-function deadlineBehind(
+/** Returns the deadline of a timer after its run resumes from a pause of `pausedMs`; null to leave the timer alone. */
+function deadlineAfterResume(
   { key, deadline, attempt }: PendingOperation,
   pausedMs: number | null,
   { machineTime }: BatchChanges,
@@ -77,7 +77,7 @@ function deadlineBehind(
   if (deadline === null) return null;
   if (attempt > 0) return machineTime;
   if (pausedMs === null) return null;
-  // The others are set again as they were: the leader may have passed over them, until this was applied.
+  // Other timers are set again unchanged, because the leader may have skipped them during the pause.
   return key === TIMEOUT_KEY ? later(deadline, pausedMs) : deadline;
 }
 

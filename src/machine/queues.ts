@@ -1,8 +1,8 @@
 /**
- * Queues is what the machine keeps in memory of queues: how many runs wait and how many have a place, of each key too, when runs began as far
- * back as rates need it, and what somebody has set.
+ * Queues in the state machine: their in-memory state, and the commands Admit and QueueSet.
  *
- * All of it follows from rows of the state, so whoever leads next knows it, too.
+ * In memory are the numbers of waiting and admitted runs, in total and per key, the start times that rate limits need, and the operator's
+ * settings. All of it is derived from rows of the state, so the next leader has it too.
  */
 import {
   type Admit,
@@ -34,29 +34,27 @@ import { deadlineAfter, putPlace, removePending, setTimer } from "./operations.t
 import { putRequest, requestResult } from "./requests.ts";
 import { appendEvent, entryOf } from "./run-events.ts";
 
-// StartTimes says when runs have begun, as far back as a rate has to know.
-//
-// Each entry has the sum of all before it, so that a span of a million starts is counted by two looks.
+/** Expired entries stay in the arrays until there are this many and they make up half of all entries. */
+const EXPIRED_MAX = 64;
 
-/** Forgotten entries stay in the arrays until there are so many, and half of all. */
-const FORGOTTEN_MAX = 64;
-
-/** Starts in the order of machine time. */
+/**
+ * Start times of runs in order of machine time, as far back as a rate limit needs them. Entries store prefix sums, so counting a span of a
+ * million starts takes two lookups.
+ */
 export class StartTimes {
   #times: number[] = [];
-  /** All starts up to each entry, it included. */
+  /** Number of starts up to and including each entry. */
   #sums: number[] = [];
-  /** First entry that is not forgotten. */
+  /** Index of the first entry that has not expired. */
   #first = 0;
-  /** All starts that are forgotten. */
-  #forgotten = 0;
+  /** Number of expired starts. */
+  #expired = 0;
 
-  /** True when nothing is known. */
   get isEmpty(): boolean {
     return this.#first === this.#times.length;
   }
 
-  /** Adds starts; never earlier ones than are there. */
+  /** Adds starts. `machineTime` must not be before the last entry. */
   add(machineTime: number, count: number): void {
     const sum = this.#all + count;
     if (!this.isEmpty && this.#times.at(-1) === machineTime) {
@@ -67,39 +65,39 @@ export class StartTimes {
     this.#sums.push(sum);
   }
 
-  /** Forgets what was up to this machine time. */
+  /** Expires the starts up to and including this machine time. */
   forget(through: number): void {
     while (!this.isEmpty && (this.#times[this.#first] ?? 0) <= through) {
-      this.#forgotten = this.#sums[this.#first] ?? 0;
+      this.#expired = this.#sums[this.#first] ?? 0;
       this.#first += 1;
     }
-    if (this.#first < FORGOTTEN_MAX || this.#first * 2 < this.#times.length) return;
+    if (this.#first < EXPIRED_MAX || this.#first * 2 < this.#times.length) return;
     this.#times = this.#times.slice(this.#first);
     this.#sums = this.#sums.slice(this.#first);
     this.#first = 0;
   }
 
-  /** How many more may begin now under a rate; below 0 when the rate was higher before. */
+  /** Returns how many more runs may start now under a rate limit; negative if the limit was higher before. */
   capacityAt(now: number, { limit, perMs }: QueueRate): number {
     const begin = this.#firstWhere((at) => (this.#times[at] ?? 0) > now - perMs);
-    const before = begin === this.#first ? this.#forgotten : (this.#sums[begin - 1] ?? 0);
+    const before = begin === this.#first ? this.#expired : (this.#sums[begin - 1] ?? 0);
     return limit - (this.#all - before);
   }
 
-  /** From when on another one may begin under a rate; 0 when that was always so. */
+  /** Returns the time from which another run may start under a rate limit; 0 if no stored start prevents it. */
   nextAt({ limit, perMs }: QueueRate): number {
-    // So many have to be out of the span before another one is in it.
+    // This many starts must leave the window before another one fits.
     const out = this.#all - limit + 1;
-    if (out <= this.#forgotten) return 0;
+    if (out <= this.#expired) return 0;
     const last = this.#firstWhere((at) => (this.#sums[at] ?? 0) >= out);
     return (this.#times[last] ?? 0) + perMs;
   }
 
   get #all(): number {
-    return this.isEmpty ? this.#forgotten : (this.#sums.at(-1) ?? 0);
+    return this.isEmpty ? this.#expired : (this.#sums.at(-1) ?? 0);
   }
 
-  /** The first entry for which something is true that is true of all behind it. */
+  /** Binary search for the first entry that satisfies a monotonic predicate. */
   #firstWhere(isTrue: (at: number) => boolean): number {
     let from = this.#first;
     let to = this.#times.length;
@@ -112,21 +110,20 @@ export class StartTimes {
   }
 }
 
-/** Runs that wait, and that have a place. */
+/** Numbers of waiting and admitted runs. */
 export interface PlaceCounts {
   readonly waiting: number;
   readonly running: number;
 }
 
-/** One queue, to be read. */
+/** Read-only view of one queue. */
 export interface QueueView extends PlaceCounts {
   readonly name: string;
   readonly record: QueueRecord;
-  /** Of each key of which there are runs. */
+  /** Counts for each key that has runs. */
   readonly keys: Iterable<[string, PlaceCounts]> & { readonly size: number };
-  /** Runs of a key. */
   countsOf(key: string): PlaceCounts;
-  /** When runs have begun, as far back as the rates need it; those of one key, or all. */
+  /** Returns the start times of one key, or of the whole queue for null. */
   startsOf(key: string | null): Pick<StartTimes, "capacityAt" | "nextAt">;
 }
 
@@ -136,22 +133,21 @@ interface StartRow {
   counts: StartCounts;
 }
 
-/** Nothing is set. */
+/** The record of a queue without settings. */
 export const NOTHING_SET: QueueRecord = Object.freeze({ isPaused: false, limits: null });
-const NOBODY: PlaceCounts = Object.freeze({ waiting: 0, running: 0 });
+const NO_RUNS: PlaceCounts = Object.freeze({ waiting: 0, running: 0 });
 const NO_STARTS = new StartTimes();
-/** Most rows that are forgotten at once: each Admit brings one. */
-const FORGOTTEN_ROWS_MAX = 64;
+/** Maximum number of rows deleted at once. Each Admit adds at most one. */
+const EXPIRED_ROWS_MAX = 64;
 
-/** What is known of one key. */
+/** Counts of one key. */
 interface KeyCounts extends PlaceCounts {
   waiting: number;
   running: number;
-  /** Of one of its runs, for others to share. */
+  /** The queue entry of one of its runs, for the others to share. */
   readonly place: Place;
 }
 
-/** One queue. */
 class QueueState implements QueueView {
   readonly name: string;
   record: QueueRecord = NOTHING_SET;
@@ -167,21 +163,21 @@ class QueueState implements QueueView {
     this.name = name;
   }
 
-  /** True when there is nothing to know of it. */
+  /** True if the queue has no runs, starts or settings. */
   get isEmpty(): boolean {
     const isIdle = this.waiting === 0 && this.running === 0 && this.#rows.length === 0;
     return isIdle && this.record === NOTHING_SET;
   }
 
   countsOf(key: string): PlaceCounts {
-    return this.keys.get(key) ?? NOBODY;
+    return this.keys.get(key) ?? NO_RUNS;
   }
 
   startsOf(key: string | null): StartTimes {
     return key === null ? this.#starts : (this.#startsByKey.get(key) ?? NO_STARTS);
   }
 
-  /** A run of a key waits, or has a place, or does so no more. */
+  /** Changes the number of waiting or admitted runs of a key. */
   count(place: Place, what: "waiting" | "running", change: 1 | -1): void {
     const { key } = place;
     this[what] += change;
@@ -191,7 +187,7 @@ class QueueState implements QueueView {
     else if (!this.keys.has(key)) this.keys.set(key, counts);
   }
 
-  /** Runs have begun; gives all that have begun at this machine time. */
+  /** Records starts. Returns the counts of all starts at this machine time. */
   began(counts: StartCounts, machineTime: number): StartCounts {
     for (const [key, count] of counts) {
       this.#starts.add(machineTime, count);
@@ -210,10 +206,10 @@ class QueueState implements QueueView {
     return sums;
   }
 
-  /** Forgets starts up to a machine time, some at a time; gives the machine times of those that it has forgotten. */
+  /** Expires a bounded number of start rows up to a machine time, and returns their machine times. */
   forgetStarts(through: number): number[] {
     let end = 0;
-    while (end < FORGOTTEN_ROWS_MAX && (this.#rows[end]?.machineTime ?? Infinity) <= through) {
+    while (end < EXPIRED_ROWS_MAX && (this.#rows[end]?.machineTime ?? Infinity) <= through) {
       end += 1;
     }
     const forgotten = this.#rows.splice(0, end);
@@ -229,7 +225,7 @@ class QueueState implements QueueView {
   }
 }
 
-/** Places of further priorities that are kept to be shared; when there are more of them, others are. */
+/** Maximum number of interned queue entries for additional priorities. The table is cleared when it is full. */
 const SHARED_PLACES_MAX = 1024;
 
 /** The queues of one group. */
@@ -237,17 +233,17 @@ export class Queues {
   readonly #byName = new ChurnMap<string, QueueState>();
   readonly #places = new Map<string, Place>();
 
-  /** What is known of a queue; undefined when that is nothing. */
+  /** Returns a queue; undefined if it has no runs, starts or settings. */
   get(name: string): QueueView | undefined {
     return this.#byName.get(name);
   }
 
-  /** Names of the queues of which something is known. */
+  /** Returns the names of the queues that have runs, starts or settings. */
   names(): Iterable<string> {
     return this.#byName.keys();
   }
 
-  /** Changes a queue, which may be new, and forgets it when nothing is left to know. */
+  /** Changes a queue. Creates it if necessary, and drops it if it ends up empty. */
   change<T>(name: string, change: (queue: QueueState) => T): T {
     const queue = this.#byName.get(name) ?? new QueueState(name);
     const result = change(queue);
@@ -256,26 +252,26 @@ export class Queues {
     return result;
   }
 
-  /** An operation of a run has changed: what is known of it was `before`, and is `now`; undefined for nothing. */
+  /** Called when an operation of a run changes from `before` to `now`; undefined means not pending. */
   changed(before: PendingOperation | undefined, now: PendingOperation | undefined): void {
     if (before?.place !== undefined) this.#count(before.key, before.place, -1);
     if (now?.place !== undefined) this.#count(now.key, now.place, 1);
   }
 
-  /** The run has ended. */
+  /** Called when a run has ended. */
   ended(run: ActiveRun): void {
     this.changed(run.pending(START_KEY), undefined);
     this.changed(run.pending(PLACE_KEY), undefined);
   }
 
-  /** The operation of a run that waits or has its place, as it is kept. */
+  /** Returns the in-memory form of an operation with a queue entry. */
   placed(operation: PendingOperation, place: Place): PendingOperation {
     const { key, deadline, attempt, progress } = operation;
     // Without a spread: with one, the object takes 250 bytes more.
     return { key, deadline, attempt, progress, place: this.#shared(place) };
   }
 
-  /** A place that equals this one, if possible one that other runs have, too. */
+  /** Returns an equal queue entry, if possible one shared with other runs. */
   #shared(place: Place): Place {
     const ofKey = this.#byName.get(place.queue)?.keys.get(place.key)?.place;
     if (ofKey?.priority === place.priority) return ofKey;
@@ -295,12 +291,12 @@ export class Queues {
   }
 }
 
-// Places: a run whose start names a queue exists at once, and its function is called when an Admit gives it a place there. It has that until
-// it ends, over pauses and over the runs that it continues as.
+// Admission: a run started in a queue exists immediately, but its function is called only after an Admit. The run then holds its slot
+// until it ends, across pauses and continue-as-new.
 //
-// Who gets a place is the leader's to decide (workflow/dispatch/start-queues.ts), by what queues.ts counts here.
+// The leader decides which runs to admit (workflow/dispatch/start-queues.ts), using the counts above.
 
-/** Where a run waits to begin; undefined when it waits for nothing but a time, or has begun. */
+/** Returns the queue entry of a waiting run; undefined if the run has started or waits only for a timer. */
 export function waitingPlace(run: Pick<ActiveRun, "pending">): Place | undefined {
   return run.pending(START_KEY)?.place;
 }
@@ -323,7 +319,7 @@ export function admitForCancel(run: MachineRun, changes: BatchChanges): boolean 
   return true;
 }
 
-/** True when a run waits for nothing but its place. One that is paused, or is to end without starting, gets none. */
+/** True if a run waits only for admission. A run that is paused, or will end without starting, is not admitted. */
 export function mayBegin(run: ActiveRun, machineTime: number): boolean {
   const operation = run.pending(START_KEY);
   if (operation?.place === undefined || run.pauseSeq !== null) return false;
@@ -332,7 +328,7 @@ export function mayBegin(run: ActiveRun, machineTime: number): boolean {
   return operation.deadline === null || operation.deadline <= machineTime;
 }
 
-/** Gives runs their places, as far as they still wait for them. */
+/** Admits those of the runs that are still waiting. */
 export function applyAdmit({ queue, runs, windowMs }: Admit, changes: BatchChanges): CommandResult {
   const { machineTime } = changes;
   const counts = new Map<string, number>();
@@ -361,7 +357,7 @@ function admit(run: MachineRun, place: Place, changes: BatchChanges): void {
   setTimer(run, { key: TIMEOUT_KEY, due: { deadlineMs } }, changes);
 }
 
-/** The time that the run has from when its function is called, in ms; 0 for no end. */
+/** Returns the run timeout in ms, counted from when the function is called; 0 for none. */
 function runTimeoutOf(run: MachineRun, changes: BatchChanges): number {
   const row = run.tail?.row(0);
   const record =
@@ -373,7 +369,7 @@ function runTimeoutOf(run: MachineRun, changes: BatchChanges): number {
   return start.type === "RunStart" ? (start.runTimeoutMs ?? 0) : 0;
 }
 
-/** Remembers when runs have begun for as long as the queue's rates need it. */
+/** Records start times for as long as the queue's rate limits need them. */
 function noteStarts(
   name: string,
   { counts, windowMs }: { readonly counts: ReadonlyMap<string, number>; readonly windowMs: number },
@@ -390,7 +386,7 @@ function noteStarts(
   });
 }
 
-/** The run that another one continues as has its place. */
+/** Passes a run's queue slot to the run that it continues as. */
 export function keepPlace(
   { from, to }: { readonly from: Pick<ActiveRun, "pending">; readonly to: MachineRun },
   changes: BatchChanges,
@@ -399,7 +395,7 @@ export function keepPlace(
   if (place !== undefined) putPlace(to, { key: PLACE_KEY, deadline: null, place }, changes);
 }
 
-/** Changes what is set of a queue. */
+/** Changes the settings of a queue. */
 export function applyQueueSet(command: QueueSet, changes: BatchChanges): CommandResult {
   const { name, requestId, isPaused, limits } = command;
   const request = { type: "QueueSet", workflowId: queueRequests(name), requestId } as const;

@@ -1,6 +1,6 @@
 /**
- * Requests: calls from outside are known by their request ids, with their first outcome: for the dedupe window, or for as long as the
- * run is kept that has taken them.
+ * Deduplication of external calls. Each request id is stored with its first outcome, either for the dedupe window or for as long as the
+ * run that accepted it is retained.
  */
 import type { CallCommand } from "../model/command.ts";
 import {
@@ -31,18 +31,18 @@ export const REQUEST_KINDS = {
   QueueSet: "queue",
 } as const;
 
-/** Whose request it is, and its id. */
+/** Identifies a request: its workflow id and request id. */
 export interface RequestRef {
   readonly workflowId: string;
   readonly requestId: Uint8Array;
 }
 
-/** A request whose outcome is asked for. */
+/** A request whose outcome is looked up. */
 export interface RequestName extends RequestRef {
   readonly type: keyof typeof REQUEST_KINDS;
 }
 
-/** Keeps the first outcome of a request, and its place in the order in which requests are retired. */
+/** Stores the first outcome of a request, and indexes it by time for retention. */
 export function putRequest(
   request: RequestRef,
   record: RequestRecord,
@@ -54,7 +54,7 @@ export function putRequest(
   changes.put(requestTimeKey(record.machineTime, { workflowId, requestId }), NO_VALUE);
 }
 
-/** Keeps the outcome of a request for as long as the run is kept that is active now and has taken it. */
+/** Stores the outcome of a request for as long as the active run that accepted it is retained. */
 export function holdRequest(
   { workflowId, requestId }: RequestRef,
   record: RequestRecord,
@@ -72,7 +72,7 @@ export function holdRequest(
   putRunRecord(run, changes);
 }
 
-/** What a run was sent goes on with the next one: so does the request, for as long as that run is kept. */
+/** Moves a request to the run that its message is carried over to. */
 export function moveRequest(
   command: CallCommand,
   { from, to }: { readonly from: RunName; readonly to: MachineRun },
@@ -81,7 +81,7 @@ export function moveRequest(
   const { workflowId, requestId, type } = command;
   const key = requestKey(workflowId, requestId);
   const record = readValue(changes, key, decodeRequestRecord);
-  // It may have been forgotten since, or be that of the start which the signal came with.
+  // The request may have been deleted since, or belong to the start that carried the signal.
   if (record?.kind !== REQUEST_KINDS[type] || record.outcome !== "done") return;
   if (record.runNumber !== from.runNumber) return;
   const moved = { ...record, runNumber: to.runNumber };
@@ -93,7 +93,7 @@ export function moveRequest(
   holdRequest(command, moved, changes);
 }
 
-/** Forgets a request that is known. */
+/** Deletes a request if it is stored. */
 export function forgetRequest({ workflowId, requestId }: RequestRef, changes: BatchChanges): void {
   const key = requestKey(workflowId, requestId);
   const record = readValue(changes, key, decodeRequestRecord);
@@ -104,7 +104,7 @@ export function forgetRequest({ workflowId, requestId }: RequestRef, changes: Ba
   else changes.remove(requestTimeKey(machineTime, { workflowId, requestId }));
 }
 
-/** The next event of a run answers an update that it has taken; false when that has an answer. */
+/** Records that the run's next event is the result of an accepted update. Returns false if it is unknown or already has one. */
 export function answerRequest(
   run: MachineRun,
   requestId: Uint8Array,
@@ -119,10 +119,7 @@ export function answerRequest(
   return true;
 }
 
-/**
- * The first outcome of a request; undefined when its id is not known. An id that another kind of call has used is
- * answered as such.
- */
+/** Returns the first outcome of a request, or undefined if its id is unknown. Returns OTHER_REQUEST if another kind of call used the id. */
 export function requestResult(command: RequestName, source: RunSource): CommandResult | undefined {
   const { workflowId, requestId } = command;
   if (source.knownIds.isNew(workflowId)) return undefined;
@@ -135,10 +132,10 @@ export function requestResult(command: RequestName, source: RunSource): CommandR
       ? OTHER_REQUEST
       : { type: "call", kind, outcome, runNumber, status };
   }
-  // Of the signal that came with it, or of a fork.
+  // These outcomes come from the start's signal, or from a fork.
   const isRefused = outcome === "historyLimit" || outcome === "closing" || outcome === "notFound";
   if (!isStartOutcome(outcome) && !isRefused) return OTHER_REQUEST;
-  // The run may be gone from the state by now; the outcome stays what it was.
+  // The run may have been deleted since; the outcome stays the same.
   const run = findRun(source, foundId ?? workflowId, runNumber) ?? null;
   const result = startResult({ outcome, runNumber }, run);
   return foundId === undefined ? result : { ...result, workflowId: foundId };

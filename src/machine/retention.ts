@@ -1,6 +1,6 @@
 /**
- * RetentionPlan finds what may be forgotten: it turns rows into one Retire for the leader to propose. It does no
- * I/O: it says what to scan and takes the rows.
+ * Retention: RetentionPlan selects what to delete and builds one Retire for the leader to propose, and `applyRetire` applies it. The plan
+ * does no I/O: the caller runs its scans and passes it the rows.
  *
  * ```ts
  * const plan = new RetentionPlan({ machineTime, repeatedBefore, endedRuns, foreverRuns, retention, state });
@@ -9,13 +9,13 @@
  *   for await (const page of state.scan(scan.range, { limit: scan.limit })) rows.push(...page);
  *   plan.take(rows);
  * }
- * const retire = plan.command(); // propose it; when it is applied plan again, until there is null
+ * const retire = plan.command(); // propose it; once it is applied, plan again until this is null
  * ```
  *
- * Who goes: runs whose own retention is over; others when the leader's is; then, while more ended runs are kept than
- * may be, those that ended first, and those with a retention of their own last. Those that are kept for ever never go, and are not counted.
- * Requests go when nobody may repeat
- * them any more, those that go with a run before it. A command is bounded; a long history goes in parts, of which the run's record knows the next.
+ * Runs are deleted when their own retention expires or, if they have none, the leader's. Then, while there are too many ended runs, the
+ * oldest are deleted, those with their own retention last. Runs retained permanently are neither deleted nor counted. Requests are deleted
+ * once they can no longer be retried; those held by a run are deleted before it. A command is bounded, so a long history is deleted in
+ * parts, and the run record stores where the next part starts.
  */
 import type { HeldRequests, Retire, RetiredRequest, RetiredRun } from "../model/command.ts";
 import {
@@ -60,40 +60,39 @@ import { endedKey } from "./run-events.ts";
 import { readHead } from "./run-view.ts";
 import { forgetStreams, type RowsLeft, rowsOfOneRetire } from "./streams.ts";
 
-/** A scan to make, first key first. */
+/** A scan to run, in ascending key order. */
 interface RetentionScan {
   readonly range: KeyRange;
   readonly limit: number;
 }
 
-/** What a plan is made from. */
+/** Input of a plan. */
 interface RetentionInput {
-  /** In ms; of what has been applied, not of the log clock. */
+  /** In ms. The applied time, not that of the log clock. */
   readonly machineTime: number;
-  /** Requests of this machine time and later may be repeated still, however old they seem. */
+  /** Requests from this machine time on may still be retried, however old they seem. */
   readonly repeatedBefore: number;
-  /** Runs that have ended and are kept, as the machine counts them. */
+  /** Number of retained ended runs, as counted by the machine. */
   readonly endedRuns: number;
-  /** Those among them that are kept for ever. They need not be counted while there are no more runs than may be. */
+  /** How many of them are retained permanently. Only needed when there are too many ended runs. */
   readonly foreverRuns: number;
   readonly retention: Retention;
-  /** The rows of the state. */
   readonly state: RowSource;
 }
 
-/** What is scanned, in this order. */
+/** The scans, in order. */
 const STAGES = ["expired", "aged", "oldestClosed", "oldestExpiring", "requests"] as const;
 type Stage = (typeof STAGES)[number];
 
-/** Finds what may be forgotten. */
+/** Selects the runs and requests to delete. */
 export class RetentionPlan {
   readonly #input: RetentionInput;
-  /** Keys of the rows under `closed/` and `expiry/` whose runs go. */
+  /** Keys under `closed/` and `expiry/` of the runs to delete. */
   readonly #ended = new Set<string>();
   readonly #requests: RetiredRequest[] = [];
   #stage = 0;
-  /** Those of `#ended` as the state has them, once all are found. */
-  #going: GoingRun[] | null = null;
+  /** The runs of `#ended`, read from the state after the last stage. */
+  #selected: SelectedRun[] | null = null;
   readonly #held: HeldRequests[] = [];
   #heldCount = 0;
 
@@ -101,7 +100,7 @@ export class RetentionPlan {
     this.#input = input;
   }
 
-  /** The scan to make next; null when there is no other. */
+  /** Returns the next scan, or null if none is left. */
   nextScan(): RetentionScan | null {
     for (; this.#stage < STAGES.length; this.#stage += 1) {
       const stage = STAGES[this.#stage];
@@ -111,7 +110,7 @@ export class RetentionPlan {
     return this.#scanOfHeld();
   }
 
-  /** Takes the rows of that scan. */
+  /** Consumes the rows of that scan. */
   take(rows: readonly StateRow[]): void {
     const { state } = this.#input;
     const stage = STAGES[this.#stage];
@@ -133,12 +132,12 @@ export class RetentionPlan {
     }
   }
 
-  /** The command to propose; null when nothing may be forgotten. */
+  /** Returns the command to propose, or null if there is nothing to delete. */
   command(): Retire | null {
     const runs: RetiredRun[] = [];
     let rowsLeft = RETIRE_ROWS_MAX;
-    for (const run of this.#going ?? []) {
-      // Its requests go first, and there are too many for this command.
+    for (const run of this.#selected ?? []) {
+      // Its requests must be deleted first, and there are too many for this command.
       if (run.holdsRequests || rowsLeft === 0) continue;
       const part = partOf(run, rowsLeft);
       runs.push(part.retired);
@@ -152,25 +151,27 @@ export class RetentionPlan {
     return held.length === 0 ? command : { ...command, held };
   }
 
-  /** The requests of the next run that has some of its own. */
+  /** Returns the scan for the next run that holds requests. */
   #scanOfHeld(): RetentionScan | null {
-    this.#going ??= [...this.#ended].flatMap((key) => this.#goingRun(key) ?? []);
-    const room = RETIRE_REQUESTS_MAX - this.#heldCount;
-    const next = this.#going.find(({ holdsRequests }) => holdsRequests);
-    // One more than there is room for tells that these are not all.
-    return next === undefined || room === 0 ? null : { range: heldOf(next), limit: room + 1 };
+    this.#selected ??= [...this.#ended].flatMap((key) => this.#selectedRun(key) ?? []);
+    const capacity = RETIRE_REQUESTS_MAX - this.#heldCount;
+    const next = this.#selected.find(({ holdsRequests }) => holdsRequests);
+    // One extra row shows whether more remain.
+    return next === undefined || capacity === 0
+      ? null
+      : { range: heldOf(next), limit: capacity + 1 };
   }
 
   #takeHeld(rows: readonly StateRow[]): void {
     const { state } = this.#input;
-    const run = this.#going?.find(({ holdsRequests }) => holdsRequests);
+    const run = this.#selected?.find(({ holdsRequests }) => holdsRequests);
     invariant(run !== undefined, "requests were scanned for no run");
-    const room = RETIRE_REQUESTS_MAX - this.#heldCount;
+    const capacity = RETIRE_REQUESTS_MAX - this.#heldCount;
     const requestIds = rows
-      .slice(0, room)
+      .slice(0, capacity)
       .map((row) => readRow(state, row, ({ key }) => parseHeldKey(key)));
     this.#heldCount += requestIds.length;
-    run.holdsRequests = rows.length > room;
+    run.holdsRequests = rows.length > capacity;
     const { workflowId, runNumber, runId } = run;
     if (requestIds.length > 0) this.#held.push({ workflowId, runNumber, runId, requestIds });
   }
@@ -178,7 +179,7 @@ export class RetentionPlan {
   #scanOf(stage: Stage): RetentionScan | null {
     const { machineTime, retention } = this.#input;
     const limit = RETIRE_RUNS_MAX;
-    // Rows of those that go already are found again, at the beginning.
+    // The scan returns the rows of already selected runs again, at its start.
     const oldest = Math.min(this.#excess + this.#ended.size, limit);
     switch (stage) {
       case "expired":
@@ -201,7 +202,7 @@ export class RetentionPlan {
     }
   }
 
-  /** Ended runs past what may be kept, without those that go already. */
+  /** Number of ended runs over the limit, not counting those already selected. */
   get #excess(): number {
     const { endedRuns, foreverRuns, retention } = this.#input;
     return Math.max(0, endedRuns - foreverRuns - this.#ended.size - retention.endedRunsMax);
@@ -212,12 +213,12 @@ export class RetentionPlan {
     return Math.min(machineTime - DEDUPE_WINDOW_MS, repeatedBefore);
   }
 
-  #goingRun(key: string): GoingRun | null {
+  #selectedRun(key: string): SelectedRun | null {
     const { state } = this.#input;
     const row = { key, value: NO_VALUE };
     const { workflowId, runNumber } = readRow(state, row, () => parseEndedKey(key));
     const record = readValue(state, runKey({ workflowId, runNumber }), decodeRunRecord);
-    // The scan may be older than what can be read by key.
+    // The scan may be older than reads by key.
     if (record === undefined || record.endSeq === null) return null;
     const { endSeq, firstSeq, runId, isPacked, flags } = record;
     const holdsRequests = (flags & RUN_FLAGS.holdsRequests) !== 0;
@@ -225,27 +226,27 @@ export class RetentionPlan {
   }
 }
 
-/** An ended run that may be forgotten. */
-interface GoingRun extends RunName, Pick<RunRecord, "runId" | "firstSeq" | "isPacked"> {
+/** An ended run selected for deletion. */
+interface SelectedRun extends RunName, Pick<RunRecord, "runId" | "firstSeq" | "isPacked"> {
   readonly endSeq: number;
-  /** It has requests of its own that no command names yet. */
+  /** True if it holds requests that are not in the command yet. */
   holdsRequests: boolean;
 }
 
-/** As much of a run as there is room for. */
-function partOf(run: GoingRun, rowsMax: number): { retired: RetiredRun; rows: number } {
+/** Returns the next part of a run that fits in `rowsMax` rows. */
+function partOf(run: SelectedRun, rowsMax: number): { retired: RetiredRun; rows: number } {
   const { workflowId, runNumber, runId, endSeq, firstSeq: fromSeq, isPacked } = run;
   const throughSeq = isPacked ? endSeq : Math.min(endSeq, fromSeq + rowsMax - 1);
   const rows = isPacked ? 1 : throughSeq - fromSeq + 1;
   return { retired: { workflowId, runNumber, runId, fromSeq, throughSeq }, rows };
 }
 
-// Retire: ended runs and old requests are forgotten, by key and without a scan, so that all replicas forget the same.
+// Applying Retire: deletes ended runs and old requests by key, without a scan, so that all replicas delete the same rows.
 //
-// Invariants: an active run stays; a run's record goes with the last part of its history, and parts go in order, so
-// that no row is left behind; run numbers count on while any run of their workflow id is kept.
+// Invariants: an active run is never deleted. Parts of a history are deleted in order, and the run record with the last part, so no row is
+// orphaned. Run numbers keep increasing while any run of the workflow id is retained.
 
-/** Forgets what a Retire names, as far as it is there and may go. */
+/** Deletes the runs and requests of a Retire, skipping those that are missing or must stay. */
 export function applyRetire(
   { runs, requests, requestsBefore, held }: Retire,
   changes: BatchChanges,
@@ -258,20 +259,20 @@ export function applyRetire(
   return APPLIED;
 }
 
-/** True when the run is gone now. */
+/** Returns true if this call deleted the last of the run. */
 function retireRun(retired: RetiredRun, left: RowsLeft, changes: BatchChanges): boolean {
   const record = readValue(changes, runKey(retired), decodeRunRecord);
   if (record === undefined) return false;
   if (record.status === "running" || !isSame(record.runId, retired.runId)) return false;
-  // A part that comes before the one before it would leave rows that nobody finds again.
+  // Deleting a part out of order would orphan rows.
   if (retired.fromSeq !== record.firstSeq) return false;
   const { workflowId, runNumber } = retired;
-  // They go first, as many at a time; the leader finds the run again as long as there are some.
+  // Streams are deleted first, a bounded number of rows at a time. The leader selects the run again while any remain.
   if (!forgetStreams({ workflowId, runNumber, flags: record.flags }, left, changes)) return false;
   const { closedAt, endSeq } = record;
   invariant(closedAt !== null, () => `${retired.workflowId} has ended without a time`);
   invariant(endSeq !== null, () => `${retired.workflowId} has ended without a last event`);
-  // One row has them all.
+  // A packed history is one row.
   const fromSeq = record.isPacked ? endSeq : retired.fromSeq;
   const through = record.isPacked ? endSeq : Math.min(retired.throughSeq, endSeq);
   for (let seq = fromSeq; seq <= through; seq += 1) changes.remove(historyKey(retired, seq));
@@ -304,7 +305,7 @@ function forget(
   changes.endedRuns -= 1;
 }
 
-/** Requests that go with a run go before its last part, of which there is nothing to find them by. */
+/** Deletes requests held by a run. This must precede the run's last part, after which they cannot be found. */
 function retireHeld(held: HeldRequests, changes: BatchChanges): void {
   const { workflowId, runNumber, runId, requestIds } = held;
   const run = readValue(changes, runKey(held), decodeRunRecord);

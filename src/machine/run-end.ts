@@ -1,8 +1,8 @@
 /**
- * The end of a run: its last event, its record, and what becomes of those that belong to it.
+ * Ends a run: writes its last event and its record, and handles its parent and children.
  *
- * The history of a run that was short in every sense is packed into one row when it ends: a run that begins and ends between two saves
- * leaves a third of the rows. Whether a history is packed follows from the log alone.
+ * The history of a small, short-lived run is packed into one row when it ends, so a run that starts and ends between two saves leaves a
+ * third of the rows. Whether a history is packed depends only on the log.
  */
 import type { RunStatusWord } from "../model/history-event.ts";
 import { encodeRunRecord, packHistory } from "../model/run-record.ts";
@@ -13,14 +13,14 @@ import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { leaveChildren, tellParent } from "./children.ts";
 import { type Entry, endedKey, recordEvent, removeRows, runningRecord } from "./run-events.ts";
 
-/** A history of more events is not packed… */
+/** Maximum number of events of a packed history. */
 const PACKED_EVENTS_MAX = 64;
-/** …nor one of more bytes… */
+/** Maximum size of a packed history. */
 const PACKED_BYTES_MAX = 16 * 1024;
-/** …nor that of a run that was there for longer, in ms of machine time. */
+/** Maximum duration of a run whose history is packed, in ms of machine time. */
 const PACKED_AGE_MS_MAX = 500;
 
-/** Ends a run: its last event, its record, its place in the indexes; whatever was pending is gone. */
+/** Ends a run: writes its last event, record and index keys, and removes its pending operations. */
 export function endRun(
   run: MachineRun,
   { status, ...entry }: Entry & { status: Exclude<RunStatusWord, "running"> },
@@ -54,7 +54,7 @@ export function endRun(
   if (run.is("hasParent")) tellParent(run, { ...entry, status }, changes);
 }
 
-/** Whether a history is packed: few events, few bytes, and young, so that what is on disk of it is quickly read. */
+/** True if the history should be packed: few events, few bytes, and recent, so that its rows on disk are quick to read. */
 function isShort({ lastSeq, historyBytes, startedAt }: MachineRun, closedAt: number): boolean {
   return (
     lastSeq < PACKED_EVENTS_MAX &&
@@ -63,7 +63,7 @@ function isShort({ lastSeq, historyBytes, startedAt }: MachineRun, closedAt: num
   );
 }
 
-/** Puts the whole history in the place of its last event. */
+/** Stores the whole history under the key of its last event. */
 function pack(run: MachineRun, changes: BatchChanges): void {
   const { tail, lastSeq } = run;
   invariant(tail !== null, "the last event of a run is not on disk yet");
@@ -78,7 +78,7 @@ function pack(run: MachineRun, changes: BatchChanges): void {
   changes.put(historyKey(run, lastSeq), packHistory(records));
 }
 
-/** A history that will not grow any more needs no tail: what of it is not on disk becomes changed rows, which a Retire can remove. */
+/** Drops the tail of a finished history. Its unsaved rows become ordinary changes, which a Retire can remove. */
 function spill({ tail }: MachineRun, changes: BatchChanges): void {
   if (tail === null) return;
   for (const { key, value } of tail.rows()) changes.put(key, value);

@@ -1,7 +1,7 @@
 /**
- * Events: the history of a run grows by one command at a time.
+ * Appends events to the history of a run, one command at a time.
  *
- * Invariants: seqs of a run are contiguous from 0, and each record says what the history has come to with it.
+ * Invariants: the seqs of a run are contiguous from 0, and each record stores the size of the history up to and including itself.
  */
 import { type Command, decodeCommand, encodeCommand } from "../model/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
@@ -30,18 +30,18 @@ import type { BatchChanges } from "./batch-changes.ts";
 export interface Entry<C extends Command = Command> {
   readonly command: C;
   readonly record: Uint8Array;
-  /** Bytes of the command as it stands in the log. */
+  /** Size of the encoded command in the log. */
   readonly commandBytes: number;
 }
 
-/** An entry of a command that stands in no log because it follows from another one. */
+/** Creates an entry for a derived command, which is not in the log. */
 export function entryOf<C extends Command>(command: C, machineTime: number): Entry<C> {
   const encoded = encodeCommand(command);
   const record = encodeHistoryRecord({ machineTime, command: encoded, historyBytes: 0 });
   return { command, record, commandBytes: encoded.length };
 }
 
-/** An entry of a command that stands in a history already, for another one. */
+/** Creates an entry that copies a command from one history to another. */
 export function copyOf({
   command: encoded,
   machineTime,
@@ -51,13 +51,13 @@ export function copyOf({
   return { command, record, commandBytes: encoded.length };
 }
 
-/** Adds an event to the history of a run that goes on. */
+/** Appends an event to the history of a run that remains active. */
 export function appendEvent(run: MachineRun, entry: Entry, changes: BatchChanges): void {
   const event = recordEvent(run, entry, changes);
   changes.effects.push({ type: "historyAppended", run, event });
 }
 
-/** Adds an event to the history of a run, and leaves it to the caller to say so. */
+/** Appends an event to the history of a run. The caller emits the effect. */
 export function recordEvent(run: MachineRun, entry: Entry, changes: BatchChanges): RunEvent {
   const seq = run.lastSeq + 1;
   run.lastSeq = seq;
@@ -76,7 +76,7 @@ function newTail(run: MachineRun, changes: BatchChanges): RowTail {
   return tail;
 }
 
-/** Where an ended run stands in the order in which runs are retired. */
+/** Returns the key of an ended run in the retention index. */
 export function endedKey(
   run: RunName,
   { closedAt, retentionMs }: { closedAt: number; retentionMs: number | null },
@@ -86,12 +86,12 @@ export function endedKey(
     : expiryKey(run, later(closedAt, retentionMs));
 }
 
-/** Writes the record of an active run; only when it has changed. */
+/** Writes the record of an active run. Call it only when the record has changed. */
 export function putRunRecord(run: MachineRun, changes: BatchChanges): void {
   changes.putReadable(runKey(run), encodeRunRecord(runningRecord(run)));
 }
 
-/** The record of an active run, all of which is in memory. */
+/** Builds the record of an active run from memory. */
 export function runningRecord(run: MachineRun): RunRecord {
   return {
     runId: run.runId,
@@ -120,7 +120,7 @@ export function removeRows(run: RunName, operation: PendingOperation, changes: B
   if (deadline !== null) changes.remove(timerKey(run, { key, deadline }));
 }
 
-/** A sum of times. Commands may hold any number, and a deadline past all others is one that never comes. */
+/** Adds a duration to a time, saturating: commands may hold any number, and the maximum deadline is never reached. */
 export function later(machineTime: number, durationMs: number): number {
   return Math.min(machineTime + durationMs, Number.MAX_SAFE_INTEGER);
 }

@@ -1,6 +1,4 @@
-/**
- * Finding runs: the active ones in memory, all others in the state.
- */
+/** Finds runs: active ones in memory, all others in the state. */
 import type { HistorySize } from "../model/limits.ts";
 import {
   decodeHead,
@@ -14,10 +12,10 @@ import type { ActiveRuns } from "./active-runs.ts";
 import type { KnownIds } from "./batch-changes.ts";
 import { runningRecord } from "./run-events.ts";
 
-/** One run, active or ended, as the state has it. */
+/** An active or ended run as stored in the state. */
 export interface RunView extends RunName, Omit<RunRecord, "historyBytes">, HistorySize {}
 
-/** Where runs are looked for. */
+/** The state and the in-memory indexes in which runs are looked up. */
 export interface RunSource extends RowSource {
   readonly runs: ActiveRuns;
   readonly knownIds: KnownIds;
@@ -25,7 +23,7 @@ export interface RunSource extends RowSource {
 
 const NO_HEAD: WorkflowHead = { runNumber: 0, runsKept: 0 };
 
-/** A run by its number, or the newest one; undefined when there is none, or when it has been retired. */
+/** Returns a run by its number, or the newest one; undefined if there is none or it has been retired. */
 export function findRun(
   source: RunSource,
   workflowId: string,
@@ -45,7 +43,7 @@ export function findRun(
   return { ...name, ...record, historyLength, historyBytes: record.historyBytes ?? 0 };
 }
 
-/** Whom somebody means: a run by its number, or what that has become by continuing as new. */
+/** A caller's reference to a run: by number, optionally following continue-as-new. */
 export interface MeantRun {
   readonly workflowId: string;
   /** Null for the newest run. */
@@ -54,7 +52,7 @@ export interface MeantRun {
   readonly follow?: boolean | undefined;
 }
 
-/** The number of the run that is meant; null for the newest one. */
+/** Resolves a reference to a run number; null for the newest run. */
 export function meantRunNumber(
   source: RunSource,
   { workflowId, runNumber, follow }: MeantRun,
@@ -65,17 +63,17 @@ export function meantRunNumber(
   return runNumber >= chainFrom ? null : runNumber;
 }
 
-/** The run that is meant; undefined when there is none. */
+/** Resolves a reference to a run; undefined if there is none. */
 export function findMeantRun(source: RunSource, meant: MeantRun): RunView | undefined {
   let found = findRun(source, meant.workflowId, meantRunNumber(source, meant));
-  // Of an older chain each run is looked at.
+  // An older chain is followed run by run.
   while (meant.follow === true && found?.status === "continuedAsNew") {
     found = findRun(source, found.workflowId, found.runNumber + 1);
   }
   return found;
 }
 
-/** The newest run's number of a workflow id; 0 when nothing is kept of it. */
+/** Reads the head of a workflow id. Its run number is 0 if no run is retained. */
 export function readHead(source: RunSource, workflowId: string): WorkflowHead {
   if (source.knownIds.isNew(workflowId)) return NO_HEAD;
   return readValue(source, headKey(workflowId), decodeHead) ?? NO_HEAD;

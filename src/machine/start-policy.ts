@@ -1,10 +1,9 @@
 /**
- * Start policy: what a start call does when its workflow id has been used before.
+ * Start policy: decides what a start call does if its workflow id has been used before.
  *
- * An id is an idempotency key unless the caller says otherwise, so both policies use what exists by default.
- * A run of another workflow is a conflict wherever the caller would be given it, or refused because of it; it is none where the caller
- * asks for a new run anyway. Another version of the same workflow is none either: an order that version 1 has charged is not charged
- * again by version 2.
+ * An id is an idempotency key unless the caller says otherwise, so both policies default to using the existing run. A run of another
+ * workflow is a conflict if the caller would get that run or be rejected because of it, but not if the caller requests a new run anyway.
+ * Another version of the same workflow is not a conflict: an order charged by version 1 is not charged again by version 2.
  */
 import type { IfClosed, IfRunning } from "../model/command.ts";
 import type { RunStatusWord } from "../model/history-event.ts";
@@ -19,29 +18,29 @@ export interface NewestRun {
   readonly workflowVersion: number;
 }
 
-/** What the caller asks for. */
+/** The fields of a start that the policy reads. */
 export interface AskedStart {
   readonly workflowName: string;
   readonly workflowVersion: number;
   readonly ifRunning: IfRunning;
   readonly ifClosed: IfClosed;
-  /** That of its RunStart. Under rules 0 another version is a conflict, too. */
+  /** The `rules` of the RunStart. Under rules 0, another version is a conflict too. */
   readonly rules?: number | undefined;
 }
 
-/** `start`: a new run; `replace`: a new run after the newest one was terminated; else there is no new run. */
+/** `start` creates a run. `replace` terminates the newest run and creates one. The other values create no run. */
 export type StartDecision = "start" | "replace" | Exclude<StartOutcome, "started">;
 
-/** Decides by the newest run of the workflow id, null when there is none. */
-export function decideStart(asked: AskedStart, newest: NewestRun | null): StartDecision {
+/** Decides based on the newest run of the workflow id, which is null if there is none. */
+export function decideStart(start: AskedStart, newest: NewestRun | null): StartDecision {
   if (newest === null) return "start";
   const isRunning = newest.status === "running";
-  if (isRunning && asked.ifRunning === "terminateExisting") return "replace";
-  if (!isRunning && startsAgain(asked.ifClosed, newest.status)) return "start";
-  if (!isSameWorkflow(asked, newest)) return "idConflict";
-  if (isRunning) return asked.ifRunning === "fail" ? "alreadyRunning" : "existing";
-  // Who asks for a new run after a failure only, refuses the result of a success.
-  return asked.ifClosed === "useExisting" ? "existing" : "alreadyClosed";
+  if (isRunning && start.ifRunning === "terminateExisting") return "replace";
+  if (!isRunning && startsAgain(start.ifClosed, newest.status)) return "start";
+  if (!isSameWorkflow(start, newest)) return "idConflict";
+  if (isRunning) return start.ifRunning === "fail" ? "alreadyRunning" : "existing";
+  // `startNewIfFailed` is rejected after a successful run.
+  return start.ifClosed === "useExisting" ? "existing" : "alreadyClosed";
 }
 
 function isSameWorkflow(
@@ -65,7 +64,7 @@ const START_OUTCOMES: Readonly<Record<StartOutcome, true>> = {
   idConflict: true,
 };
 
-/** The answer to a start call; `found` is the run that was there before. */
+/** Builds the result of a start call; `found` is the run that existed before. */
 export function startResult(
   { outcome, runNumber }: Pick<StartResult, "outcome" | "runNumber">,
   found: { workflowName: string; workflowVersion: number } | null,

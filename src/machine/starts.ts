@@ -1,5 +1,6 @@
 /**
- * Starts: what becomes of a RunStart, by the policies of start-policy.ts, and the rows of a new run.
+ * Applies RunStart by the policies of start-policy.ts and writes the rows of a new run. Includes debounce, signal-with-start and the
+ * fences of the status index.
  */
 import {
   type FirstSignal,
@@ -40,15 +41,15 @@ import {
 import { findRun, readHead } from "./run-view.ts";
 import { decideStart, startResult } from "./start-policy.ts";
 
-/** Starts a run, or says what is there instead; a repeated request gets its first outcome. */
+/** Starts a run or reports the existing one. A repeated request gets its first outcome. */
 export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): CommandResult {
   const { workflowId, requestId } = entry.command;
   const first = requestResult(entry.command, changes);
-  // One that came while a run was closing has done nothing: it is made again when that has ended.
-  const isAgain = first?.type === "start" && first.outcome === "closing";
-  if (first !== undefined && !isAgain) return first;
+  // A start that arrived while a run was closing had no effect, and is retried after that run has ended.
+  const isRetry = first?.type === "start" && first.outcome === "closing";
+  if (first !== undefined && !isRetry) return first;
   const result = startOrJoin(entry, changes);
-  if (isAgain) forgetRequest(entry.command, changes);
+  if (isRetry) forgetRequest(entry.command, changes);
   const { machineTime } = changes;
   const { outcome, runNumber, workflowId: foundId } = result;
   const found = { outcome, runNumber, workflowId: foundId };
@@ -57,7 +58,7 @@ export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): Comma
   return result;
 }
 
-/** A run that waits for later starts with its key is found by that, and not by their workflow id. */
+/** A debounced run is found by its key, not by the workflow id of the later start. */
 function startOrJoin(entry: Entry<RunStart>, changes: BatchChanges): StartResult {
   const { workflowName, debounceKey } = entry.command;
   const waiting =
@@ -67,8 +68,8 @@ function startOrJoin(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const joining = entryOf({ ...entry.command, workflowId }, changes.machineTime);
   const joined = startOrFind(joining, changes);
   if (joined.outcome !== "historyLimit") return { ...joined, workflowId };
-  // Its history has no room for so many starts.
-  joinNoMore(waiting, changes);
+  // The waiting run's history is full.
+  endDebounce(waiting, changes);
   return startOrFind(entry, changes);
 }
 
@@ -84,10 +85,10 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const decision = decideStart(command, newest);
   if (decision === "replace") replace(workflowId, changes);
   if (decision === "start" || decision === "replace") {
-    // Whoever starts it again has seen that it failed.
+    // Starting the workflow again acknowledges the failure.
     if (newest?.status === "failed") changes.runs.troubled.failed -= 1;
     const run = startRun(entry, { runNumber: newestNumber, runsKept }, changes);
-    if (signal !== undefined) giveFirstSignal(run, { ...command, signal }, changes);
+    if (signal !== undefined) deliverFirstSignal(run, { ...command, signal }, changes);
     return startResult({ outcome: "started", runNumber: run.runNumber }, newest);
   }
   const isForFound = decision === "existing" && signal !== undefined;
@@ -95,7 +96,7 @@ function startOrFind(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   return startResult({ outcome, runNumber: newest?.runNumber ?? 0 }, newest);
 }
 
-/** Makes a new run. `head` is that of the run before; `place` is the queue entry that it waits for. */
+/** Creates a run. `head` is that of the previous run; `place` is its queue entry. */
 export function startRun(
   entry: Entry<RunStart>,
   head: WorkflowHead,
@@ -105,7 +106,7 @@ export function startRun(
   const { workflowId, runId, workflowName, workflowVersion, retentionMs = null } = entry.command;
   const name: RunName = { workflowId, runNumber: head.runNumber + 1 };
   const startedAt = changes.machineTime;
-  // Without a spread: after one, each property is added the slow way, which was a quarter of a start.
+  // No spread: after one, each property is added on the slow path, which took a quarter of the time of a start.
   const run = changes.runs.add({
     workflowId,
     runNumber: name.runNumber,
@@ -118,7 +119,7 @@ export function startRun(
     historyBytes: 0,
     cancelRequested: false,
     flags: 0,
-    // Until it has its place nothing of it has to be in memory.
+    // A queued run need not be loaded until it is admitted.
     parkedThrough: place === undefined ? null : 0,
   });
   const { runNumber } = name;
@@ -126,7 +127,7 @@ export function startRun(
   changes.knownIds.add(workflowId);
   putFences(entry.command, changes);
   const { parent, searchable, forkedFrom } = entry.command;
-  // That of a forked run was waited for by the run that it was forked from.
+  // A fork is not linked: the parent waited for the source run.
   if (parent !== undefined && forkedFrom === undefined) linkToParent(run, parent, changes);
   if (searchable !== undefined) giveAttributes(run, searchable, changes);
   changes.putReadable(
@@ -141,7 +142,7 @@ export function startRun(
   return run;
 }
 
-/** The time in which a run must end counts from when its function is called. */
+/** Sets the start timer and the run timeout, which counts from when the function is called. */
 function setRunTimers(
   run: MachineRun,
   command: RunStart,
@@ -155,7 +156,7 @@ function setRunTimers(
     forkedFrom === undefined ? beginning(command, machineTime, machineTime) : machineTime;
   const isLater = calledAt > machineTime;
   if (place !== undefined) {
-    // The rest of its time counts from when it has its place.
+    // The run timeout is set when the run is admitted.
     const deadline = isLater ? calledAt : null;
     putPlace(run, { key: START_KEY, deadline, place, debounceKey }, changes);
     return;
@@ -168,7 +169,7 @@ function setRunTimers(
   setTimer(run, { key: TIMEOUT_KEY, due: { deadlineMs } }, changes);
 }
 
-/** Ends the active run of a workflow id because a start call asked for it. */
+/** Terminates the active run of a workflow id for a start that replaces it. */
 function replace(workflowId: string, changes: BatchChanges): void {
   const run = changes.runs.get(workflowId);
   invariant(run !== undefined, () => `${workflowId} has no active run to replace`);
@@ -177,9 +178,9 @@ function replace(workflowId: string, changes: BatchChanges): void {
   endRun(run, { status: "terminated", ...entryOf(command, changes.machineTime) }, changes);
 }
 
-// Debounce: a start that finds its run waiting to begin gives it its input, and has it wait anew.
+// Debounce: a start that finds its run still waiting replaces the input and restarts the wait.
 
-/** Gives a waiting run what a later start brings; null when there is none that waits, or the start does not ask for it. */
+/** Joins a later start to a waiting run. Returns null if no run is waiting or the start is not debounced. */
 function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult["outcome"] | null {
   const { command, commandBytes } = entry;
   const { workflowId, workflowName, signal, historyEventsMax = 0, historyBytesMax = 0 } = command;
@@ -187,40 +188,40 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   const run = changes.runs.get(workflowId);
   const waiting = run?.pending(START_KEY);
   if (run === undefined || waiting === undefined || run.workflowName !== workflowName) return null;
-  // It is about to end without having done anything.
+  // A cancelled run is about to end without starting.
   if (run.cancelRequested) return null;
   // Its copied events depend on its input.
   if (run.is("queuedFork")) return null;
   const limits = { historyEventsMax, historyBytesMax };
   if (historyStanding(run, limits, commandBytes) === "full") return "historyLimit";
-  // Nothing of it has to be in memory for this.
+  // The run need not be loaded for this event.
   const isParked = run.parkedThrough === run.lastSeq;
   appendEvent(run, entry, changes);
   if (isParked) stayParked(run, changes);
   const { machineTime } = changes;
   const deadline = Math.max(machineTime, beginning(command, run.startedAt, machineTime));
-  // One that waits for nothing but its turn goes on with that when there is no more time to wait.
+  // A run that waits only for admission keeps its position if no delay remains.
   const isMoved = deadline > machineTime || (waiting.deadline ?? 0) > machineTime;
-  if (isMoved) beginAt(run, { waiting, deadline }, changes);
+  if (isMoved) startAt(run, { waiting, deadline }, changes);
   return signal === undefined ? "existing" : signalFound({ ...command, signal }, changes);
 }
 
-/** Has a run begin with what it has, as soon as it can: later starts with its key are for another one. */
-function joinNoMore(run: MachineRun, changes: BatchChanges): void {
+/** Ends the debounce, so that the run starts as soon as it can. Later starts with its key go to another run. */
+function endDebounce(run: MachineRun, changes: BatchChanges): void {
   const waiting = run.pending(START_KEY);
   if (waiting === undefined) return;
   const { machineTime: deadline } = changes;
-  beginAt(run, { waiting: { ...waiting, debounceKey: undefined }, deadline }, changes);
+  startAt(run, { waiting: { ...waiting, debounceKey: undefined }, deadline }, changes);
 }
 
-function beginAt(
+function startAt(
   run: MachineRun,
   { waiting, deadline }: { readonly waiting: PendingOperation; readonly deadline: number },
   changes: BatchChanges,
 ): void {
   const timeout = run.pending(TIMEOUT_KEY);
   moveDeadline(run, waiting, { deadline, changes });
-  // The time in which it must end counts from there.
+  // The run timeout counts from the start, so it moves too.
   if (timeout === undefined || timeout.deadline === null || waiting.deadline === null) return;
   const laterMs = deadline - waiting.deadline;
   moveDeadline(run, timeout, { deadline: later(timeout.deadline, laterMs), changes });
@@ -231,7 +232,7 @@ function stayParked(run: MachineRun, changes: BatchChanges): void {
   putRunRecord(run, changes);
 }
 
-/** When a run begins if no later start comes, in ms of machine time. `startedAt`: of the first one. */
+/** Returns the machine time in ms at which a run starts if no later start arrives. `startedAt` is the time of the first start. */
 export function beginning(
   { debounceMs = 0, debounceMaxMs, startDelayMs = 0 }: RunStart,
   startedAt: number,
@@ -245,13 +246,13 @@ export function beginning(
     : Math.min(deadline, later(startedAt, debounceMaxMs));
 }
 
-// First signals come with a start, in the same command: the run that is started takes its signal before any other one, and a run that was
-// there takes it as if it had been sent alone.
+// Signal-with-start: one command carries both. A new run receives this signal before any other, and an existing run receives it like a
+// separate signal.
 
 /** A start with a signal. */
 type SignalledStart = RunStart & { readonly signal: FirstSignal };
 
-/** The run that has taken the signal of a start before; null when none has. */
+/** Returns the number of the run that has already accepted the start's signal, or null. */
 function runOfFirstSignal({ workflowId, signal }: RunStart, changes: BatchChanges): number | null {
   const requestId = signal?.requestId ?? null;
   if (requestId === null || changes.knownIds.isNew(workflowId)) return null;
@@ -259,7 +260,7 @@ function runOfFirstSignal({ workflowId, signal }: RunStart, changes: BatchChange
   return known?.kind === "signal" && known.outcome === "done" ? known.runNumber : null;
 }
 
-/** Gives the signal to the active run, unless that takes none. */
+/** Delivers the signal to the active run, if that accepts signals. */
 function signalFound(start: SignalledStart, changes: BatchChanges): StartResult["outcome"] {
   const run = changes.runs.get(start.workflowId);
   if (run === undefined) return "alreadyClosed";
@@ -267,12 +268,12 @@ function signalFound(start: SignalledStart, changes: BatchChanges): StartResult[
   const { historyEventsMax = 0, historyBytesMax = 0, signal } = start;
   const limits = { historyEventsMax, historyBytesMax };
   if (historyStanding(run, limits, signal.payload.length) === "full") return "historyLimit";
-  giveFirstSignal(run, start, changes);
+  deliverFirstSignal(run, start, changes);
   return "existing";
 }
 
 /** Writes the signal of a start into the history of an active run. */
-function giveFirstSignal(
+function deliverFirstSignal(
   run: MachineRun,
   { workflowId, requestId: startId, signal }: SignalledStart,
   changes: BatchChanges,
@@ -292,19 +293,19 @@ function giveFirstSignal(
   };
   appendEvent(run, entryOf(command, machineTime), changes);
   if (requestId === null) return;
-  // It may have been refused before, by a run that had ended.
+  // An ended run may have rejected this request earlier.
   forgetRequest({ workflowId, requestId }, changes);
   const { runNumber } = run;
   const record = { machineTime, kind: "signal", outcome: "done", runNumber, status: null } as const;
   holdRequest({ workflowId, requestId }, record, changes);
 }
 
-// Fences stand between the runs of one status and those of the next. A scan finds out where its range ends by the next row that is there,
-// and would pass over the removed rows of all runs that have ended lately: the running ones are in the midst of the others.
+// Fences are rows between the statuses in the status index. A scan detects the end of its range at the next existing row. Without a fence
+// it would skip over the deleted rows of all recently ended runs, because `running` sorts in the middle of the statuses.
 //
-// Invariant: whether they are there follows from the log. A start that a node of version 0.1 may apply makes none.
+// Invariant: whether the fences exist depends only on the log. A start that a node of version 0.1 may apply writes none.
 
-/** Puts all of them with the first start that may. */
+/** Writes all fences with the first start whose rules allow it. */
 function putFences({ rules = 0 }: RunStart, changes: BatchChanges): void {
   if (rules === 0 || changes.runs.areFenced) return;
   changes.runs.areFenced = true;

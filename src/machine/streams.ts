@@ -1,8 +1,9 @@
 /**
- * What steps write to streams of their run. It is no history: it stands beside it, and goes with the run.
+ * Streams that steps write. They are stored next to the run's history, not in it, and are deleted with the run.
  *
- * Invariants: a stream has, in order, chunks of one attempt of a step, and a reset before those of the next; each chunk once, however often it
- * was proposed. Nothing is found by a scan: streams and steps name the ones that came before them. A row of a stream grows until it is large enough.
+ * Invariants: a stream has the chunks of a step's attempt in order, and a reset before those of the next attempt. Each chunk is stored
+ * once, however often it was proposed. No scan is needed: each stream and each writer links to the previous one. A stream's last row grows
+ * until it reaches `ROW_BYTES`.
  */
 import type { StreamWrite } from "../model/command.ts";
 import { RETIRE_ROWS_MAX } from "../model/limits.ts";
@@ -37,28 +38,28 @@ import { APPLIED, NOT_REACHED, REPEATED } from "./batch-changes.ts";
 import type { CommandResult } from "./effects.ts";
 import { putRunRecord } from "./run-events.ts";
 
-/** A row that has as many bytes is followed by another one. */
+/** When a row reaches this size, a new row is started. */
 const ROW_BYTES = 4096;
 
 const NONE: StreamsRecord = { bytes: 0, lastStream: "", lastWriter: "", isGoing: false };
 const EMPTY: Omit<StreamRecord, "previous"> = { length: 0, rows: 0 };
 
-/** A run, as its streams know it. */
+/** The fields of a run that streams need. */
 type StreamingRun = RunName & { readonly flags: number };
 
 /** An attempt of a step, by its fencing token. */
 type Attempt = Pick<StreamWrite, "key" | "term" | "attempt">;
 
-/** What the streams of a run come to; undefined when it has none. */
+/** Returns the summary record of a run's streams; undefined if it has none. */
 export function streamsOf(source: RowSource, run: StreamingRun): StreamsRecord | undefined {
   if ((run.flags & RUN_FLAGS.hasStreams) === 0) return undefined;
   return readValue(source, streamsKey(run), decodeStreams);
 }
 
-/** What has become of what an attempt has written: all is there, there is no room for it, or nobody waits for the attempt any more. */
+/** Result of a write: stored, over the limit, or the attempt is obsolete. */
 export type StreamedResult = "written" | "full" | "over";
 
-/** Tells it, once the command has been applied. `run` is the active run of its workflow id. */
+/** Returns the result of an applied write. `run` is the active run of its workflow id. */
 export function streamedResult(
   source: RowSource,
   run: MachineRun | undefined,
@@ -68,11 +69,11 @@ export function streamedResult(
   const writer = readValue(source, streamWriterKey(run, command.key), decodeStreamWriter);
   const isOwn = writer !== undefined && compare(command, writer) === 0;
   if (isOwn && writer.chunks >= command.first + countOf(command)) return "written";
-  if (isLate(run, command) || (writer !== undefined && isVoid(command, writer))) return "over";
+  if (isLate(run, command) || (writer !== undefined && isObsolete(command, writer))) return "over";
   return "full";
 }
 
-/** Adds what an attempt has written, unless it is known already, or the attempt is void. */
+/** Appends the chunks of an attempt, unless they are duplicates or the attempt is obsolete. */
 export function writeStreams(
   run: MachineRun,
   command: StreamWrite,
@@ -80,12 +81,12 @@ export function writeStreams(
 ): CommandResult {
   const { key, term, attempt, first, bytesMax } = command;
   const known = readValue(changes, streamWriterKey(run, key), decodeStreamWriter);
-  if (isLate(run, command) || (known !== undefined && isVoid(command, known))) return REPEATED;
+  if (isLate(run, command) || (known !== undefined && isObsolete(command, known))) return REPEATED;
   const isNew = known === undefined || compare(command, known) > 0;
   const before = isNew ? 0 : known.chunks;
   if (before >= first + countOf(command)) return REPEATED;
   const streams = streamsOf(changes, run) ?? NONE;
-  // One that was refused for want of room is followed by others that come to nothing either.
+  // After a write that exceeded the limit, the following writes are rejected too.
   if (first > before || streams.bytes + bytesOf(command) > bytesMax) return NOT_REACHED;
   const writing = new Writing(run, { key, streams, changes });
   if (known === undefined) writing.begin({ term, attempt });
@@ -101,7 +102,7 @@ export function writeStreams(
   return APPLIED;
 }
 
-/** A new attempt of a step begins: what the one before has written is void, whether or not this one writes. */
+/** Called when a new attempt starts: resets what the previous one wrote, whether or not this one writes. */
 export function resetStreams(
   run: MachineRun,
   { key, attempt }: Pick<StreamWrite, "key" | "attempt">,
@@ -115,7 +116,7 @@ export function resetStreams(
   writing.done();
 }
 
-/** A step has come to an end: whatever else is written for it is late. */
+/** Called when a step has ended: later writes for it are ignored. */
 export function endWriter(run: MachineRun, key: string, changes: BatchChanges): void {
   if (!run.is("hasStreams")) return;
   const rowKey = streamWriterKey(run, key);
@@ -124,17 +125,17 @@ export function endWriter(run: MachineRun, key: string, changes: BatchChanges): 
   changes.putReadable(rowKey, encodeStreamWriter({ ...known, isOver: true }));
 }
 
-/** How many rows of streams may still go with one Retire. */
+/** Number of stream rows that the current Retire may still delete. */
 export interface RowsLeft {
   rows: number;
 }
 
-/** What one Retire may take away. */
+/** Returns the row budget of one Retire. */
 export function rowsOfOneRetire(): RowsLeft {
   return { rows: RETIRE_ROWS_MAX };
 }
 
-/** Forgets the streams of a run that has ended, as far as `left` goes; false when there is more. */
+/** Deletes the streams of an ended run, up to `left` rows. Returns false if more remain. */
 export function forgetStreams(run: StreamingRun, left: RowsLeft, changes: BatchChanges): boolean {
   let streams = streamsOf(changes, run);
   if (streams === undefined) return true;
@@ -157,7 +158,7 @@ interface Forgetting {
   readonly changes: BatchChanges;
 }
 
-/** Returns the stream to forget next: the same one when some of it is left. */
+/** Returns the next stream to delete: the same one if rows of it remain. */
 function forgetStream(run: RunName, name: string, { left, changes }: Forgetting): string {
   const stream = readValue(changes, streamKey(run, name), decodeStream);
   invariant(stream !== undefined, () => `stream ${name} of ${run.workflowId} is missing`);
@@ -174,7 +175,7 @@ function forgetStream(run: RunName, name: string, { left, changes }: Forgetting)
   return stream.previous;
 }
 
-/** The same of a step that has written. */
+/** Likewise for a writer. */
 function forgetWriter(run: RunName, key: string, { left, changes }: Forgetting): string {
   const rowKey = streamWriterKey(run, key);
   const writer = readValue(changes, rowKey, decodeStreamWriter);
@@ -190,7 +191,7 @@ function forgetWriter(run: RunName, key: string, { left, changes }: Forgetting):
   return writer.previous;
 }
 
-/** Returns the stream that the step has written to before, or "". */
+/** Returns the previous stream that the step wrote to, or "". */
 function forgetUse(run: RunName, [key, name]: [string, string], changes: BatchChanges): string {
   const rowKey = streamUseKey(run, key, name);
   const previous = readValue(changes, rowKey, decodeStreamUse);
@@ -217,21 +218,21 @@ class Writing {
 
   constructor(
     run: MachineRun,
-    given: { key: string; streams: StreamsRecord; changes: BatchChanges },
+    options: { key: string; streams: StreamsRecord; changes: BatchChanges },
   ) {
     this.#run = run;
-    this.#key = given.key;
-    this.#streams = given.streams;
-    this.#changes = given.changes;
+    this.#key = options.key;
+    this.#streams = options.streams;
+    this.#changes = options.changes;
   }
 
-  /** The step has not written before. */
+  /** Called for the step's first write. */
   begin(attempt: Pick<Attempt, "term" | "attempt">): void {
     this.writer = { ...this.writer, ...attempt, previous: this.#streams.lastWriter };
     this.#streams = { ...this.#streams, lastWriter: this.#key };
   }
 
-  /** An earlier attempt of the step has written: that is void now. */
+  /** Called if an earlier attempt of the step has written: appends a reset to each of its streams. */
   beginAgain(before: StreamWriterRecord, attempt: Pick<Attempt, "term" | "attempt">): void {
     let name = before.lastStream;
     while (name !== "") {
@@ -263,7 +264,7 @@ class Writing {
     if (names.length > 0) this.#changes.effects.push({ type: "streamsGrew", run, names });
   }
 
-  /** Puts encoded parts, so many of them, at the end of a stream. */
+  /** Appends `count` encoded parts to a stream. */
   #append(name: string, parts: Uint8Array, count: number): void {
     const run = this.#run;
     const changes = this.#changes;
@@ -273,8 +274,8 @@ class Writing {
     const row = last === undefined ? undefined : changes.get(last);
     const isFull = row === undefined || row.length >= ROW_BYTES;
     const rows = isFull ? stream.rows + 1 : stream.rows;
-    const begun = isFull ? beginStreamRow(stream.length) : row;
-    changes.putReadable(streamRowKey(run, name, rows - 1), joined(begun, parts));
+    const rowSoFar = isFull ? beginStreamRow(stream.length) : row;
+    changes.putReadable(streamRowKey(run, name, rows - 1), joined(rowSoFar, parts));
     const length = stream.length + count;
     changes.putReadable(streamKey(run, name), encodeStream({ ...stream, length, rows }));
     this.#names.add(name);
@@ -286,7 +287,7 @@ class Writing {
   }
 }
 
-/** Below 0 when the attempt is older than the one that has written. */
+/** Negative if the attempt is older than the recorded writer. */
 function compare(
   { term, attempt }: Pick<Attempt, "term" | "attempt">,
   other: Pick<StreamWriterRecord, "term" | "attempt">,
@@ -294,12 +295,12 @@ function compare(
   return attempt === other.attempt ? term - other.term : attempt - other.attempt;
 }
 
-/** Whether the attempt is older than the one that has written, or the step is over. */
-function isVoid(command: StreamWrite, writer: StreamWriterRecord): boolean {
+/** True if the attempt is older than the recorded writer, or the step has ended. */
+function isObsolete(command: StreamWrite, writer: StreamWriterRecord): boolean {
   return writer.isOver || compare(command, writer) < 0;
 }
 
-/** Whether the state knows that the attempt has failed, or that a later one has begun. */
+/** True if the state records that the attempt has failed or a later one has started. */
 function isLate(run: MachineRun, { key, attempt }: StreamWrite): boolean {
   const known = run.pending(key);
   return attempt <= (known?.attempt ?? 0) || attempt < (known?.progress?.startedAttempt ?? 0);
