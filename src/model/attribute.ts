@@ -1,7 +1,4 @@
-/**
- * Attributes: values by which runs are found. What a run has of them is one row, and each value has a place of its own among the keys of
- * the state (attribute-keys.ts).
- */
+/** Search attributes: their validation, encoding and index keys. A run's attributes are one row, and each value also has an index key. */
 
 import { MalformedBytesError } from "../errors/index.ts";
 import { raftwork } from "../gen/raftwork.js";
@@ -12,25 +9,25 @@ import { placeOf, type RunName } from "./state-keys.ts";
 import type { KeyRange } from "./state-reader.ts";
 import { decodeWith, flag, malformed, name, text } from "./wire.ts";
 
-/** A value by which runs are found. */
+/** A value by which runs can be searched. */
 export type AttributeValue = string | number | boolean | Date | readonly string[];
 
-/** One attribute. With null it is hidden: the start of its run has given it, and it has been removed since. */
+/** One attribute. A null value hides it: the run's start set it, and it has been removed since. */
 export interface Attribute {
   readonly name: string;
   readonly value: AttributeValue | null;
 }
 
-/** Most attributes that a run is found by. */
+/** Maximum number of searchable attributes of a run. */
 export const ATTRIBUTES_MAX = 32;
-/** Most bytes of all of them, names and texts: they travel beside payloads. */
+/** Maximum total size of their names and strings. They are sent in addition to payloads. */
 export const ATTRIBUTES_BYTES_MAX: number = 16 * 1024;
-/** Most texts in a list. */
+/** Maximum number of strings in a list. */
 const ATTRIBUTE_LIST_MAX = 16;
-/** Most bytes of one text. */
+/** Maximum size of one string. */
 const ATTRIBUTE_TEXT_BYTES_MAX: number = NAME_BYTES_MAX;
 
-/** What is wrong with a value. */
+/** The reason why a value is invalid. */
 interface ValueProblem {
   readonly expected: string;
   readonly found: string;
@@ -39,7 +36,7 @@ interface ValueProblem {
 const LONE_SURROGATE = /\p{Surrogate}/u;
 const KINDS = "a string, a finite number, a boolean, a valid Date or a list of strings";
 
-/** What is wrong with a value as an attribute; null when nothing is. */
+/** Returns the reason why a value is not a valid attribute, or null if it is valid. */
 export function attributeProblem(value: unknown): ValueProblem | null {
   if (typeof value === "string") return textProblem(value);
   if (typeof value === "boolean") return null;
@@ -58,7 +55,7 @@ export function attributeProblem(value: unknown): ValueProblem | null {
     const expected = `a list of at most ${ATTRIBUTE_LIST_MAX} strings`;
     return { expected, found: `${value.length} of them` };
   }
-  // Not by a method: these pass over what a sparse array does not have.
+  // Not an array method, because those skip the holes of a sparse array.
   for (const one of value as readonly unknown[]) {
     if (typeof one !== "string") {
       return { expected: "a list of strings", found: `one with a value of type ${typeof one}` };
@@ -87,7 +84,7 @@ export function attributeBytes({ name: own, value }: Attribute): number {
   return (texts as readonly string[]).reduce((sum, one) => sum + utf8Size(one), utf8Size(own));
 }
 
-/** Those of the values given at a start by which the run can be found: the first ones, as many as there may be. */
+/** Returns the searchable attributes of a start: the first valid ones, up to the limits. */
 export function searchableOf(given: unknown): readonly Attribute[] {
   const found: Attribute[] = [];
   let size = 0;
@@ -101,7 +98,7 @@ export function searchableOf(given: unknown): readonly Attribute[] {
   return found;
 }
 
-/** Writes an attribute. */
+/** Encodes an attribute. */
 export function attributeToWire({ name: own, value }: Attribute): raftwork.Attribute.$Properties {
   if (value === null) return { name: own };
   if (typeof value === "string") return { name: own, text: value };
@@ -111,7 +108,7 @@ export function attributeToWire({ name: own, value }: Attribute): raftwork.Attri
   return { name: own, list: { texts: [...value] } };
 }
 
-/** Reads an attribute. @throws {MalformedBytesError} when it is none. */
+/** Decodes an attribute. @throws {MalformedBytesError} if it is invalid. */
 export function attributeFromWire(wire: raftwork.Attribute.$Properties): Attribute {
   const value = valueFromWire(wire);
   const problem = value === null ? null : attributeProblem(value);
@@ -120,37 +117,37 @@ export function attributeFromWire(wire: raftwork.Attribute.$Properties): Attribu
 }
 
 function valueFromWire(wire: raftwork.Attribute.$Properties): AttributeValue | null {
-  if (isThere(wire.text)) return text(wire.text, "Attribute.text");
-  if (isThere(wire.number)) return wire.number;
-  if (isThere(wire.flag)) return flag(wire.flag, "Attribute.flag");
-  if (isThere(wire.time)) return new Date(wire.time);
-  return isThere(wire.list) ? (wire.list.texts ?? []) : null;
+  if (isPresent(wire.text)) return text(wire.text, "Attribute.text");
+  if (isPresent(wire.number)) return wire.number;
+  if (isPresent(wire.flag)) return flag(wire.flag, "Attribute.flag");
+  if (isPresent(wire.time)) return new Date(wire.time);
+  return isPresent(wire.list) ? (wire.list.texts ?? []) : null;
 }
 
-function isThere<T>(value: T | null | undefined): value is T {
+function isPresent<T>(value: T | null | undefined): value is T {
   return value !== null && value !== undefined;
 }
 
-/** The bytes of a row under `attributes/`. */
+/** Encodes a row under `attributes/`. */
 export function encodeAttributes(attributes: readonly Attribute[]): Uint8Array {
   return raftwork.AttributesRecord.encode({
     attributes: attributes.map(attributeToWire),
   }).finish();
 }
 
-/** The attributes of a run. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes a row under `attributes/`. @throws {MalformedBytesError} if it is malformed. */
 export function decodeAttributes(encoded: Uint8Array): readonly Attribute[] {
   return decodeWith("AttributesRecord", () =>
     (raftwork.AttributesRecord.decode(encoded).attributes ?? []).map(attributeFromWire),
   );
 }
 
-// Keys of attributes. Each value of a run has one, in the order of values and then of starts: so the runs with one value are found newest
-// first, and those with a range of values side by side.
+// Index keys. Each value of a run has one, ordered by value and then by start. So the runs with one value can be scanned newest first, and
+// the runs with a range of values are adjacent.
 //
-// Invariant: texts of values are ordered as the values are, and none is the beginning of another one's key, because U+0000 ends it.
+// Invariant: encoded values sort like the values, and none is a prefix of another value's key, because U+0000 terminates it.
 
-/** A value that one key stands for: lists have a key for each of their texts. */
+/** The value of one index key. A list has a key for each of its strings. */
 export type SingleValue = Exclude<AttributeValue, readonly string[]>;
 
 /** Key of all attributes of a run. */
@@ -158,7 +155,7 @@ export function attributesKey({ workflowId, runNumber }: RunName): string {
   return `attributes/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
 }
 
-/** The keys by which a run is found that has an attribute, each once. */
+/** Returns the distinct index keys of a run's attribute. */
 export function keysOfAttribute(
   run: RunName & { readonly startedAt: number },
   attribute: Attribute,
@@ -167,19 +164,19 @@ export function keysOfAttribute(
   return keysOfValues(attribute).map((key) => key + place);
 }
 
-/** What these keys begin with, each once. */
+/** Returns the distinct prefixes of these keys. */
 export function keysOfValues({ name, value }: Attribute): readonly string[] {
   if (value === null) return [];
   const values = Array.isArray(value) ? new Set(value as readonly string[]) : [value];
   return Array.from(values, (one) => runsWithValue(name, one as SingleValue));
 }
 
-/** What the keys of runs begin with that have a value; the place in the order of starts follows. */
+/** Returns the key prefix of the runs with a value. The position in start order follows it. */
 export function runsWithValue(name: string, value: SingleValue): string {
   return `${nameKey(name)}${valueText(value)}${END_OF_ID}`;
 }
 
-/** Values of one attribute that stand side by side. */
+/** A range of values of one attribute. */
 export type ValueRange =
   | { readonly prefix: string }
   | { readonly from: SingleValue; readonly below?: undefined }
@@ -190,7 +187,7 @@ export function runsBetween(name: string, range: ValueRange): KeyRange {
   const key = nameKey(name);
   if ("prefix" in range) return allWith(key + valueText(range.prefix));
   const { from, below: end } = range;
-  // Values of one kind stand together.
+  // Values of one type are adjacent.
   const kind = key + valueText((from ?? end) as SingleValue).charAt(0);
   const { gte, lt } = below(kind);
   return {
@@ -199,12 +196,12 @@ export function runsBetween(name: string, range: ValueRange): KeyRange {
   };
 }
 
-/** The keys of all runs that have an attribute, by its values. */
+/** The keys of all runs that have an attribute, ordered by value. */
 export function runsWithAttribute(name: string): KeyRange {
   return { gte: nameKey(name), lt: `attribute/${name}\u0001` };
 }
 
-/** What the key of a value says. @throws {MalformedBytesError} when it is none. */
+/** Parses an index key. @throws {MalformedBytesError} if it is malformed. */
 export function parseAttributeKey(key: string): { value: SingleValue; place: string } {
   const begin = key.indexOf(END_OF_ID) + 1;
   const end = key.indexOf(END_OF_ID, begin);
@@ -221,7 +218,7 @@ function nameKey(name: string): string {
   return `attribute/${name}${END_OF_ID}`;
 }
 
-/** A letter for the kind, and a text that is ordered as the values of that kind are. */
+/** Encodes a value as a letter for its type and a string that sorts like the values of that type. */
 function valueText(value: SingleValue): string {
   if (typeof value === "string") return `s${escaped(value)}`;
   if (typeof value === "boolean") return value ? "b1" : "b0";
@@ -245,12 +242,12 @@ function valueOf(text: string): SingleValue | undefined {
 }
 
 // oxlint-disable-next-line no-control-regex -- U+0000 ends the text in a key
-const UNFIT = /[\0\u0001]/g;
-// oxlint-disable-next-line no-control-regex -- what stands for these
+const TO_ESCAPE = /[\0\u0001]/g;
+// oxlint-disable-next-line no-control-regex -- the escapes of these characters
 const ESCAPED = /\u0001([\u0001\u0002])/g;
 
 function escaped(text: string): string {
-  return text.replace(UNFIT, (one) => (one === "\0" ? "\u0001\u0001" : "\u0001\u0002"));
+  return text.replace(TO_ESCAPE, (one) => (one === "\0" ? "\u0001\u0001" : "\u0001\u0002"));
 }
 
 function unescaped(text: string): string {
@@ -260,7 +257,7 @@ function unescaped(text: string): string {
 const view = new DataView(new ArrayBuffer(8));
 const SIGN = 0x80000000;
 
-/** 16 hex digits, ordered as the numbers are. */
+/** Returns 16 hex digits that sort like the numbers. */
 function orderedDouble(value: number): string {
   // -0 is the same number as 0.
   view.setFloat64(0, value + 0);

@@ -1,10 +1,9 @@
 /**
- * A batch is the content of one log entry: the machine time and the commands proposed since the last
- * entry, each as the bytes its proposer encoded.
+ * A batch is the content of one log entry: the machine time and the commands proposed since the last entry, each as its proposer encoded
+ * it.
  *
- * Written by hand in protobuf's wire format (proto/command.proto, message Batch), because a leader packs
- * and every node unpacks one for each flush: the commands are copied once and never decoded to be packed.
- * A test compares it with the generated code.
+ * It uses protobuf's wire format (proto/command.proto, message Batch) without generated code, because the leader encodes and every node
+ * decodes one per flush. Encoding copies each command once and never decodes it. A test compares this with the generated code.
  */
 import { MalformedBytesError } from "../errors/index.ts";
 import { invariant } from "../util/assert.ts";
@@ -21,12 +20,12 @@ const FIELD = "batch";
 const TAG_MACHINE_TIME = 0x08;
 const TAG_COMMAND = 0x12;
 
-/** Bytes that a command adds to a batch beside its own, at most: its tag and its length. */
+/** Maximum overhead of a command in a batch: its tag and length. */
 export const COMMAND_OVERHEAD_BYTES = 6;
-/** Bytes of a batch beside its commands, at most: tag and machine time. */
+/** Maximum overhead of a batch: the machine time and its tag. */
 export const BATCH_OVERHEAD_BYTES = 9;
 
-/** The bytes of a batch. @throws {InvariantError} when the machine time is no safe integer. */
+/** Encodes a batch. @throws {InvariantError} if the machine time is not a safe integer. */
 export function encodeBatch(machineTime: number, commands: readonly Uint8Array[]): Uint8Array {
   invariant(Number.isSafeInteger(machineTime), `machine time ${machineTime} is no safe integer`);
   invariant(machineTime >= 0, `machine time ${machineTime} is negative`);
@@ -45,7 +44,7 @@ export function encodeBatch(machineTime: number, commands: readonly Uint8Array[]
   return target;
 }
 
-/** Reads a batch. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes a batch. @throws {MalformedBytesError} if it is malformed. */
 export function decodeBatch(encoded: Uint8Array): Batch {
   const reader = { bytes: encoded, at: 0 };
   const machineTime = readMachineTime(reader);

@@ -1,7 +1,4 @@
-/**
- * Calls from outside: commands that somebody waits for. Each bears a request id, by which it is known again, and is answered by its
- * outcome.
- */
+/** External calls and their encodings: commands whose outcome a caller waits for. Each has a request id for deduplication. */
 
 import { raftwork } from "../gen/raftwork.js";
 import { type Attribute, attributeFromWire, attributeToWire } from "./attribute.ts";
@@ -37,10 +34,7 @@ export type IfRunning = "useExisting" | "fail" | "terminateExisting";
 /** What happens when the last run of the workflow id has ended. */
 export type IfClosed = "useExisting" | "startNew" | "startNewIfFailed" | "fail";
 
-/**
- * Starts a run, or answers with one that is there. Durations are in ms; what has no value is absent, never 0 or
- * empty.
- */
+/** Starts a run, or returns an existing one. Durations are in ms. An unset field is absent, never 0 or empty. */
 export interface RunStart extends RunRef {
   readonly type: "RunStart";
   readonly requestId: Uint8Array;
@@ -49,68 +43,68 @@ export interface RunStart extends RunRef {
   readonly input: Uint8Array;
   readonly ifRunning: IfRunning;
   readonly ifClosed: IfClosed;
-  /** The run ends as timed out after so long, counted from the end of its start delay. */
+  /** The run times out after this long, counted from the end of its start delay. */
   readonly runTimeoutMs?: number | undefined;
-  /** Its function is called after so long, by the TimerFired of START_KEY. */
+  /** The function is called after this long, by the TimerFired of START_KEY. */
   readonly startDelayMs?: number | undefined;
-  /** A payload. */
+  /** Encoded as a payload. */
   readonly attributes?: Uint8Array | undefined;
-  /** A payload. */
+  /** Encoded as a payload. */
   readonly memo?: Uint8Array | undefined;
-  /** How long the run is kept after its end; absent: as the options of the leader say. */
+  /** Retention after the run's end; absent to use the leader's options. */
   readonly retentionMs?: number | undefined;
   /**
-   * Events and bytes of its history, from half of which on the run is told to continue as new: as the options of the node said where the start was
-   * called, so that all nodes tell it the same, in all their lives. Absent: no limit.
+   * History limits; from half of either, continue-as-new is suggested to the run. They come from the options of the node where the start
+   * was called, so that the run sees the same values on every node and after restarts. Absent for no limit.
    */
   readonly historyEventsMax?: number | undefined;
   readonly historyBytesMax?: number | undefined;
-  /** By which rules a run is found, and its history fed to its function: see replay-rules.ts. @defaultValue 0 */
+  /** The rules for finding the run and replaying its history; see replay-rules.ts. @defaultValue 0 */
   readonly rules?: number | undefined;
   /** The run that waits for the end of this one. */
   readonly parent?: ParentRef | undefined;
-  /** The first signal, which nobody's comes before. */
+  /** A signal that is delivered before any other. */
   readonly signal?: FirstSignal | undefined;
-  /** By which the run is found from its start on. @defaultValue none */
+  /** Initial search attributes. @defaultValue none */
   readonly searchable?: readonly Attribute[] | undefined;
   /** Time for which a schedule has started the run, in ms since 1970. */
   readonly scheduledTime?: number | undefined;
-  /** Where a forked run has its first events from. */
+  /** The source of a fork's first events. */
   readonly forkedFrom?: ForkOrigin | undefined;
-  /** The function is called when an Admit gives the run its place. */
+  /** The queue entry. The function is called when an Admit admits the run. */
   readonly place?: Place | undefined;
   /** Queue entry of the run that this one continues or was forked from, for a later queued fork. The run does not wait for it. */
   readonly formerPlace?: Place | undefined;
-  /** The run begins so long after the last start that has found it waiting… */
+  /** The run starts this long after the last start that found it waiting… */
   readonly debounceMs?: number | undefined;
-  /** …and at the latest so long after the first one. */
+  /** …and at most this long after the first one. */
   readonly debounceMaxMs?: number | undefined;
-  /** A run of the workflow that waits to begin, and was started with the same key, is meant, and not that of the workflow id. */
+  /** Targets a waiting run of the same workflow that was started with this key, instead of the run of the workflow id. */
   readonly debounceKey?: string | undefined;
 }
 
 /** The run that another one was forked from. */
 export interface ForkOrigin extends RunRef {
   readonly runNumber: number;
-  /** Seq of the last event that was copied; 0: the whole run begins again. */
+  /** Seq of the last copied event; 0 if the run starts over. */
   readonly copiedThrough: number;
-  /** Whose dice the function was given when the copied events were made, in the order of `before`. */
+  /** The runs whose random seeds the function used when the copied events were created, ordered by `before`. */
   readonly dice: readonly EarlierDice[];
   /** Runs that the copied events started keep their generated workflow ids. @defaultValue false, in forks of level 2 */
   readonly keepsIds?: boolean | undefined;
 }
 
-/** Until the function consumes the event `before` its dice are those of this run. */
+/** Until the function consumes the event `before`, it uses the random seed of this run. */
 export interface EarlierDice {
   readonly before: number;
   readonly runId: Uint8Array;
 }
 
-/** Starts a run with events of another one, which `start` names. Workflow id and request id are those of the start. */
+/** Starts a run with events copied from the run that `start` names. Workflow id and request id are those of the start. */
 export interface RunFork extends Pick<RunStart, "workflowId" | "requestId"> {
   readonly type: "RunFork";
   readonly start: RunStart & { readonly forkedFrom: ForkOrigin };
-  /** Events behind the copied ones that go on with the run: what was sent to it, and ends of children that were open. */
+  /** Later events that the fork also receives: messages, and ends of children that were open. */
   readonly kept: readonly SeqRange[];
   /** The run waits in this queue after the copied events, until an Admit. @defaultValue it resumes at once */
   readonly place?: Place | undefined;
@@ -124,15 +118,15 @@ export interface ParentRef extends RunRef {
   readonly key: string;
 }
 
-/** A signal that comes with a start. */
+/** A signal that is sent with a start. */
 export interface FirstSignal {
-  /** Null for one that is sent once. */
+  /** Null if the signal has no id of its own. */
   readonly requestId: Uint8Array | null;
   readonly name: string;
   readonly payload: Uint8Array;
 }
 
-/** A call that brings a run something by a name. It is refused past the limits, which apply could not know else. */
+/** A call that delivers a named message to a run. It carries the history limits, which apply could not know otherwise. */
 export interface MessageCall extends CallRef {
   readonly name: string;
   readonly payload: Uint8Array;
@@ -141,67 +135,63 @@ export interface MessageCall extends CallRef {
   /** 0: no limit. */
   readonly historyBytesMax: number;
   /**
-   * The request id is made of an id of the sender's own: it is known for as long as the run is kept that has taken the message, and a
-   * refusal is not. @defaultValue false
+   * The request id is derived from an id chosen by the sender. It is retained as long as the run that accepted the message, and a
+   * rejection is not final. @defaultValue false
    */
   readonly keepId?: boolean | undefined;
 }
 
-/** Somebody outside has something to say to a run. */
+/** Sends a signal to a run. */
 export interface Signal extends MessageCall {
   readonly type: "Signal";
 }
 
-/** Somebody outside changes a run, and is answered by it. */
+/** Sends an update to a run, which returns a result. */
 export interface Update extends MessageCall {
   readonly type: "Update";
 }
 
-/** A call that says why. */
+/** A call with a reason. */
 export interface ReasonedCall extends CallRef {
-  /** For people; "" when none was given. */
+  /** Human-readable; "" if none was given. */
   readonly reason: string;
 }
 
-/** Somebody outside asks a run to end itself. */
+/** Requests cancellation of a run. */
 export interface Cancel extends ReasonedCall {
   readonly type: "Cancel";
 }
 
-/** Ends a run from outside, at once. */
+/** Ends a run immediately, at a caller's request. */
 export interface TerminateCall extends ReasonedCall {
   readonly type: "Terminate";
 }
 
-/** Has a run consume nothing behind it until a Resume. */
+/** Pauses a run: it consumes no later events until a Resume. */
 export interface Pause extends ReasonedCall {
   readonly type: "Pause";
-  /** Key of the step whose attempts are used up. @defaultValue none: somebody outside has called */
+  /** Key of the step that has exhausted its attempts. @defaultValue none: a caller paused the run */
   readonly stepKey?: string | undefined;
 }
 
-/** Somebody outside has a run go on. Its steps that wait for another attempt are tried at once. */
+/** Resumes a run. Steps in a retry delay are retried immediately. */
 export interface Resume extends ReasonedCall {
   readonly type: "Resume";
-  /**
-   * It is meant for steps only: for those of a run that is not paused, and of one that is because of a step. @defaultValue false
-   */
+  /** Only retries steps: those of a run that is not paused, or that a step has paused. @defaultValue false */
   readonly onlySteps?: boolean | undefined;
 }
 
-/** Somebody outside settles a promise of a run. The first settlement counts. */
+/** Settles a promise of a run. The first settlement wins. */
 export interface PromiseSettled extends CallRef {
   readonly type: "PromiseSettled";
-  /** No other run has the promise. */
+  /** A promise belongs to a single run. */
   readonly follow?: undefined;
   readonly workflowName?: undefined;
   readonly key: string;
   readonly outcome: Outcome;
 }
 
-// Calls from outside, to bytes and back.
-
-/** By type. */
+/** Encodings of the external calls, by type. */
 export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
   RunStart: commandForm(1, "runStart", {
     message: raftwork.RunStart,
@@ -269,7 +259,7 @@ export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
   }),
 };
 
-/** Writes a start. */
+/** Encodes a start. */
 export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
   const { workflowId, runId, requestId, workflowName, workflowVersion, input } = command;
   return {
@@ -303,11 +293,11 @@ export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
   };
 }
 
-/** Reads a start. @throws {MalformedBytesError} when a field is not what it should be. */
+/** Decodes a start. @throws {MalformedBytesError} if a field is invalid. */
 export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
   const start: RunStart = {
     type: "RunStart",
-    // Only RunStart and calls bring new ids; they become parts of keys. Others are matched with what is there.
+    // Only RunStart and calls introduce ids, which become parts of keys. Other commands are matched against existing ids.
     workflowId: name(wire.workflowId, "RunStart.workflowId"),
     runId: id(wire.runId, "RunStart.runId"),
     requestId: id(wire.requestId, "RunStart.requestId"),
@@ -367,7 +357,7 @@ function originFromWire(wire: raftwork.ForkOrigin.$Properties): ForkOrigin {
   };
 }
 
-/** A run that waits for another one. */
+/** Decodes the reference to a parent. */
 export function parentFromWire(wire: raftwork.ParentRef.$Properties): ParentRef {
   return {
     ...refFromWire(wire, "ParentRef"),
@@ -376,7 +366,7 @@ export function parentFromWire(wire: raftwork.ParentRef.$Properties): ParentRef 
   };
 }
 
-/** 0 is a time, too. */
+/** 0 is a valid time. */
 function scheduledTimeFromWire(time: unknown): Pick<RunStart, "scheduledTime"> | null {
   if (time === null || time === undefined) return null;
   return { scheduledTime: uint64(time, "RunStart.scheduledTime") };
@@ -391,7 +381,7 @@ function firstSignalFromWire(wire: raftwork.FirstSignal.$Properties): FirstSigna
   };
 }
 
-/** What calls that bring a run something have in common on the wire. */
+/** The wire form that signals and updates share. */
 type MessageWire = raftwork.Signal.$Properties;
 type ReasonedWire = raftwork.Cancel.$Properties;
 

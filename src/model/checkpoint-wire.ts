@@ -1,5 +1,5 @@
 /**
- * Checkpoints with a value, to bytes and back. Written by hand, because every step is one, on every node; a test compares it with the
+ * Encodes and decodes checkpoints with a value. Not generated, because this runs for every step on every node; a test compares it with the
  * generated code.
  */
 import { Piece } from "../util/slab.ts";
@@ -22,7 +22,7 @@ const TAG_KEY = 0x1a;
 const TAG_VALUE = 0x22;
 const TAG_TOOK_MS = 0x30;
 
-/** The bytes of the command. */
+/** Encodes the command. */
 export function encodeCheckpoint(checkpoint: ValueCheckpoint): Uint8Array {
   const { workflowId, runId, key, payload, tookMs = 0 } = checkpoint;
   const idBytes = Buffer.byteLength(workflowId);
@@ -48,8 +48,8 @@ export function encodeCheckpoint(checkpoint: ValueCheckpoint): Uint8Array {
 }
 
 /**
- * The checkpoint whose message begins at `from` and ends with the bytes, when it is just as ours: its fields in their order, texts in
- * ASCII. Null for any other, which the generated code reads. Its bytes fields are views.
+ * Decodes the checkpoint from `from` to the end of the bytes, if its fields are in our order and its strings are ASCII. Otherwise returns
+ * null, and the generated code decodes it. Its bytes fields are views.
  */
 export function decodeCheckpoint(bytes: Uint8Array, from: number): Checkpoint | null {
   const cursor = { bytes: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), at: from };
@@ -72,7 +72,7 @@ interface BufferCursor extends Cursor {
   readonly bytes: Buffer;
 }
 
-/** Moves behind the head of a field and gives the end of it; 0 for one of another tag, an empty one, and whatever is odd about it. */
+/** Skips the tag and length of a field and returns its end offset; 0 if the field has another tag, is empty or is malformed. */
 function readHead(cursor: Cursor, tag: number): number {
   const { bytes } = cursor;
   if (bytes[cursor.at] !== tag) return 0;
@@ -89,7 +89,7 @@ function readHead(cursor: Cursor, tag: number): number {
   return 0;
 }
 
-/** A number that ends the message; 0 for whatever is odd about it. */
+/** Reads a varint field that ends the message; 0 if there is no such field. */
 function readLast(cursor: Cursor, tag: number): number {
   const { bytes } = cursor;
   if (bytes[cursor.at] !== tag) return 0;
@@ -112,7 +112,7 @@ function readBytes(cursor: Cursor, tag: number): Uint8Array | null {
   return new Uint8Array(bytes.buffer, bytes.byteOffset + begin, end - begin);
 }
 
-/** A text in one piece: those that are put together of characters are hashed slowly. */
+/** Decodes the string in one call: strings concatenated from characters are slow to hash. */
 function readAscii(cursor: BufferCursor, tag: number): string | null {
   const end = readHead(cursor, tag);
   if (end === 0) return null;

@@ -1,6 +1,4 @@
-/**
- * Words that commands and records carry as numbers: the number of each is its place in its list, for ever.
- */
+/** Enums that commands and records encode as numbers. The number of a value is its index in the list, and must never change. */
 import type { IfClosed, IfRunning, RunFail } from "./command.ts";
 import type { RunStatusWord } from "./history-event.ts";
 import type { RequestKind, RequestRecord } from "./run-record.ts";
@@ -19,7 +17,7 @@ export const IF_CLOSED: readonly IfClosed[] = [
 /** RunFail.kind. */
 export const FAIL_KINDS: readonly NonNullable<RunFail["kind"]>[] = ["failed", "cancelled"];
 
-/** How a run stands. */
+/** Statuses of a run. */
 export const RUN_STATUSES: readonly RunStatusWord[] = [
   "running",
   "completed",
@@ -30,7 +28,7 @@ export const RUN_STATUSES: readonly RunStatusWord[] = [
   "continuedAsNew",
 ];
 
-/** How calls come out. */
+/** Outcomes of a call. */
 export const REQUEST_OUTCOMES: readonly RequestRecord["outcome"][] = [
   "started",
   "existing",
@@ -46,7 +44,7 @@ export const REQUEST_OUTCOMES: readonly RequestRecord["outcome"][] = [
   "closing",
 ];
 
-/** What calls are. */
+/** Kinds of call. */
 export const CALL_KINDS: readonly RequestKind[] = [
   "start",
   "signal",

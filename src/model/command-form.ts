@@ -1,6 +1,6 @@
 /**
- * CommandForm is how the commands of one type stand in the log. Each is in one of the lists of forms (call-codec.ts, run-codec.ts,
- * group-codec.ts), beside its checks; command-codec.ts puts these together.
+ * A CommandForm is the log encoding of one command type. Each form is defined next to its command and its validation (call-commands.ts,
+ * run-commands.ts, group-commands.ts and others), and command.ts combines them.
  */
 import type { raftwork } from "../gen/raftwork.js";
 import type { CallRef, Failure, Outcome, RunRef } from "./command.ts";
@@ -11,28 +11,28 @@ type Wire = raftwork.Command.$Properties;
 type Field = NonNullable<Wire["kind"]>;
 type Own<F extends Field> = NonNullable<Wire[F]>;
 
-/** How commands of one type are written and read. */
+/** Encoder and decoders of one command type. */
 export interface CommandForm<C> {
-  /** Its number in proto/command.proto, for ever. */
+  /** Its field number in proto/command.proto. Never changes. */
   readonly number: number;
   readonly toWire: (command: C) => Wire;
-  /** From the bytes of its own message. @throws {MalformedBytesError} when a field is not what it should be. */
+  /** Decodes the command's own message. @throws {MalformedBytesError} if a field is invalid. */
   readonly decode: (own: Uint8Array) => C;
-  /** From the generated form of Command; null when that is of another type. */
+  /** Extracts the command from a generated Command; null if that has another type. */
   readonly pick: (wire: Wire) => C | null;
 }
 
-/** A form for each type of some commands. */
+/** One form for each type of a union of commands. */
 export type FormsOf<C extends { readonly type: string }> = {
   readonly [Type in C["type"]]: CommandForm<Extract<C, { readonly type: Type }>>;
 };
 
-/** Makes a form: the command's number, its field in the message Command, and how it is turned into its own message and back. */
+/** Creates a form from the command's number, its field in the Command message, and the conversions to and from its own message. */
 export function commandForm<F extends Field, C>(
   number: number,
   field: F,
   codec: {
-    /** Generated. */
+    /** The generated message class. */
     readonly message: { decode(own: Uint8Array): Own<F> };
     readonly toWire: (command: C) => Own<F>;
     readonly fromWire: (wire: Own<F>) => C;
@@ -50,7 +50,7 @@ export function commandForm<F extends Field, C>(
   };
 }
 
-/** The run that a command of its own making belongs to. */
+/** Decodes the run that a run's own command belongs to. */
 export function refFromWire(
   wire: { workflowId?: string | null | undefined; runId?: Uint8Array | null | undefined },
   command: string,
@@ -60,7 +60,7 @@ export function refFromWire(
   return { workflowId, runId: id(wire.runId, `${command}.runId`) };
 }
 
-/** Whom a call is for. */
+/** Decodes the target and request id of a call. */
 export function callFromWire(
   wire: {
     workflowId?: string | null | undefined;
@@ -82,7 +82,7 @@ export function callFromWire(
   };
 }
 
-/** An outcome as the field that stands for it. */
+/** Encodes an outcome as a `value` or `failure` field. */
 export function outcomeToWire(
   outcome: Outcome,
 ): { value: Uint8Array } | { failure: raftwork.Failure.$Properties } {
@@ -91,7 +91,7 @@ export function outcomeToWire(
     : { failure: failureToWire(outcome.failure) };
 }
 
-/** The outcome that two fields stand for. */
+/** Decodes an outcome from the `value` and `failure` fields. */
 export function outcomeFromWire(wire: OutcomeWire, command: string): Outcome {
   return wire.failure
     ? { type: "failure", failure: failureFromWire(wire.failure, 0) }
@@ -103,13 +103,13 @@ interface OutcomeWire {
   failure?: raftwork.Failure.$Properties | null | undefined;
 }
 
-/** An operation's key, which is never empty. */
+/** Decodes an operation key, which is never empty. */
 export function keyFromWire(value: unknown, field: string): string {
   const key = text(value, field);
   return key === "" ? malformed(field, "an operation key", '""') : key;
 }
 
-/** A failure that has to be there. */
+/** Decodes a required failure. */
 export function someFailure(
   wire: raftwork.Failure.$Properties | null | undefined,
   field: string,

@@ -1,14 +1,14 @@
 /**
- * Levels of commands: how members of different versions get along. Each member says the highest level that it knows, and a leader
- * proposes only commands that all members know, so that an upgrade stops no old node.
+ * Command levels let members of different versions work together. Each member advertises the highest level that it supports, and a leader
+ * proposes only commands that all members support, so a rolling upgrade stops no old node.
  *
- * A level is no command number: numbers are given out of order, and some are spoken for long before their command comes. Whoever
- * adds a command, or a field that changes what apply does, adds 1 to the level with the first of them since the last release.
+ * A level is not a command number: numbers are assigned out of order, and some are reserved long before their command exists. When you add
+ * a command, or a field that changes what apply does, raise the level by 1 if it is the first such change since the last release.
  */
 import { type Cursor, readVarint } from "./varint.ts";
 import { malformed, uint32 } from "./wire.ts";
 
-/** By number: the level that each command came in. */
+/** The level that introduced each command, by command number. */
 export const COMMAND_LEVELS: ReadonlyMap<number, number> = new Map([
   // 1 RunStart to 9 Signal, 15 Cancel, 16 Terminate, 19 RunParked to 21 RunFail, 23 Retire, 24 MemberJoin to 26 MemberPublish.
   ...inLevel(1, [1, 2, 3, 4, 5, 6, 7, 8, 9, 15, 16, 19, 20, 21, 23, 24, 25, 26]),
@@ -23,7 +23,7 @@ function inLevel(level: number, numbers: readonly number[]): [number, number][] 
   return numbers.map((number) => [number, level]);
 }
 
-/** Fields that came to a command later, by its number and theirs: the level of each. Only those that apply heeds. */
+/** The levels of fields added to a command later, by command number and field number. Only fields that affect apply are listed. */
 export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
   // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place.
   [
@@ -86,20 +86,20 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   ],
 ]);
 
-/** What a node knows of levels: this version's, unless a test pretends another one. */
+/** The levels that a node supports: those of this version, unless a test simulates another. */
 export interface CommandLevels {
   readonly known: number;
   readonly byNumber: ReadonlyMap<number, number>;
   readonly byField: ReadonlyMap<number, ReadonlyMap<number, number>>;
 }
 
-/** Highest level that this version knows; members publish it. */
+/** Highest level that this version supports; members publish it. */
 export const COMMAND_LEVEL: number = Math.max(
   ...COMMAND_LEVELS.values(),
   ...[...FIELD_LEVELS.values()].flatMap((fields) => [...fields.values()]),
 );
 
-/** The level that everybody knows; what members have who do not say. */
+/** The level that every version supports. Assumed for members that advertise none. */
 export const FIRST_COMMAND_LEVEL = 1;
 
 /**
@@ -108,14 +108,14 @@ export const FIRST_COMMAND_LEVEL = 1;
  */
 export const NESTED_START_LEVEL = 3;
 
-/** Those of this version. */
+/** The levels of this version. */
 export const OWN_COMMAND_LEVELS: CommandLevels = Object.freeze({
   known: COMMAND_LEVEL,
   byNumber: COMMAND_LEVELS,
   byField: FIELD_LEVELS,
 });
 
-/** The level that an encoded command is of, its fields looked at; Infinity for one that is not known. */
+/** Returns the level of an encoded command, including its fields; Infinity for an unknown command. */
 export function levelOfCommand(
   encoded: Uint8Array,
   { byNumber, byField }: Pick<CommandLevels, "byNumber" | "byField">,
@@ -142,7 +142,7 @@ function fieldOf(tag: number): number {
   return Math.floor(tag / 8);
 }
 
-/** Moves behind the value of a field by its wire type: 0 varint, 1 eight bytes, 2 so many bytes, 5 four bytes. */
+/** Skips the value of a field by its wire type: 0 varint, 1 eight bytes, 2 length-delimited, 5 four bytes. */
 function skip(cursor: Cursor, wireType: number): void {
   if (wireType === 0) readVarint(cursor, COMMAND);
   else if (wireType === 1) cursor.at += 8;
@@ -153,7 +153,7 @@ function skip(cursor: Cursor, wireType: number): void {
   else malformed(COMMAND, "a wire type of 0, 1, 2 or 5", `${wireType}`);
 }
 
-/** A level from the wire. @throws {MalformedBytesError} when it is none. */
+/** Decodes a level. @throws {MalformedBytesError} if it is not a uint32. */
 export function commandLevelFromWire(value: unknown, field: string): number {
   return Math.max(uint32(value, field), FIRST_COMMAND_LEVEL);
 }

@@ -1,32 +1,31 @@
 /**
- * Errors that come back from bytes: which class they get, and what is written onto them.
+ * Rebuilds decoded errors: chooses their class and sets their properties.
  *
- * Built-in classes and Raftwork's own come back as themselves, all others as Error with their name. Used by
- * failures (model/failure.ts), which are cut to a size, and by errors inside values (model/payload-codec.ts), which are
- * not. Both leave out what cannot be written.
+ * Built-in and Raftwork errors keep their class. All others become an Error with their name. Used for failures (model/failure.ts), which
+ * are truncated, and for errors inside values (model/payload-codec.ts), which are not. Both omit what cannot be serialized.
  */
 import * as errors from "../errors/index.ts";
 import { builtInName } from "../util/built-in.ts";
 
-/** What an error is made of again. */
+/** The data from which an error is rebuilt. */
 export interface ErrorParts {
   readonly name: string;
-  /** Of the built-in class, or Raftwork's own, when the name does not tell it. */
+  /** Name of the built-in or Raftwork class, if `name` does not imply it. */
   readonly className?: string;
-  /** As {@link classNamesOf} gives them; absent for none. */
+  /** The result of {@link classNamesOf}; absent if empty. */
   readonly classNames?: readonly string[];
   readonly message: string;
-  /** "" when it is not known. */
+  /** "" if unknown. */
   readonly stack: string;
   /** Own enumerable fields. */
   readonly fields: Readonly<Record<string, unknown>>;
-  /** Absent when it had none; undefined is a cause as well. */
+  /** Absent if the error had no cause; undefined is a valid cause. */
   readonly cause?: unknown;
   /** Of an AggregateError or a SagaFailedError; null for any other class. */
   readonly errors: readonly unknown[] | null;
 }
 
-/** Fields of an error that have a place of their own and are not among its `fields`. */
+/** Properties of an error that are stored separately, not in `fields`. */
 export const OWN_PLACES: ReadonlySet<string> = new Set(["message", "stack", "cause"]);
 
 type ErrorClass = new (message?: string, options?: ErrorOptions) => Error;
@@ -52,13 +51,16 @@ const NAMES_OF_RAFTWORK: ReadonlyMap<object, string> = new Map(
   [...OF_RAFTWORK].map(([name, prototype]) => [prototype, name]),
 );
 
-/** The class as which an error with this prototype comes back: a built-in one or Raftwork's own; null for every other. */
+/** Returns the name of the built-in or Raftwork error class with this prototype; null for any other prototype. */
 export function ownErrorClass(prototype: object): string | null {
   const name = NAMES_OF_RAFTWORK.get(prototype) ?? builtInName(prototype);
   return name?.endsWith("Error") === true ? name : null;
 }
 
-/** The class as which an error comes back: its own, or the nearest one above it that is built in or Raftwork's. Null for what is no error. */
+/**
+ * Returns the class that an error is decoded as: the nearest built-in or Raftwork class in its prototype chain. Null if it is not an
+ * error.
+ */
 export function errorClassBack(value: object): string | null {
   let prototype: unknown = Object.getPrototypeOf(value);
   while (typeof prototype === "object" && prototype !== null) {
@@ -69,45 +71,45 @@ export function errorClassBack(value: object): string | null {
   return null;
 }
 
-/** The `className` that an error of such a class needs to come back with it; null when its name tells it. */
+/** Returns the `className` needed to restore the class `own`; null if the error's name implies it. */
 export function classNameBeside(name: string, own: string): string | null {
   if (own === name) return null;
   const isOther = name === "AggregateError" || BUILT_IN.has(name) || OF_RAFTWORK.has(name);
   return own === "Error" && !isOther ? null : own;
 }
 
-/** Classes above each other that are named, and how long their names may be; others are left out. */
+/** Maximum number and length of the class names recorded for an error; others are omitted. */
 const CLASSES_MAX = 8;
 const CLASS_NAME_MAX = 256;
 
-/** Of errors that came back from bytes: their prototypes do not tell any more. */
-const classNamesBack = new WeakMap<object, readonly string[]>();
+/** Class names of decoded errors, whose prototypes no longer reveal them. */
+const decodedClassNames = new WeakMap<object, readonly string[]>();
 
 /**
- * Names of the classes of an error, its own first, without those that say nothing: that of its `name`, and Error. Kept with an error, so
- * that it is known by its class after it has come back as another one. Never throws.
+ * Returns the class names of an error, most specific first, without Error and its `name`. They are stored with the error, so that it still
+ * matches its class after it is decoded as another. Never throws.
  */
 export function classNamesOf(error: object): readonly string[] {
-  const names = classNamesBack.get(error);
+  const names = decodedClassNames.get(error);
   if (names !== undefined) return names;
   try {
     const { name } = error as { readonly name?: unknown };
-    return namesAbove(error).filter((found) => found !== name);
+    return namesInChain(error).filter((found) => found !== name);
   } catch {
-    // A proxy or a getter that throws.
+    // A proxy or getter threw.
     return [];
   }
 }
 
-function namesAbove(error: object): string[] {
+function namesInChain(error: object): string[] {
   const names: string[] = [];
   let prototype: unknown = Object.getPrototypeOf(error);
   while (typeof prototype === "object" && prototype !== null && names.length < CLASSES_MAX) {
     const own = ownErrorClass(prototype);
     if (own !== null) return own === "Error" ? names : [...names, own];
     if (builtInName(prototype) !== null) return names;
-    const made: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
-    const name: unknown = typeof made === "function" ? made.name : "";
+    const errorClass: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
+    const name: unknown = typeof errorClass === "function" ? errorClass.name : "";
     const isKept = typeof name === "string" && name !== "" && name.length <= CLASS_NAME_MAX;
     if (isKept) names.push(name);
     prototype = Object.getPrototypeOf(prototype);
@@ -115,7 +117,7 @@ function namesAbove(error: object): string[] {
   return names;
 }
 
-/** Makes an error of its parts. Runs no code of the error's own class. */
+/** Builds an error from its parts. Runs no code of the error's own class. */
 export function reviveError(parts: ErrorParts): Error {
   const error = blankError(parts);
   for (const [key, value] of Object.entries(parts.fields)) {
@@ -125,7 +127,7 @@ export function reviveError(parts: ErrorParts): Error {
   if (error.name !== name) define(error, "name", { value: name, enumerable: false });
   if (errors !== null) define(error, "errors", { value: [...errors], enumerable: false });
   define(error, "stack", { value: stack || `${name}: ${error.message}`, enumerable: false });
-  if (classNames.length > 0) classNamesBack.set(error, classNames);
+  if (classNames.length > 0) decodedClassNames.set(error, classNames);
   return error;
 }
 
@@ -143,12 +145,12 @@ function blankError(parts: ErrorParts): Error {
   return new (BUILT_IN.get(name) ?? Error)(message, options);
 }
 
-/** A user's class may bear the name of one of ours, but not its code as well. */
+/** A user's class may have the same name as one of ours, but not also the same code. */
 function looksLikeRaftwork(name: string, { fields }: ErrorParts): boolean {
   return fields["code"] === codeOf(name) && typeof fields["retryable"] === "boolean";
 }
 
-/** `StepFailedError` has the code ERR_STEP_FAILED, and so on; a test holds all classes to it. */
+/** `StepFailedError` has the code ERR_STEP_FAILED, and so on; a test checks this for all classes. */
 function codeOf(name: string): string {
   const words = name.replace(/Error$/, "").replace(/(?<=[a-z0-9])(?=[A-Z])/g, "_");
   return `ERR_${words.toUpperCase()}`;

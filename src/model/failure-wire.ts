@@ -1,12 +1,10 @@
-/**
- * Failures on the wire: the same in commands and in records.
- */
+/** Encoding of failures, shared by commands and records. */
 import { MalformedBytesError } from "../errors/index.ts";
 import type { raftwork } from "../gen/raftwork.js";
 import type { Failure } from "./command.ts";
 import { bytes, text } from "./wire.ts";
 
-/** Failures nest at most this deep on the wire; the encoder cuts earlier. */
+/** Maximum nesting of decoded failures. The encoder truncates earlier. */
 const FAILURE_DEPTH_MAX = 32;
 
 /** The wire form of a failure. */
@@ -22,7 +20,7 @@ export function failureToWire(failure: Failure): raftwork.Failure.$Properties {
   };
 }
 
-/** Reads a failure. @throws {MalformedBytesError} when it nests too deep or a field is not what it should be. */
+/** Decodes a failure. @throws {MalformedBytesError} if it is nested too deeply or a field is invalid. */
 export function failureFromWire(wire: raftwork.Failure.$Properties, depth: number): Failure {
   if (depth > FAILURE_DEPTH_MAX) {
     throw new MalformedBytesError({

@@ -1,8 +1,8 @@
 /**
- * Failures: errors as data. What a function or a step threw is kept with name, message, stack, code, own
- * enumerable fields and causes, within a size; taking an error apart never throws, whatever its getters do.
+ * Failures are errors as data. An error thrown by a function or a step is stored with its name, message, stack, code, own enumerable
+ * fields and causes, up to a size limit. Converting an error never throws, whatever its getters do.
  *
- * The names of its classes are notes beside its fields, where they say more than its name.
+ * Its class names are stored as notes of the fields payload, if they add anything to its name.
  */
 import { SagaFailedError } from "../errors/index.ts";
 import { isOfBuiltIn } from "../util/built-in.ts";
@@ -11,52 +11,52 @@ import { classNamesOf, OWN_PLACES, reviveError } from "./error-revival.ts";
 import { utf8Size } from "./names.ts";
 import { decodePayload, encodeWithNotes, notesOf } from "./payload-codec.ts";
 
-/** Bytes that a failure may take in all, its causes with it. */
+/** Maximum size of a failure, including its causes. */
 export const FAILURE_BYTES_MAX = 16_384;
-/** Causes that are kept behind an error. */
+/** Maximum number of stored causes of an error. */
 export const CAUSES_MAX = 8;
-/** Errors of one AggregateError or SagaFailedError that are kept. */
+/** Maximum number of stored errors of an AggregateError or SagaFailedError. */
 export const ERRORS_MAX = 32;
 
 const NAME_BYTES = 256;
 const MESSAGE_BYTES = 4096;
 const STACK_BYTES = 4096;
-/** Tags and lengths of one failure on the wire, at most. */
+/** Upper bound of the tags and lengths of one encoded failure. */
 const OVERHEAD_BYTES = 40;
 
 const NO_FIELDS: Uint8Array = new Uint8Array(0);
 const CUT = "…";
 
-/** A failure that is being filled; stacks and fields come after all names and messages have their bytes. */
+/** A failure under construction. Stacks and fields get the bytes left after all names and messages. */
 type Draft = { -readonly [K in keyof Failure]: Failure[K] };
 
-interface Taking {
+interface Capture {
   left: number;
   readonly seen: Set<unknown>;
   readonly drafts: { readonly draft: Draft; readonly source: unknown }[];
 }
 
 /**
- * An error as data. Never throws.
+ * Converts an error to data. Never throws.
  *
- * Anything that is no error becomes one: its text is the message, and it is kept as the field `thrown` when
- * it can be written. Past 16 KiB stacks are cut first, then fields are left out, then messages are cut.
+ * A thrown value that is not an error becomes one: its text is the message, and the value is stored in the field `thrown` if it can be
+ * serialized. Above 16 KiB, stacks are truncated first, then fields are omitted, then messages are truncated.
  */
 export function failureOf(error: unknown): Failure {
-  const taking: Taking = { left: FAILURE_BYTES_MAX, seen: new Set(), drafts: [] };
-  const root = take(error, 0, taking);
-  for (const { draft, source } of taking.drafts) {
-    draft.fields = takeFields(source, taking);
+  const capture: Capture = { left: FAILURE_BYTES_MAX, seen: new Set(), drafts: [] };
+  const root = take(error, 0, capture);
+  for (const { draft, source } of capture.drafts) {
+    draft.fields = takeFields(source, capture);
   }
-  for (const { draft, source } of taking.drafts) {
-    if (isObject(source)) draft.stack = takeText(read(source, "stack"), STACK_BYTES, taking);
+  for (const { draft, source } of capture.drafts) {
+    if (isObject(source)) draft.stack = takeText(read(source, "stack"), STACK_BYTES, capture);
   }
   return root;
 }
 
 /**
- * The error of a failure: built-in classes and Raftwork's own come back as themselves, others as Error with
- * their name. Fields that cannot be read are left out.
+ * Converts a failure to an error. Built-in and Raftwork errors keep their class; others become an Error with their name. Undecodable
+ * fields are omitted.
  */
 export function errorOf(failure: Failure): Error {
   const fields = readFields(failure.fields);
@@ -72,15 +72,15 @@ export function errorOf(failure: Failure): Error {
   return reviveError(failure.cause === null ? parts : { ...parts, cause: errorOf(failure.cause) });
 }
 
-/** Errors whose causes go deeper than this are not looked through further. */
+/** Maximum depth of causes that are searched. */
 const MATCH_DEPTH_MAX = 64;
 
 /**
- * True when the error or one of its causes is of this class, or of one that extends it. A class may be given by its name; the `name` of an
- * error counts as one.
+ * Returns true if the error or one of its causes is an instance of this class or a subclass. A class may be given by its name, which also
+ * matches the error's `name`.
  *
- * It works alike for the error that was thrown and for what comes back from the log, where classes are known by their names only. A
- * minifier renames them, differently in every build: have it keep the names of classes, or give `name` to your errors and ask for that.
+ * Works for both the thrown error and the one restored from the log, where classes are known only by name. A minifier renames classes
+ * differently in every build: configure it to keep class names, or set `name` on your errors and match that.
  *
  * ```ts
  * if (matchesError(error, CardDeclined)) return "declined";
@@ -110,49 +110,49 @@ function isNamed(error: object, name: string): boolean {
   return read(error, "name") === name || classNamesOf(error).includes(name);
 }
 
-function take(error: unknown, depth: number, taking: Taking): Draft {
-  taking.left -= OVERHEAD_BYTES;
-  taking.seen.add(error);
+function take(error: unknown, depth: number, capture: Capture): Draft {
+  capture.left -= OVERHEAD_BYTES;
+  capture.seen.add(error);
   const draft: Draft = {
-    name: takeText(nameOf(error), NAME_BYTES, taking),
-    code: takeText(codeOf(error), NAME_BYTES, taking),
-    message: takeText(messageOf(error), MESSAGE_BYTES, taking),
+    name: takeText(nameOf(error), NAME_BYTES, capture),
+    code: takeText(codeOf(error), NAME_BYTES, capture),
+    message: takeText(messageOf(error), MESSAGE_BYTES, capture),
     stack: "",
     fields: NO_FIELDS,
     cause: null,
     errors: null,
   };
-  taking.drafts.push({ draft, source: error });
+  capture.drafts.push({ draft, source: error });
   if (!isObject(error)) return draft;
   const cause = read(error, "cause");
-  if (cause !== undefined && depth < CAUSES_MAX && taking.left > 0 && !taking.seen.has(cause)) {
-    draft.cause = take(cause, depth + 1, taking);
+  if (cause !== undefined && depth < CAUSES_MAX && capture.left > 0 && !capture.seen.has(cause)) {
+    draft.cause = take(cause, depth + 1, capture);
   }
   const hasErrors = isInstance(error, AggregateError) || isInstance(error, SagaFailedError);
-  if (hasErrors) draft.errors = takeErrors(error, depth, taking);
+  if (hasErrors) draft.errors = takeErrors(error, depth, capture);
   return draft;
 }
 
-function takeErrors(error: object, depth: number, taking: Taking): Failure[] {
+function takeErrors(error: object, depth: number, capture: Capture): Failure[] {
   const errors = read(error, "errors");
   const taken: Failure[] = [];
   if (!isArray(errors) || depth >= CAUSES_MAX) return taken;
-  for (let at = 0; at < ERRORS_MAX && taking.left > 0; at += 1) {
+  for (let at = 0; at < ERRORS_MAX && capture.left > 0; at += 1) {
     const item = read(errors, `${at}`);
-    if (item === undefined || taking.seen.has(item)) break;
-    taken.push(take(item, depth + 1, taking));
+    if (item === undefined || capture.seen.has(item)) break;
+    taken.push(take(item, depth + 1, capture));
   }
   return taken;
 }
 
-function takeText(value: unknown, bytesMax: number, taking: Taking): string {
+function takeText(value: unknown, bytesMax: number, capture: Capture): string {
   if (typeof value !== "string" || value === "") return "";
-  const text = cutText(value, Math.max(0, Math.min(bytesMax, taking.left)));
-  taking.left -= utf8Size(text);
+  const text = cutText(value, Math.max(0, Math.min(bytesMax, capture.left)));
+  capture.left -= utf8Size(text);
   return text;
 }
 
-/** A well-formed text of at most `bytesMax` bytes; one that was cut ends with an ellipsis. */
+/** Returns a well-formed string of at most `bytesMax` bytes. A truncated one ends with an ellipsis. */
 function cutText(value: string, bytesMax: number): string {
   const text = value.slice(0, bytesMax + 1).replace(/\p{Surrogate}/gu, "\ufffd");
   if (value.length <= bytesMax && utf8Size(text) <= bytesMax) return text;
@@ -188,20 +188,20 @@ function messageOf(error: unknown): string {
   }
 }
 
-function takeFields(source: unknown, taking: Taking): Uint8Array {
+function takeFields(source: unknown, capture: Capture): Uint8Array {
   const isError = isErrorLike(source);
   const fields = isError ? ownFields(source) : { thrown: source };
   const classNames = isError ? classNamesOf(source) : [];
-  if (taking.left <= 0 || (Object.keys(fields).length === 0 && classNames.length === 0)) {
+  if (capture.left <= 0 || (Object.keys(fields).length === 0 && classNames.length === 0)) {
     return NO_FIELDS;
   }
-  const encode = (value: unknown): Uint8Array | null => tryEncode(value, classNames, taking.left);
+  const encode = (value: unknown): Uint8Array | null => tryEncode(value, classNames, capture.left);
   const encoded = encode(fields) ?? encodeWhatFits(fields, encode);
-  taking.left -= encoded.length;
+  capture.left -= encoded.length;
   return encoded;
 }
 
-/** Leaves out the fields that cannot be written or do not fit; those that come first stay. */
+/** Omits the fields that cannot be serialized or do not fit. Earlier fields have priority. */
 function encodeWhatFits(
   fields: Readonly<Record<string, unknown>>,
   encode: (value: unknown) => Uint8Array | null,
@@ -209,7 +209,7 @@ function encodeWhatFits(
   const kept = noFields();
   let encoded = encode(kept) ?? NO_FIELDS;
   for (const [key, value] of Object.entries(fields)) {
-    // Alone first, so that one bad field does not cost an encoding of all the good ones.
+    // Encode it alone first, so that one bad field does not cost an encoding of all the good ones.
     if (encode(value) === null) continue;
     const next = encode({ ...kept, [key]: value });
     if (next === null) continue;
@@ -219,12 +219,12 @@ function encodeWhatFits(
   return encoded;
 }
 
-/** Without a prototype: where Object.prototype is frozen, a field of the name of one of its keys could not be set. */
+/** No prototype: if Object.prototype is frozen, a field named like one of its keys could not be set. */
 function noFields(): Record<string, unknown> {
   return Object.create(null) as Record<string, unknown>;
 }
 
-/** Fields of one error that are looked at; the rest is left out. */
+/** Maximum number of fields read from one error; the rest are omitted. */
 const FIELDS_MAX = 64;
 
 function ownFields(source: object): Record<string, unknown> {
@@ -233,7 +233,7 @@ function ownFields(source: object): Record<string, unknown> {
   try {
     keys = Object.keys(source);
   } catch {
-    // A proxy that does not show its keys has no fields.
+    // A proxy that hides its keys has no fields.
   }
   for (const key of keys.slice(0, FIELDS_MAX)) {
     if (OWN_PLACES.has(key) || key === "__proto__") continue;
@@ -251,7 +251,7 @@ function tryEncode(
   try {
     return encodeWithNotes(value, notes, { field: "error", limitBytes });
   } catch {
-    // Too large or not to be written: the caller leaves it out.
+    // Too large or not serializable, so the caller omits it.
     return null;
   }
 }
@@ -262,7 +262,7 @@ function readFields(fields: Uint8Array): Record<string, unknown> {
     const decoded = decodePayload(fields, "Failure.fields");
     return isObject(decoded) ? { ...decoded } : {};
   } catch {
-    // An error without its fields is better than another error in its place.
+    // An error without its fields is better than a decoding error instead of it.
     return {};
   }
 }
@@ -273,7 +273,7 @@ function isErrorLike(value: unknown): value is object {
   );
 }
 
-/** `instanceof`, for whatever was thrown; built-in classes of another realm count as ours. Never throws. */
+/** `instanceof` for any thrown value. Built-in classes of another realm match ours. Never throws. */
 export function isInstance<T>(
   value: unknown,
   kind: abstract new (...args: never[]) => T,
@@ -281,7 +281,7 @@ export function isInstance<T>(
   try {
     return value instanceof kind || (isObject(value) && isOfBuiltIn(value, kind));
   } catch {
-    // A proxy whose prototype cannot be read, or a class that forbids the question.
+    // A proxy whose prototype cannot be read, or a class whose `instanceof` throws.
     return false;
   }
 }
@@ -303,7 +303,7 @@ function read(target: object, key: string): unknown {
   try {
     return Reflect.get(target, key);
   } catch {
-    // A getter or a trap that throws counts as a field that is not there.
+    // If a getter or trap throws, the field counts as absent.
     return undefined;
   }
 }

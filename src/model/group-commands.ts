@@ -1,4 +1,4 @@
-/** Commands that are of no run: what the group forgets, and who its members are. */
+/** Commands that belong to no run, for retention and membership, and their encodings. */
 
 import { raftwork } from "../gen/raftwork.js";
 import { commandForm, type FormsOf } from "./command-form.ts";
@@ -7,23 +7,23 @@ import { RETIRE_REQUESTS_MAX, RETIRE_ROWS_MAX, RETIRE_RUNS_MAX } from "./limits.
 import { type PublishedWorkflow, publishedFromWire, publishedToWire } from "./published.ts";
 import { flag, id, malformed, name, text, uint64 } from "./wire.ts";
 
-/** Part of the history of an ended run; the part that has its last event takes the run itself along. */
+/** Part of the history of an ended run. The part with the last event also deletes the run. */
 export interface RetiredRun {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** The number may have been given again since; the run id never is. */
+  /** The run number may have been reused since; a run id never is. */
   readonly runId: Uint8Array;
   readonly fromSeq: number;
   readonly throughSeq: number;
 }
 
-/** A request whose outcome nobody may ask for any more. */
+/** A request that can no longer be retried. */
 export interface RetiredRequest {
   readonly workflowId: string;
   readonly requestId: Uint8Array;
 }
 
-/** Requests that go with a run, all of them before its last part. */
+/** Requests held by a run. All are deleted before the last part of its history. */
 export interface HeldRequests {
   readonly workflowId: string;
   readonly runNumber: number;
@@ -31,57 +31,57 @@ export interface HeldRequests {
   readonly requestIds: readonly Uint8Array[];
 }
 
-/** What the leader's retention scan found to be forgotten. Bounded as limits.ts says. */
+/** Deletes the runs and requests that the leader's retention scan selected. Bounded by limits.ts. */
 export interface Retire {
   readonly type: "Retire";
   readonly runs: readonly RetiredRun[];
   readonly requests: readonly RetiredRequest[];
-  /** A request is forgotten only if it was applied before this machine time in ms. */
+  /** A request is deleted only if it was applied before this machine time, in ms. */
   readonly requestsBefore: number;
   /** @defaultValue none */
   readonly held?: readonly HeldRequests[] | undefined;
 }
 
-/** A node becomes a member, says where it is now, or comes back with an empty directory. */
+/** A node joins, reports a new address, or returns with an empty directory. */
 export interface MemberJoin {
   readonly type: "MemberJoin";
   readonly nodeId: string;
   readonly incarnation: number;
   /** `host:port`. */
   readonly address: string;
-  /** Of the node that formed the group; 0: the next one that is free. */
+  /** Set for the node that bootstrapped the group; 0 to assign the next free one. */
   readonly replicaId: number;
-  /** Highest level of commands that it knows, from 1. */
+  /** Highest command level that the node supports, from 1. */
   readonly commandLevel: number;
 }
 
-/** A node is a member no more. */
+/** Removes a member. */
 export interface MemberLeave {
   readonly type: "MemberLeave";
   readonly nodeId: string;
   readonly replicaId: number;
 }
 
-/** A member says what it can run, in place of what it said before. */
+/** A member publishes the definitions that it can run, replacing the previous list. */
 export interface MemberPublish {
   readonly type: "MemberPublish";
   readonly nodeId: string;
   readonly incarnation: number;
   /** Ascending by name. */
   readonly workflows: readonly PublishedWorkflow[];
-  /** It leads, and hands its leadership over because it lacks a definition. @defaultValue false */
+  /** The member is the leader, and transfers leadership because it is missing a definition. @defaultValue false */
   readonly handsOver?: boolean | undefined;
 }
 
 /** Commands about members. */
 export type MemberChange = MemberJoin | MemberLeave | MemberPublish;
 
-// MemberJoin, MemberLeave and MemberPublish from bytes.
+// Decoding of the member commands.
 
-/** Bytes of an address at most. */
+/** Maximum length of an address. */
 const ADDRESS_MAX = 512;
 
-/** Reads a MemberJoin. @throws {MalformedBytesError} when a field is not what it should be. */
+/** Decodes a MemberJoin. @throws {MalformedBytesError} if a field is invalid. */
 export function memberJoinFromWire(wire: raftwork.MemberJoin.$Properties): MemberJoin {
   const address = text(wire.address, "MemberJoin.address");
   if (address.length > ADDRESS_MAX) {
@@ -97,7 +97,7 @@ export function memberJoinFromWire(wire: raftwork.MemberJoin.$Properties): Membe
   };
 }
 
-/** Reads a MemberLeave. @throws {MalformedBytesError} when a field is not what it should be. */
+/** Decodes a MemberLeave. @throws {MalformedBytesError} if a field is invalid. */
 export function memberLeaveFromWire(wire: raftwork.MemberLeave.$Properties): MemberLeave {
   return {
     type: "MemberLeave",
@@ -106,7 +106,7 @@ export function memberLeaveFromWire(wire: raftwork.MemberLeave.$Properties): Mem
   };
 }
 
-/** Reads a MemberPublish. @throws {MalformedBytesError} when a field is not what it should be. */
+/** Decodes a MemberPublish. @throws {MalformedBytesError} if a field is invalid. */
 export function memberPublishFromWire(wire: raftwork.MemberPublish.$Properties): MemberPublish {
   const handsOver = flag(wire.handsOver, "MemberPublish.handsOver");
   return {
@@ -118,9 +118,9 @@ export function memberPublishFromWire(wire: raftwork.MemberPublish.$Properties):
   };
 }
 
-// Retire from bytes: the one command that names many runs, and whose size is bounded for that.
+// Decoding of Retire. It names many runs, so its size is bounded.
 
-/** Reads a Retire. @throws {MalformedBytesError} when a field is not what it should be, or past its bound. */
+/** Decodes a Retire. @throws {MalformedBytesError} if a field is invalid or exceeds its limit. */
 export function retireFromWire(wire: raftwork.Retire.$Properties): Retire {
   const runs = atMost(RETIRE_RUNS_MAX, wire.runs, "Retire.runs").map(runFromWire);
   const rows = runs.reduce((sum, { fromSeq, throughSeq }) => sum + throughSeq - fromSeq + 1, 0);
@@ -174,15 +174,13 @@ function requestFromWire(wire: raftwork.RetiredRequest.$Properties): RetiredRequ
   };
 }
 
-function atMost<T>(limit: number, given: readonly T[] | null | undefined, field: string): T[] {
-  const list = given ?? [];
+function atMost<T>(limit: number, items: readonly T[] | null | undefined, field: string): T[] {
+  const list = items ?? [];
   if (list.length > limit) malformed(field, `at most ${limit}`, `${list.length}`);
   return [...list];
 }
 
-// Commands that are of no run, to bytes and back.
-
-/** By type. */
+/** Encodings of the group commands, by type. */
 export const GROUP_FORMS: FormsOf<Retire | MemberJoin | MemberLeave | MemberPublish> = {
   Retire: commandForm(23, "retire", {
     message: raftwork.Retire,

@@ -1,23 +1,23 @@
 /**
- * History events: what a run's function consumes, in log order, on every node.
+ * History events, which a run's function consumes in log order on every node.
  *
- * Seqs of a run are contiguous from 0 (its RunStart). The last event of an ended run is its end; the end of one that
- * timed out is the TimerFired of its timeout.
+ * The seqs of a run are contiguous from 0, its RunStart. The last event of an ended run is its end; for a run that timed out, that is the
+ * TimerFired of its timeout.
  */
 import type { Command } from "./command.ts";
 
 /** One event of a run's history. */
 export interface RunEvent {
   readonly seq: number;
-  /** Machine time of the batch that brought it, in ms. */
+  /** Machine time of its batch, in ms. */
   readonly machineTime: number;
-  /** Bytes of the commands of this event and of all before it. */
+  /** Total size of the commands up to and including this event. */
   readonly historyBytes: number;
-  /** RunStart, Checkpoint, StepAttemptFailed, TimerFired, Signal, Cancel, or an end: Terminate, RunComplete, RunFail. */
+  /** Such as RunStart, Checkpoint, StepAttemptFailed, TimerFired, Signal or Cancel, or an end: Terminate, RunComplete, RunFail. */
   readonly command: Command;
 }
 
-/** How a run stands. */
+/** The status of a run. */
 export type RunStatusWord =
   | "running"
   | "completed"

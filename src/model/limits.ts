@@ -1,40 +1,39 @@
 /**
- * Limits in one place: what ids, histories, requests and retention may come to, with the defaults of those that
- * are options.
+ * Limits of ids, histories, requests and retention, and the defaults of those that are options.
  *
- * Apply sees no option: a limit that a user can set is enforced before proposing, or travels in the command.
+ * Apply reads no options: a configurable limit is either enforced before proposing or carried in the command.
  */
 
-/** Most bytes of UTF-8 that an id or a name may have. */
+/** Maximum length of an id or a name, in bytes of UTF-8. */
 export const NAME_BYTES_MAX = 256;
 
 /** Bytes of a run id and of a request id: 128 random bits. */
 export const ID_BYTES = 16;
 
-/** Most bytes that one value may encode to. The default of the option. */
+/** Maximum encoded size of one value. The default of the option. */
 export const PAYLOAD_BYTES_MAX: number = 1024 * 1024;
 
-/** Bytes that the streams of one run may come to: half a day of a model that writes 100 chunks of 60 bytes a second. */
+/** Maximum size of a run's streams: half a day of a model that writes 100 chunks of 60 bytes per second. */
 export const STREAM_BYTES_MAX: number = 256 * 1024 * 1024;
 
-/** Events that one fork copies at most. To apply them takes about 60 ms, in which nothing else is applied. */
+/** Maximum number of events that a fork copies. Applying them blocks other commands for about 60 ms. */
 export const FORK_EVENTS_MAX = 10_000;
 
-/** Bytes that a command may have beside its payloads. */
+/** Maximum size of a command, excluding its payloads. */
 export const COMMAND_EXTRA_BYTES: number = 64 * 1024;
 
-/** How large the history of one run may grow; 0 for no limit. */
+/** Limits of a run's history; 0 for no limit. */
 export interface HistoryLimits {
   readonly historyEventsMax: number;
-  /** Bytes of the commands that are its events. */
+  /** Total size of its events' commands. */
   readonly historyBytesMax: number;
 }
 
-/** How large the history of one run is. */
+/** Size of a run's history. */
 export interface HistorySize {
-  /** Events. */
+  /** Number of events. */
   readonly historyLength: number;
-  /** Bytes of the commands that are its events. */
+  /** Total size of its events' commands. */
   readonly historyBytes: number;
 }
 
@@ -44,12 +43,12 @@ export const HISTORY_LIMITS: HistoryLimits = Object.freeze({
   historyBytesMax: 50 * 1024 * 1024,
 });
 
-/** Part of a limit at which a run is warned of, and told to continue as new. */
+/** Fraction of a limit at which a warning is logged and continue-as-new is suggested to the run. */
 const HISTORY_WARNING_RATIO = 0.5;
 
 /**
- * How a history stands to its limits once it has grown by one event of `addedBytes`, or as it is without one:
- * `full` past a limit, `large` from half of one on.
+ * Compares a history with its limits, after adding one event of `addedBytes` if given. Returns `full` above a limit, and `large` from half
+ * of one.
  */
 export function historyStanding(
   { historyLength, historyBytes }: HistorySize,
@@ -66,14 +65,14 @@ function share(value: number, max: number): number {
   return max === 0 ? 0 : value / max;
 }
 
-/** For how long a request id is known with its first outcome, in ms of machine time. A longer deadline is refused. */
+/** How long a request id and its first outcome are stored, in ms of machine time. A longer deadline is rejected. */
 export const DEDUPE_WINDOW_MS: number = 5 * 60_000;
 
-/** How long ended runs are kept, and how many of them. */
+/** How long ended runs are retained, and how many. */
 export interface Retention {
-  /** After the end of a run that has no retention of its own, in ms of machine time. */
+  /** Time after the end of a run that has no retention of its own, in ms of machine time. */
   readonly ageMs: number;
-  /** The oldest go first when there are more. */
+  /** Above this number, the oldest are deleted first. */
   readonly endedRunsMax: number;
 }
 
@@ -84,27 +83,27 @@ export const RETENTION: Retention = Object.freeze({
 });
 
 /**
- * Retention of runs that are never forgotten, in ms: 1,000 years, the longest there is. Such a run expires at this machine time or later,
- * and no other one does before the year 2900.
+ * Retention of runs that are never deleted, in ms: 1,000 years, the maximum. Such a run expires at or after this machine time, and until
+ * the year 2900 no other run does.
  */
 export const FOREVER_MS = 31_557_600_000_000;
 
-/** Most runs that one Retire names. */
+/** Maximum number of runs in one Retire. */
 export const RETIRE_RUNS_MAX = 256;
-/** Most requests that one Retire names. */
+/** Maximum number of requests in one Retire. */
 export const RETIRE_REQUESTS_MAX = 256;
-/** Most history rows that one Retire takes away; a longer history goes in several. */
+/** Maximum number of history rows that one Retire deletes. A longer history takes several. */
 export const RETIRE_ROWS_MAX = 4_096;
 
-/** Most rows of the outbox that one Deliver names. */
+/** Maximum number of outbox rows in one Deliver. */
 export const DELIVER_ROWS_MAX = 256;
 
-/** Most runs that one Admit names. */
+/** Maximum number of runs in one Admit. */
 export const ADMIT_RUNS_MAX = 256;
 
-/** Runs on a page of a listing when the caller does not say. */
+/** Default page size of a listing. */
 export const LIST_RUNS_DEFAULT = 100;
-/** Runs that are looked at for one page. */
+/** Maximum number of runs examined for one page. */
 export const LIST_EXAMINED_MAX = 20_000;
-/** Most runs on a page of a listing. */
+/** Maximum page size of a listing. */
 export const LIST_RUNS_MAX = 1_000;

@@ -1,4 +1,4 @@
-/** Members: the nodes of a group with their replica ids, as the state has them. */
+/** The stored members of a group: its nodes and their replica ids. */
 import { raftwork } from "../gen/raftwork.js";
 import { commandLevelFromWire } from "./command-levels.ts";
 import { decodeWith, name, text, uint64 } from "./wire.ts";
@@ -8,11 +8,11 @@ export interface Member {
   readonly nodeId: string;
   /** Its peer id in the group's configuration; never used twice. */
   readonly replicaId: number;
-  /** Of its data directory: a wiped node comes back with a higher one, under a new replica id. */
+  /** Incarnation of its data directory. A wiped node returns with a higher one and gets a new replica id. */
   readonly incarnation: number;
   /** `host:port`, a hint. */
   readonly address: string;
-  /** Highest level of commands that it knows, from 1. */
+  /** Highest command level that it supports, from 1. */
   readonly commandLevel: number;
 }
 
@@ -25,7 +25,7 @@ export interface Members {
   readonly removed: readonly Member[];
 }
 
-/** Removed members that are remembered, so that they can be told. */
+/** Number of removed members that are remembered, so that they can be notified of their removal. */
 export const REMOVED_MAX = 64;
 
 /** No node yet. */
@@ -35,7 +35,7 @@ export const NO_MEMBERS: Members = Object.freeze({
   removed: Object.freeze([]),
 });
 
-/** The bytes of the members. */
+/** Encodes the members. */
 export function encodeMembers({ members, lastReplicaId, removed }: Members): Uint8Array {
   return raftwork.MembersRecord.encode({
     members: [...members],
@@ -44,7 +44,7 @@ export function encodeMembers({ members, lastReplicaId, removed }: Members): Uin
   }).finish();
 }
 
-/** Reads the members. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes the members. @throws {MalformedBytesError} if they are malformed. */
 export function decodeMembers(encoded: Uint8Array): Members {
   const wire = decodeWith("MembersRecord", () => raftwork.MembersRecord.decode(encoded));
   return {
@@ -64,7 +64,7 @@ function memberFromWire(wire: raftwork.MemberRecord.$Properties): Member {
   };
 }
 
-/** The highest level of commands that all of these know. */
+/** Returns the highest command level that all these members support. */
 export function levelOfAll(members: readonly Pick<Member, "commandLevel">[]): number {
   return Math.min(...members.map(({ commandLevel }) => commandLevel));
 }

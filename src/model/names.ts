@@ -1,18 +1,18 @@
 /**
- * Ids and names that users choose. They become parts of keys, frames and logs, so they must be what every
- * encoder gives back unchanged: a lone surrogate would be committed and then be refused by every decoder.
+ * Ids and names that users choose. They become parts of keys, frames and logs, so they must survive every encoding unchanged: a lone
+ * surrogate would be committed and then rejected by every decoder.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
 import { NAME_BYTES_MAX } from "./limits.ts";
 
 export { NAME_BYTES_MAX };
 
-/** Vendor of the input schema of a graph. It tells a graph from other workflows. */
+/** Vendor of a graph's input schema. Distinguishes graphs from other workflows. */
 export const GRAPH_VENDOR = "raftwork:graph";
 
-/** Name of the workflow that is a schedule. Listings leave its runs out unless they are asked for. */
+/** Name of the built-in schedule workflow. Listings omit its runs unless they are requested. */
 export const SCHEDULE_WORKFLOW = "raftwork:schedule";
-/** Begins the workflow ids of these runs. */
+/** Prefix of the workflow ids of schedule runs. */
 export const SCHEDULE_RUN_PREFIX = "schedule:";
 /** Name of the signal that switches a schedule to rules 2, and of the attribute that its run has afterwards. */
 export const SCHEDULE_RULES = "raftwork:rules";
@@ -21,31 +21,29 @@ export const SCHEDULE_RULES_LEVEL = 3;
 /** Attribute of a schedule's run: the workflow id of the run for which it keeps skipping times. */
 export const SCHEDULE_BLOCKED_BY = "raftwork:blockedBy";
 
-const UNFIT = /[\p{Cc}\p{Surrogate}]/u;
+const INVALID = /[\p{Cc}\p{Surrogate}]/u;
 
 /**
- * What is wrong with a text as an id or a name, in words, or null when nothing is.
- *
- * Right is 1 to 256 bytes of well-formed Unicode without control characters.
+ * Describes why a string is not a valid id or name, or returns null if it is valid: 1 to 256 bytes of well-formed Unicode without control
+ * characters.
  */
 export function nameProblem(text: string): string | null {
   if (text === "") return '""';
-  if (UNFIT.test(text)) return "one with a control character or a lone surrogate";
-  // No character of UTF-16 takes more than three bytes, so most texts need no counting.
+  if (INVALID.test(text)) return "one with a control character or a lone surrogate";
+  // A UTF-16 unit takes at most three bytes, so most strings need no counting.
   if (text.length * 3 <= NAME_BYTES_MAX) return null;
   const size = utf8Size(text);
   return size <= NAME_BYTES_MAX ? null : `${size} bytes`;
 }
 
 /**
- * Checks an id or a name at the border.
- *
- * @throws {InvalidArgumentError} naming `field`, unless it is a string of 1 to 256 bytes of well-formed
- * Unicode without control characters.
+ * Validates an id or a name from a caller.
+ * @throws {InvalidArgumentError} naming `field`, unless it is a string of 1 to 256 bytes of well-formed Unicode without control
+ * characters.
  */
 export function assertWellFormed(text: string, field: string): void {
-  const given: unknown = text;
-  const problem = typeof given === "string" ? nameProblem(given) : typeof given;
+  const value: unknown = text;
+  const problem = typeof value === "string" ? nameProblem(value) : typeof value;
   if (problem === null) return;
   throw new InvalidArgumentError({
     field,
@@ -54,7 +52,7 @@ export function assertWellFormed(text: string, field: string): void {
   });
 }
 
-/** Bytes of a text in UTF-8; a lone surrogate counts three, as what replaces it. */
+/** Returns the UTF-8 size of a string. A lone surrogate counts as three bytes, like its replacement character. */
 export function utf8Size(text: string): number {
   let size = 0;
   for (let at = 0; at < text.length; at += 1) {

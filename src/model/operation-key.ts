@@ -1,16 +1,16 @@
 /**
- * Operation keys: which operation of a run a checkpoint belongs to. A key is a path of scope instances, then
- * `kind:name#n`, `n` counting the calls of that kind and name in that scope instance from 0:
- * `item#1/step:charge#0`. Without a name it is `sleep#n`; a code change marker has no count, `patch:id`.
+ * Operation keys identify the operation of a run that a checkpoint belongs to. A key is a path of scope instances followed by
+ * `kind:name#n`, where `n` counts from 0 the calls of that kind and name in that scope instance: `item#1/step:charge#0`. An operation
+ * without a name is like `sleep#n`. A code change marker has no count: `patch:id`.
  *
- * Scope instances are `name#n` (ctx.scope, an item of ctx.map, a saga) or `kind:name#n` (the handler of the
- * n-th signal or update): `signal:x#3/` is the scope of the handler of the fourth x.
+ * Scope instances are `name#n` (ctx.scope, an item of ctx.map, a saga) or `kind:name#n` (the handler of the n-th signal or update):
+ * `signal:x#3/` is the scope of the handler of the fourth x.
  *
  * Invariant: two different operations never have the same key. `/ : # %` in names are percent-escaped.
  */
 import { MalformedBytesError } from "../errors/index.ts";
 
-/** What an operation is, as keys spell it. */
+/** The kind of an operation, as spelled in keys. */
 export type OperationKind =
   | "var"
   | "step"
@@ -27,23 +27,23 @@ export type OperationKind =
 
 /** One scope instance on the path of a key. */
 export interface ScopeInstance {
-  /** `signal` or `update` for a handler, else null. */
+  /** `signal` or `update` for a handler, otherwise null. */
   readonly kind: "signal" | "update" | null;
   readonly name: string;
-  /** Which instance of that kind and name in the scope around it, from 0. */
+  /** Index among the instances of that kind and name in the enclosing scope, from 0. */
   readonly count: number;
 }
 
 /** The parts of a key. */
 export interface OperationParts {
   readonly kind: OperationKind;
-  /** Null for operations without one, as a sleep. */
+  /** Null for operations without a name, such as a sleep. */
   readonly name: string | null;
   /** From 0; null for a code change marker, which has none. */
   readonly count: number | null;
 }
 
-/** A key taken apart. */
+/** A parsed key. */
 export interface ParsedOperationKey extends OperationParts {
   readonly scopes: readonly ScopeInstance[];
 }
@@ -51,7 +51,7 @@ export interface ParsedOperationKey extends OperationParts {
 /** The scope path of the run itself. */
 export const ROOT_SCOPE = "";
 
-/** A count is a safe integer. */
+/** Maximum digits of a count, which is a safe integer. */
 const COUNT_DIGITS = 16;
 const SPECIAL = /[/:#%]/g;
 const HAS_SPECIAL = /[/:#%]/;
@@ -70,16 +70,14 @@ const KINDS: ReadonlySet<string> = new Set([
   "attributes",
 ]);
 
-/** A name as it stands in a key: `/ : # %` become `%2F %3A %23 %25`. */
+/** Escapes a name for a key: `/ : # %` become `%2F %3A %23 %25`. */
 export function escapeName(name: string): string {
-  // Hardly any name has one, and to replace nothing takes as long as a replacement.
+  // Few names need escaping, and `replace` is just as slow without a match.
   if (!HAS_SPECIAL.test(name)) return name;
   return name.replace(SPECIAL, (special) => `%${hexOf(special)}`);
 }
 
-/**
- * The key of an operation in the scope whose path is `scope` (`""`, or what `scopePath` gave).
- */
+/** Returns the key of an operation in a scope. `scope` is `""` or a result of `scopePath`. */
 export function operationKey(scope: string, { kind, name, count }: OperationParts): string {
   const named = name === null ? kind : `${kind}:${escapeName(name)}`;
   return count === null ? scope + named : `${scope}${named}#${count}`;
@@ -91,12 +89,12 @@ export function scopePath(parent: string, { kind, name, count }: ScopeInstance):
   return `${parent}${named}#${count}/`;
 }
 
-/** The path of the scope that an operation belongs to: all of its key before the operation itself. */
+/** Returns the path of an operation's scope: its key without the last segment. */
 export function scopeOfKey(key: string): string {
   return key.slice(0, key.lastIndexOf("/") + 1);
 }
 
-/** True for the key of a promise: it stays known when that is settled. */
+/** True for the key of a promise, whose operation stays stored after it is settled. */
 export function isPromiseKey(key: string): boolean {
   return key.startsWith("promise:", key.lastIndexOf("/") + 1);
 }
@@ -106,7 +104,7 @@ export function isChildKey(key: string): boolean {
   return key.startsWith("child:", key.lastIndexOf("/") + 1);
 }
 
-/** Takes a key apart. @throws {MalformedBytesError} when it is none that `operationKey` gives. */
+/** Parses a key. @throws {MalformedBytesError} if it is not a valid operation key. */
 export function parseOperationKey(key: string): ParsedOperationKey {
   const segments = key.split("/");
   const own = segments.pop() ?? "";
@@ -119,7 +117,7 @@ export function parseOperationKey(key: string): ParsedOperationKey {
 function parseScope(segment: string, key: string): ScopeInstance {
   const { kind, name, count } = parseSegment(segment, key);
   if (count === null) malformed("a count in each scope", key);
-  // Without a colon the one word is the scope's name; for an operation it would be its kind.
+  // Without a colon, the single word is a scope's name; in an operation it would be the kind.
   if (name === null) return { kind: null, name: unescapeName(kind ?? "", key), count };
   if (kind !== "signal" && kind !== "update") malformed("signal or update as a scope's kind", key);
   return { kind, name, count };
@@ -172,9 +170,9 @@ function malformed(expected: string, key: string): never {
 const COUNTS = /#(\d+)/g;
 
 /**
- * The order in which keys of one kind and name were made: `sleep#2` comes before `sleep#10`. Below 0 when `one` comes first.
+ * Orders keys of the same kind and name by creation: `sleep#2` comes before `sleep#10`. Negative if `one` comes first.
  *
- * When operations of different kinds or names were called cannot be told from their keys.
+ * Keys do not reveal the call order of operations with different kinds or names.
  */
 export function compareOperationKeys(one: string, other: string): number {
   const padded = (key: string): string =>

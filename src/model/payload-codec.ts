@@ -1,14 +1,14 @@
 /**
- * PayloadCodec: values to bytes and back, so that what comes back is equal or the value is refused.
+ * Encodes and decodes payloads. A value either survives the round trip or is rejected.
  *
- * The first byte says how the rest is written: 0 plain JSON, 1 what superjson makes of Date, Map, Set,
- * BigInt, URL, RegExp, bytes, built-in errors, undefined, NaN, the infinities and -0. A walk decides, and
- * refuses the rest with its path, because superjson itself flattens, drops or accepts most of it.
+ * The first byte is the format: 0 for plain JSON, 1 for superjson, which covers Date, Map, Set, BigInt, URL, RegExp, bytes, built-in
+ * errors, undefined, NaN, the infinities and -0. A walk over the value picks the format and rejects everything else with its path, because
+ * superjson would silently flatten, drop or accept most of it.
  *
- * Fields that are not enumerable and those whose key is a symbol are left out, and getters are read, as JSON and structuredClone do.
+ * As with JSON and structuredClone, non-enumerable fields and symbol keys are omitted, and getters are read.
  *
- * Caveats: an object that stands in a value twice comes back as two; an object without prototype comes back with
- * Object's; RegExp.lastIndex is not kept.
+ * Caveats: an object that occurs twice in a value is decoded as two objects. An object without a prototype gets Object's. RegExp.lastIndex
+ * is not preserved.
  */
 import type { SuperJSONResult } from "superjson";
 import {
@@ -26,20 +26,20 @@ export type { PayloadOptions };
 const FORMAT_PLAIN = 0;
 const FORMAT_RICH = 1;
 
-/** What superjson makes of undefined, which every second step returns. */
+/** The superjson encoding of undefined, which many steps return. */
 const UNDEFINED_TEXT = '{"json":null,"meta":{"values":["undefined"],"v":1}}';
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /**
- * The bytes of a value.
+ * Encodes a value.
  *
  * ```ts
  * encodePayload({ at: new Date(0) }, { field: "result", limitBytes: 1_048_576 });
  * ```
  *
- * @throws {UnserializableValueError} with the path of what would not come back equal.
- * @throws {PayloadTooLargeError} when the bytes are more than `limitBytes`.
+ * @throws {UnserializableValueError} with the path of the part that would not survive the round trip.
+ * @throws {PayloadTooLargeError} if the result is larger than `limitBytes`.
  */
 export function encodePayload(value: unknown, options: PayloadOptions): Uint8Array {
   const { format, text } = written(value, options);
@@ -47,8 +47,7 @@ export function encodePayload(value: unknown, options: PayloadOptions): Uint8Arr
 }
 
 /**
- * The bytes of a value with notes beside it. {@link decodePayload} passes over them, as every version does.
- *
+ * Encodes a value together with notes. {@link decodePayload} ignores the notes, in every version.
  * @throws as {@link encodePayload}.
  */
 export function encodeWithNotes(
@@ -62,7 +61,7 @@ export function encodeWithNotes(
   return toBytes(FORMAT_RICH, `${rich.slice(0, -1)},"notes":${JSON.stringify(notes)}}`, options);
 }
 
-/** The notes beside a value; none when the bytes have none that can be read. */
+/** Returns the notes of a payload; none if it has no readable ones. */
 export function notesOf(bytes: Uint8Array): readonly string[] {
   if (bytes[0] !== FORMAT_RICH) return [];
   try {
@@ -82,17 +81,16 @@ export function isUndefinedPayload(bytes: Uint8Array): boolean {
   );
 }
 
-/** A payload, and the value that its bytes give back: nothing that cannot be decoded is to reach the log. */
+/** A payload and its decoded value. Decoding first ensures that nothing undecodable reaches the log. */
 export interface CheckedPayload {
   readonly payload: Uint8Array;
-  /** A copy of its own. */
+  /** An independent copy. */
   readonly value: unknown;
 }
 
 /**
- * The bytes of a value, and what they come back as.
- *
- * @throws as {@link encodePayload}, and {MalformedBytesError} when they cannot be decoded.
+ * Encodes a value, and returns the payload with its decoded value.
+ * @throws as {@link encodePayload}, and {MalformedBytesError} if the payload cannot be decoded.
  */
 export function encodeChecked(value: unknown, options: PayloadOptions): CheckedPayload {
   const { format, text, copy } = written(value, options);
@@ -101,18 +99,18 @@ export function encodeChecked(value: unknown, options: PayloadOptions): CheckedP
   return { payload, value: decodePayload(payload, options.field) };
 }
 
-/** A value as text. */
+/** A value serialized as text. */
 interface Written {
   readonly format: number;
   readonly text: string;
-  /** What the text comes back as; NOT_PLAIN when it has to be read for that. */
+  /** The decoded value of the text; NOT_PLAIN if that requires parsing it. */
   readonly copy: unknown;
 }
 
 function written(value: unknown, options: PayloadOptions): Written {
   if (value === undefined) return { format: FORMAT_RICH, text: UNDEFINED_TEXT, copy: NOT_PLAIN };
   const plain = plainCopyOf(value, options);
-  // Of the copy: whoever shows one thing to the walk and another one later is not asked again.
+  // Serialize the copy, because a getter or proxy could return something different the second time.
   if (plain !== NOT_PLAIN)
     return { format: FORMAT_PLAIN, text: JSON.stringify(plain), copy: plain };
   const { isRich, copy } = exactCopy(value, options);
@@ -124,15 +122,14 @@ function plainCopyOf(value: unknown, { limitBytes }: PayloadOptions): unknown {
   try {
     return plainCopy(value, limitBytes);
   } catch {
-    // A getter or a proxy that throws: the exact walk finds out where.
+    // A getter or proxy threw. The exact walk finds its path.
     return NOT_PLAIN;
   }
 }
 
 /**
- * The value of bytes that `encodePayload` made; a fresh copy at every call.
- *
- * @throws {MalformedBytesError} naming `field` when they are none.
+ * Decodes a payload from `encodePayload`. Returns a fresh copy on every call.
+ * @throws {MalformedBytesError} naming `field` if the bytes are not a payload.
  */
 export function decodePayload(bytes: Uint8Array, field: string): unknown {
   const format = bytes[0];
@@ -153,10 +150,8 @@ export function decodePayload(bytes: Uint8Array, field: string): unknown {
 }
 
 /**
- * superjson follows what stands for the tree of annotations wherever it leads: into the characters of a text it goes for ever, which ends
- * with the stack. So it is given trees only.
- *
- * @throws {TypeError} for anything else.
+ * Checks that the annotations are a tree. superjson does not, and recurses into the characters of a string until the stack overflows.
+ * @throws {TypeError} if they are not.
  */
 function checkedRich(parsed: unknown): SuperJSONResult {
   if (typeof parsed !== "object" || parsed === null)
@@ -166,7 +161,7 @@ function checkedRich(parsed: unknown): SuperJSONResult {
   return parsed as SuperJSONResult;
 }
 
-/** A leaf is a list: the annotation, and the tree below it, if any. Everything else is an object of trees. */
+/** A leaf is an array of the annotation and an optional subtree. Every other node is an object of trees. */
 function checkAnnotations(tree: unknown): void {
   if (tree === undefined) return;
   if (typeof tree !== "object" || tree === null) throw new TypeError("annotations are no tree");
@@ -187,7 +182,7 @@ function toBytes(format: number, text: string, { field, limitBytes }: PayloadOpt
 
 function richTextOf(value: unknown): string {
   const { json, meta } = richJson().serialize(value);
-  // Which objects were the same one is left out: plain JSON does not keep it either.
+  // Omit referential equalities: plain JSON does not preserve them either.
   const { values, v } = meta ?? {};
   return JSON.stringify({ json, meta: { values, v } });
 }

@@ -1,9 +1,9 @@
 /**
- * The exact walk over a value that is not quickly seen to be plain: it makes the copy that is written, or throws with the path of what
- * cannot come back equal.
+ * The exact walk, for values that the fast walk does not recognize as plain. It makes the copy that is serialized, or throws with the path
+ * of the part that would not survive the round trip. Also classifies objects, and encodes byte arrays.
  *
- * The copy has data properties only, and objects of this realm's own classes, whatever the value was made of: getters, proxies and objects
- * of another realm are read once and are not met again by whoever writes.
+ * The copy has only data properties and objects of this realm's classes. Getters, proxies and objects of other realms are read once, and
+ * the serializer never sees them.
  */
 import { PayloadTooLargeError, RaftworkError, UnserializableValueError } from "../errors/index.ts";
 import { builtInName } from "../util/built-in.ts";
@@ -16,24 +16,23 @@ import {
 } from "./error-revival.ts";
 import { NESTING_MAX, type PayloadOptions, setField } from "./payload-walk.ts";
 
-/** A value as it is written. */
+/** A copy that is ready to be serialized. */
 interface ExactCopy {
-  /** It is more than plain JSON. */
+  /** True if it is more than plain JSON. */
   readonly isRich: boolean;
   readonly copy: unknown;
 }
 
 /**
- * Copies a value for writing.
- *
- * @throws {UnserializableValueError} with the path of what cannot come back equal, or of what threw when it was read.
- * @throws {PayloadTooLargeError} when it needs more than `limitBytes` at least.
+ * Copies a value for serialization.
+ * @throws {UnserializableValueError} with the path of a part that would not survive the round trip, or that threw when read.
+ * @throws {PayloadTooLargeError} if it certainly needs more than `limitBytes`.
  */
 export function exactCopy(value: unknown, options: PayloadOptions): ExactCopy {
   return new Copying(options).copy(value);
 }
 
-/** Stands for bytes in a copy. */
+/** Represents bytes in a copy. */
 export class WrittenBytes {
   readonly text: string;
 
@@ -44,15 +43,15 @@ export class WrittenBytes {
 
 const errorParts = new WeakSet<object>();
 
-/** True for the parts of an error, which stand for it in a copy. */
+/** True for the parts that represent an error in a copy. */
 export function isErrorParts(value: unknown): value is ErrorParts {
   return typeof value === "object" && value !== null && errorParts.has(value);
 }
 
-/** Keys that could reach a prototype where rich values are put together again. */
+/** Keys that could reach a prototype when rich values are deserialized. */
 const PROTOTYPE_KEYS: ReadonlySet<PropertyKey> = new Set(["__proto__", "constructor", "prototype"]);
 
-/** Stands for what an error has and is left out. */
+/** Marks a part of an error that is omitted. */
 const LEFT_OUT: unique symbol = Symbol("left out");
 
 /** Classes whose `errors` are kept, too. */
@@ -66,9 +65,9 @@ class Copying {
   readonly #ancestors: object[] = [];
   #left: number;
   #isRich = false;
-  /** Length of the keys between the place of the walk and the rich value around it; each rich value is written with them. */
+  /** Total length of the keys from the enclosing rich value to the current position. They are written again with each rich value. */
   #keysLength = 0;
-  /** First key that must not stand beside a rich value. */
+  /** Path of the first key that is not allowed together with a rich value. */
   #prototypeKeyAt: string | null = null;
 
   constructor(options: PayloadOptions) {
@@ -83,8 +82,12 @@ class Copying {
       copy = this.#copied(value);
     } catch (cause) {
       if (cause instanceof RaftworkError) throw cause;
-      // A getter, a proxy's trap, or what only looks built-in: its code ran and threw.
-      throw new UnserializableValueError({ path: this.#place, reason: "reading it threw", cause });
+      // The code of a getter, a proxy trap or a fake built-in threw.
+      throw new UnserializableValueError({
+        path: this.#pathText,
+        reason: "reading it threw",
+        cause,
+      });
     }
     if (this.#isRich && this.#prototypeKeyAt !== null) {
       throw new UnserializableValueError({
@@ -95,7 +98,7 @@ class Copying {
     return { isRich: this.#isRich, copy };
   }
 
-  get #place(): string {
+  get #pathText(): string {
     return this.#path.join("");
   }
 
@@ -126,7 +129,7 @@ class Copying {
     if (this.#ancestors.length >= NESTING_MAX) this.#refuse(`nested deeper than ${NESTING_MAX}`);
     this.#ancestors.push(value);
     const keysLength = this.#keysLength;
-    const name = classBack(value);
+    const name = decodedClass(value);
     let copy: unknown;
     if (name === "Object") copy = this.#copiedFields(value);
     else if (name === "Array" && Array.isArray(value)) copy = this.#copiedItems(value);
@@ -152,7 +155,7 @@ class Copying {
   #copiedFields(value: object): Record<string, unknown> {
     const copy: Record<string, unknown> = {};
     for (const key of Object.keys(value)) {
-      if (PROTOTYPE_KEYS.has(key)) this.#prototypeKeyAt ??= this.#place + step(key);
+      if (PROTOTYPE_KEYS.has(key)) this.#prototypeKeyAt ??= this.#pathText + step(key);
       this.#take(key.length);
       this.#keysLength += key.length;
       setField(copy, key, this.#copiedPart(value, key, step(key)));
@@ -167,7 +170,7 @@ class Copying {
     const errorClass = errorClassBack(value);
     if (errorClass !== null) return this.#copiedError(value as Error, errorClass);
     if (name !== null && isBytes(value, name)) {
-      // Keys beside the items are not looked for: that would make a string of every index.
+      // Extra properties are not checked, because that would create a string for every index.
       this.#take(value.byteLength);
       return new WrittenBytes(textOfBytes(value, name));
     }
@@ -235,7 +238,7 @@ class Copying {
       ...(className === null ? null : { className }),
       ...(classNames.length === 0 ? null : { classNames }),
       message,
-      // It is what the error has there; whatever that is comes back.
+      // The stack is preserved as it is, even if it is not a string.
       stack: stack === LEFT_OUT || stack === undefined ? "" : (stack as string),
       fields: this.#copiedErrorFields(error),
       errors: WITH_ERRORS.has(own) ? this.#copiedErrors(error as AggregateError) : null,
@@ -259,11 +262,11 @@ class Copying {
   }
 
   /**
-   * A part of an error, or LEFT_OUT when it cannot be written: the errors of many clients have their request in a field. What was walked over
-   * in vain counts against the limit all the same, which bounds the work.
+   * Copies a part of an error, or returns LEFT_OUT if it cannot be serialized: errors of many clients have their request in a field.
+   * Omitted parts still count towards the limit, which bounds the work.
    */
   #copiedIfPossible(error: Error, key: string): unknown {
-    const [places, depth, keysLength] = [
+    const [pathLength, depth, keysLength] = [
       this.#path.length,
       this.#ancestors.length,
       this.#keysLength,
@@ -275,7 +278,7 @@ class Copying {
     } catch (cause) {
       if (cause instanceof PayloadTooLargeError) throw cause;
     }
-    this.#path.length = places;
+    this.#path.length = pathLength;
     this.#ancestors.length = depth;
     this.#keysLength = keysLength;
     this.#prototypeKeyAt = prototypeKeyAt;
@@ -294,7 +297,7 @@ class Copying {
   }
 
   #copiedPart(container: object, key: PropertyKey, segment: string): unknown {
-    // Before it is read: a getter that throws is found by its path.
+    // Push before reading, so that a getter that throws is reported with its path.
     this.#path.push(segment);
     const copy = this.#copied(Reflect.get(container, key));
     this.#path.pop();
@@ -326,7 +329,7 @@ class Copying {
   }
 
   #refuse(reason: string): never {
-    throw new UnserializableValueError({ path: this.#place, reason: `it is ${reason}` });
+    throw new UnserializableValueError({ path: this.#pathText, reason: `it is ${reason}` });
   }
 }
 
@@ -334,14 +337,14 @@ function step(key: string): string {
   return IDENTIFIER.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 }
 
-// What the objects in a value are: of which class they come back, and what users can do about those that cannot.
+// Classification of objects: which class they are decoded as, and what to suggest for those that are rejected.
 
 /**
- * The built-in class as which an object comes back; null when it cannot. An instance of another class is taken for what that class
- * extends if it adds no methods: rows of database drivers, entities of object mappers and the dates of fake timers are such.
- * Where that is a plain object it adds no getters either, so that whatever the type promises is there.
+ * Returns the built-in class that an object is decoded as; null if there is none. An instance of another class counts as its base class if
+ * it adds no methods, like rows of database drivers, ORM entities and dates of fake timers. If the base is Object, it must add no getters
+ * either, so that everything its type declares is preserved.
  */
-function classBack(value: object): string | null {
+function decodedClass(value: object): string | null {
   let prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === null) return "Object";
   let isPlain = true;
@@ -355,7 +358,7 @@ function classBack(value: object): string | null {
   return null;
 }
 
-/** Says what an object is that cannot come back, and what could be kept in its place. */
+/** Describes a rejected object and suggests what to store instead. */
 function describeRefused(value: object): string {
   if ("then" in value) return "a promise (forgot await?)";
   const what = `an instance of class ${classOf(value)}`;
@@ -371,12 +374,12 @@ function insteadOf(value: object): string | null {
   if (hasMethod(value, Symbol.iterator)) return "[...value]";
   const fields = Object.values(value);
   if (fields.length === 0) return null;
-  return fields.every(mayComeBack) ? "{ ...value }" : "the fields of it that you need";
+  return fields.every(mayBeSerializable) ? "{ ...value }" : "the fields of it that you need";
 }
 
-/** At the first look; what is in it is not looked at. */
-function mayComeBack(value: unknown): boolean {
-  return typeof value !== "function" && (!isObject(value) || classBack(value) !== null);
+/** A shallow check that ignores the contents. */
+function mayBeSerializable(value: unknown): boolean {
+  return typeof value !== "function" && (!isObject(value) || decodedClass(value) !== null);
 }
 
 function hasMethods(prototype: object): boolean {
@@ -391,24 +394,26 @@ function hasMethod(value: object, key: PropertyKey): boolean {
 }
 
 function classOf(value: object): string {
-  const made: unknown = Reflect.get(value, "constructor");
-  return typeof made === "function" && made.name !== "" ? made.name : "without a name";
+  const valueClass: unknown = Reflect.get(value, "constructor");
+  return typeof valueClass === "function" && valueClass.name !== ""
+    ? valueClass.name
+    : "without a name";
 }
 
 function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }
 
-// Bytes in values: typed arrays, Buffers and ArrayBuffers as text, as `Float64Array;AAAAAAAA8D8=`.
+// Typed arrays, Buffers and ArrayBuffers are encoded as text, such as `Float64Array;AAAAAAAA8D8=`.
 //
-// Blanks behind the base64 tell a Buffer and an ArrayBuffer from the Uint8Array that has the same text. Every version passes over them: those
-// that know neither read a Uint8Array.
+// Spaces after the base64 distinguish a Buffer and an ArrayBuffer from a Uint8Array with the same text. Versions that do not know these
+// marks ignore them and decode a Uint8Array.
 
 type TypedArrayClass = new (
   buffer: ArrayBuffer,
 ) => ArrayBufferView & { readonly BYTES_PER_ELEMENT: number };
 
-/** By name, those that are read back: a class that only newer versions of Node have could not be read by all nodes. */
+/** The supported classes by name. A class that only newer Node versions have could not be decoded by all nodes. */
 const TYPED_ARRAYS: ReadonlyMap<string, TypedArrayClass> = new Map<string, TypedArrayClass>([
   ["Uint8Array", Uint8Array],
   ["Uint8ClampedArray", Uint8ClampedArray],
@@ -426,10 +431,10 @@ const TYPED_ARRAYS: ReadonlyMap<string, TypedArrayClass> = new Map<string, Typed
 const BUFFER_MARK = " ";
 const ARRAY_BUFFER_MARK = "  ";
 
-/** Typed arrays are written as they lie in memory, which all of Node's platforms but s390x order like this. */
+/** Typed arrays are written in memory order, which is little-endian on all Node platforms except s390x. */
 const IS_LITTLE_ENDIAN = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1;
 
-/** True for a value that {@link textOfBytes} writes. `name` is the built-in class as which it comes back. */
+/** True for a value that {@link textOfBytes} encodes. `name` is the built-in class that it is decoded as. */
 function isBytes(value: object, name: string | null): value is ArrayBufferView | ArrayBuffer {
   if (name === "ArrayBuffer") return true;
   return (
@@ -437,7 +442,7 @@ function isBytes(value: object, name: string | null): value is ArrayBufferView |
   );
 }
 
-/** The text of bytes. @throws {TypeError} for numbers of several bytes where their order is another one. */
+/** Encodes bytes as text. @throws {TypeError} on a big-endian platform, for typed arrays other than Uint8Array. */
 function textOfBytes(value: ArrayBufferView | ArrayBuffer, name: string): string {
   if (!ArrayBuffer.isView(value))
     return written("Uint8Array", Buffer.from(value), ARRAY_BUFFER_MARK);
@@ -447,12 +452,12 @@ function textOfBytes(value: ArrayBufferView | ArrayBuffer, name: string): string
   return written(name, bytes, "");
 }
 
-/** What a text stands for, with memory of its own. @throws {TypeError} when it is none of ours. */
+/** Decodes text into bytes with their own memory. @throws {TypeError} if the class is unknown. */
 export function bytesOfText(text: string): ArrayBufferView | ArrayBuffer {
   const at = text.indexOf(";");
   const typed = TYPED_ARRAYS.get(text.slice(0, at));
   if (typed === undefined) throw new TypeError("unknown typed array");
-  // A copy: what the user holds must not hold Node's pool.
+  // Copy, so that the user's value does not keep Node's buffer pool alive.
   const { buffer } = new Uint8Array(Buffer.from(text.slice(at + 1), "base64"));
   if (text.endsWith(ARRAY_BUFFER_MARK)) return buffer;
   return text.endsWith(BUFFER_MARK) ? Buffer.from(buffer) : new typed(buffer);

@@ -1,35 +1,35 @@
 /**
- * The quick walk over a value before it is written, and what both walks have in common.
+ * The fast walk over a value before it is encoded, and the parts that both walks share.
  *
- * Nearly every value is plain JSON: `plainCopy` finds that out and makes a copy on its way, so that it pays for nothing else. Every other
- * one is for `exactCopy` (payload-copy.ts). Both count what the value will take at least, so that a small value that names one big part
- * many times over costs no more than the limit allows.
+ * Nearly every value is plain JSON: `plainCopy` checks that and copies the value in the same pass. All other values go to `exactCopy`
+ * (payload-copy.ts). Both walks count a lower bound of the encoded size, so a small value that references one large part many times costs
+ * no more work than the limit allows.
  */
 
-/** Containers may stand in each other at most this deep. */
+/** Maximum nesting depth of containers. */
 export const NESTING_MAX = 64;
 
-/** How a value is called in messages, and how large it may become. */
+/** The name of a value in error messages, and its size limit. */
 export interface PayloadOptions {
-  /** What the value is, as the caller spells it: `result`, `input`, `value of "status"`. */
+  /** The caller's name for the value: `result`, `input`, `value of "status"`. */
   readonly field: string;
-  /** Most bytes of the encoded value (`payloadBytesMax`). */
+  /** Maximum size of the encoded value (`payloadBytesMax`). */
   readonly limitBytes: number;
 }
 
-/** What is left of the limit; a walk only ever takes from it what the encoded value needs at least. */
+/** Remaining bytes of the limit. A walk subtracts only a lower bound of the encoded size. */
 interface Budget {
   left: number;
 }
 
-/** What `plainCopy` gives for a value that is not plain. */
+/** Returned by `plainCopy` for a value that is not plain JSON. */
 export const NOT_PLAIN: unique symbol = Symbol("not plain");
 
 /**
- * A copy of a value that JSON gives back exactly, equal to what it gives back. NOT_PLAIN for every other one, and for
- * some that are plain: those that may be over `limitBytes`, those of another realm, and those with a key `__proto__`.
+ * Copies a value that survives a JSON round trip exactly; the copy equals the result of that round trip. Returns NOT_PLAIN for all other
+ * values, and for plain ones that may exceed `limitBytes`, come from another realm, or have a key `__proto__`.
  *
- * Each part is read once, as JSON reads it: getters and proxies are asked, fields that are not enumerable are not there.
+ * Each part is read once, as JSON reads it: getters and proxies are invoked, and non-enumerable fields are skipped.
  */
 export function plainCopy(value: unknown, limitBytes: number): unknown {
   return copied(value, 0, { left: limitBytes });
@@ -55,7 +55,7 @@ function copied(value: unknown, depth: number, budget: Budget): unknown {
 }
 
 function copiedContainer(value: object, depth: number, budget: Budget): unknown {
-  // The prototype comes first: the keys of a typed array would be a string for every byte.
+  // Check the prototype first: listing the keys of a typed array would create a string for every byte.
   const prototype: unknown = Object.getPrototypeOf(value);
   if (prototype === Array.prototype) {
     return Array.isArray(value) ? copiedArray(value, depth, budget) : NOT_PLAIN;
@@ -72,7 +72,7 @@ function copiedContainer(value: object, depth: number, budget: Budget): unknown 
   return copy;
 }
 
-/** Object.prototype may have the key as well: where it is frozen, or has a setter, to assign would throw or set nothing. */
+/** Sets a field. If Object.prototype has the key too and is frozen or has a setter, plain assignment would throw or set nothing. */
 export function setField(copy: Record<string, unknown>, key: string, value: unknown): void {
   if (key in copy) {
     const property = { value, enumerable: true, writable: true, configurable: true };
@@ -81,7 +81,7 @@ export function setField(copy: Record<string, unknown>, key: string, value: unkn
 }
 
 function copiedArray(value: readonly unknown[], depth: number, budget: Budget): unknown {
-  // Fewer: there are holes. More: there are keys beside the items. A hole beside another key is found below.
+  // Fewer keys mean holes, more mean extra properties. A hole together with an extra property is caught below.
   if (Object.keys(value).length !== value.length) return NOT_PLAIN;
   const copy: unknown[] = [];
   for (let at = 0; at < value.length; at += 1) {

@@ -1,4 +1,4 @@
-/** What members have published: the versions of workflows that they can run. */
+/** The workflow versions that each member has published as runnable. */
 import { raftwork } from "../gen/raftwork.js";
 import { utf8Size } from "./names.ts";
 import { decodeWith, malformed, name, uint32, uint64 } from "./wire.ts";
@@ -10,36 +10,36 @@ export interface PublishedWorkflow {
   readonly versions: readonly number[];
 }
 
-/** What one member has published, as the state has it. */
+/** The stored definitions of one member. */
 export interface Published {
-  /** Of the data directory that said so. */
+  /** Incarnation of the data directory that published them. */
   readonly incarnation: number;
   /** Ascending by name. */
   readonly workflows: readonly PublishedWorkflow[];
-  /** Machine time in ms at which it last handed its leadership over because it lacked a definition; 0 for never. */
+  /** Machine time in ms at which it last transferred leadership because of a missing definition; 0 for never. */
   readonly handedOverAt: number;
 }
 
-/** What all workflows of one node may take in bytes when they are published. */
+/** Maximum size of the published workflows of one node, in bytes. */
 export const PUBLISHED_BYTES_MAX = 60_000;
-/** Bytes that a name adds beside itself, and a version, at most. */
+/** Upper bound of the bytes of a version, and of the overhead of a name. */
 const OVERHEAD_BYTES = 8;
 
-/** What one more version takes when it is published, at most; the first of its name takes the name along. */
+/** Returns an upper bound of the bytes that publishing one more version adds. The first version of a workflow includes the name. */
 export function publishedBytesOf(workflowName: string, isFirst: boolean): number {
   return OVERHEAD_BYTES + (isFirst ? utf8Size(workflowName) + OVERHEAD_BYTES : 0);
 }
 
-/** Whether a version is among those published. */
+/** Returns true if the version is published. */
 export function isPublished(
   workflows: readonly PublishedWorkflow[],
-  wanted: { readonly name: string; readonly version: number },
+  definition: { readonly name: string; readonly version: number },
 ): boolean {
-  const found = workflows.find((one) => one.name === wanted.name);
-  return found?.versions.includes(wanted.version) === true;
+  const found = workflows.find((one) => one.name === definition.name);
+  return found?.versions.includes(definition.version) === true;
 }
 
-/** Bytes of what a member has published. */
+/** Encodes a member's published definitions. */
 export function encodePublished({ incarnation, workflows, handedOverAt }: Published): Uint8Array {
   return raftwork.PublishedRecord.encode({
     incarnation,
@@ -48,7 +48,7 @@ export function encodePublished({ incarnation, workflows, handedOverAt }: Publis
   }).finish();
 }
 
-/** Reads what a member has published. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes a member's published definitions. @throws {MalformedBytesError} if they are malformed. */
 export function decodePublished(encoded: Uint8Array): Published {
   const wire = decodeWith("PublishedRecord", () => raftwork.PublishedRecord.decode(encoded));
   return {
@@ -58,7 +58,7 @@ export function decodePublished(encoded: Uint8Array): Published {
   };
 }
 
-/** Published workflows in the generated form. */
+/** Converts published workflows to the generated form. */
 export function publishedToWire(
   workflows: readonly PublishedWorkflow[],
 ): raftwork.PublishedWorkflow.$Properties[] {
@@ -68,7 +68,7 @@ export function publishedToWire(
   }));
 }
 
-/** Published workflows from the generated form. @throws {MalformedBytesError} when a name or a version is none. */
+/** Converts published workflows from the generated form. @throws {MalformedBytesError} if a name or version is invalid. */
 export function publishedFromWire(
   wire: readonly raftwork.PublishedWorkflow.$Properties[] | null | undefined,
   field: string,

@@ -1,4 +1,4 @@
-/** Queues: where runs wait to begin, what they are limited by, and the commands about them. */
+/** Queues in which runs wait to start: their limits, commands, records and keys. */
 
 import { raftwork } from "../gen/raftwork.js";
 import type { RunRef } from "./command.ts";
@@ -8,15 +8,15 @@ import { ADMIT_RUNS_MAX } from "./limits.ts";
 import type { KeyRange } from "./state-reader.ts";
 import { decodeWith, flag, id, malformed, name, someUint64, text, uint32, uint64 } from "./wire.ts";
 
-/** So many starts in any span of that length. */
+/** At most `limit` starts in any window of `perMs`. */
 export interface QueueRate {
   readonly limit: number;
   readonly perMs: number;
 }
 
-/** What the runs of a queue are limited by. What is absent is no limit. */
+/** Limits of a queue. An absent field means no limit. */
 export interface QueueLimits {
-  /** Runs that have a place at the same time. */
+  /** Maximum number of admitted runs at a time. */
   readonly concurrency?: number | undefined;
   readonly rate?: QueueRate | undefined;
   /** The same for the runs of one key. */
@@ -24,42 +24,42 @@ export interface QueueLimits {
   readonly keyRate?: QueueRate | undefined;
 }
 
-/** Where a run waits, or has its place once its function has been called. */
+/** The queue entry of a run that is waiting or admitted. */
 export interface Place {
   readonly queue: string;
-  /** Runs of one key have limits of their own, and take turns with those of others; "" for all that have none. */
+  /** Runs of one key have their own limits, and take turns with other keys; "" for runs without a key. */
   readonly key: string;
   /** The highest goes first. */
   readonly priority: number;
 }
 
-/** Runs that wait in a queue get their places: the function of each is called. An event in the history of each, without `runs` there. */
+/** Admits runs that wait in a queue, so that their functions are called. Each gets it as a history event, without `runs`. */
 export interface Admit {
   readonly type: "Admit";
   readonly queue: string;
-  /** Bounded as limits.ts says. */
+  /** Bounded by limits.ts. */
   readonly runs: readonly RunRef[];
-  /** For how long it has to be known when they began, in ms of machine time; 0 for not at all. */
+  /** How long their start times must be stored, in ms of machine time; 0 for not at all. */
   readonly windowMs: number;
 }
 
-/** Somebody outside changes a queue. */
+/** A caller changes the settings of a queue. */
 export interface QueueSet {
   readonly type: "QueueSet";
   readonly name: string;
   readonly requestId: Uint8Array;
-  /** Undefined: as it is. */
+  /** Undefined leaves it unchanged. */
   readonly isPaused?: boolean | undefined;
-  /** In the place of those that the code has; null: those of the code hold again; undefined: as they are. */
+  /** Overrides the limits defined in code. Null removes the override, and undefined leaves it unchanged. */
   readonly limits?: QueueLimits | null | undefined;
 }
 
-// Commands and records of queues, to bytes and back.
+// Encoding of the commands and records.
 
-/** QueueSet.pause: the place of each in this list. */
+/** QueueSet.pause is an index into this list. */
 const PAUSES: readonly (boolean | undefined)[] = [undefined, true, false];
 
-/** By type. */
+/** Encodings of the queue commands, by type. */
 export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
   Admit: commandForm(32, "admit", {
     message: raftwork.Admit,
@@ -143,7 +143,7 @@ function rateFromWire(
     : { limit, perMs };
 }
 
-/** A place as it stands in a start and in the row of an operation. @throws {MalformedBytesError} when it is none. */
+/** Decodes the queue entry of a start or an operation row. @throws {MalformedBytesError} if it is invalid. */
 export function placeFromWire(wire: raftwork.Place.$Properties): Place {
   const priority: unknown = wire.priority ?? 0;
   return {
@@ -155,19 +155,19 @@ export function placeFromWire(wire: raftwork.Place.$Properties): Place {
   };
 }
 
-/** Writes a place. */
+/** Encodes a queue entry. */
 export function placeToWire({ queue, key, priority }: Place): raftwork.Place.$Properties {
   return { queue, key: key || null, priority: priority || null };
 }
 
-/** What somebody has set of a queue. */
+/** The settings that an operator has made for a queue. */
 export interface QueueRecord {
   readonly isPaused: boolean;
-  /** In the place of those that the code has; null when those hold. */
+  /** Overrides the limits defined in code; null if those apply. */
   readonly limits: QueueLimits | null;
 }
 
-/** The bytes of what is set of a queue. */
+/** Encodes the settings of a queue. */
 export function encodeQueueRecord({ isPaused, limits }: QueueRecord): Uint8Array {
   return raftwork.QueueRecord.encode({
     isPaused: isPaused || null,
@@ -175,7 +175,7 @@ export function encodeQueueRecord({ isPaused, limits }: QueueRecord): Uint8Array
   }).finish();
 }
 
-/** Reads what is set of a queue. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes the settings of a queue. @throws {MalformedBytesError} if they are malformed. */
 export function decodeQueueRecord(encoded: Uint8Array): QueueRecord {
   const wire = decodeWith("QueueRecord", () => raftwork.QueueRecord.decode(encoded));
   return {
@@ -184,10 +184,10 @@ export function decodeQueueRecord(encoded: Uint8Array): QueueRecord {
   };
 }
 
-/** Runs that have begun at one machine time, by key. */
+/** Number of runs started at one machine time, by key. */
 export type StartCounts = ReadonlyMap<string, number>;
 
-/** The bytes of starts of one machine time. */
+/** Encodes the starts of one machine time. */
 export function encodeQueueStarts(counts: StartCounts): Uint8Array {
   return raftwork.QueueStartsRecord.encode({
     keys: [...counts.keys()],
@@ -195,7 +195,7 @@ export function encodeQueueStarts(counts: StartCounts): Uint8Array {
   }).finish();
 }
 
-/** Reads starts of one machine time. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes the starts of one machine time. @throws {MalformedBytesError} if they are malformed. */
 export function decodeQueueStarts(encoded: Uint8Array): StartCounts {
   const wire = decodeWith("QueueStartsRecord", () => raftwork.QueueStartsRecord.decode(encoded));
   const { keys, counts } = wire;
@@ -209,34 +209,34 @@ export function decodeQueueStarts(encoded: Uint8Array): StartCounts {
   return new Map(read);
 }
 
-// Keys of queues, beside those of state-keys.ts.
+// Keys of queues. state-keys.ts has the layout of all keys.
 
-/** Key of what somebody has set of a queue. */
+/** Key of a queue's settings. */
 export function queueKey(name: string): string {
   return `queue/${name}`;
 }
 
-/** What somebody has set of queues. */
+/** Key range of the settings of all queues. */
 export function allQueues(): KeyRange {
   return below("queue/");
 }
 
-/** The queue that such a key names. */
+/** Returns the queue name in a settings key. */
 export function parseQueueKey(key: string): string {
   return key.slice("queue/".length);
 }
 
-/** Key of the runs of a queue that have begun at one machine time. */
+/** Key of a queue's starts at one machine time. */
 export function queueStartsKey(name: string, machineTime: number): string {
   return `queueStarts/${name}${END_OF_ID}${orderedNumber(machineTime)}`;
 }
 
-/** The same of all queues, the oldest of each first. */
+/** Key range of the starts of all queues, oldest first within each queue. */
 export function allQueueStarts(): KeyRange {
   return below("queueStarts/");
 }
 
-/** What such a key says. @throws {MalformedBytesError} when it is none. */
+/** Parses the key of a queue's starts. @throws {MalformedBytesError} if it is malformed. */
 export function parseQueueStartsKey(key: string): { name: string; machineTime: number } {
   const end = key.indexOf(END_OF_ID);
   if (end < 0) throw malformedKey(key);
@@ -244,7 +244,10 @@ export function parseQueueStartsKey(key: string): { name: string; machineTime: n
   return { name: key.slice("queueStarts/".length, end), machineTime };
 }
 
-/** Under which workflow id changes of a queue are kept as requests. Their ids are random, so none is a run's of that name. */
+/**
+ * Returns the workflow id under which a queue's QueueSet requests are stored. Their ids are random, so they cannot collide with those of a
+ * run of that name.
+ */
 export function queueRequests(name: string): string {
   return `queue:${name}`;
 }

@@ -1,17 +1,17 @@
 /**
- * Rules of replay: how a history is fed to the function that made it. A run keeps those that it was started under, whatever version runs
- * it: another way would lead its function down another path.
+ * Replay rules define how a history is fed to its workflow function. A run keeps the rules that it was started with, whichever version
+ * executes it, because other rules could lead its function down another path.
  *
  * - 0: version 0.1.
- * - 1: a wait that has lost its race takes no signal while nobody listens to it; a result is encoded when the last handler has ended; a
- *   ScopeTimeoutError has no cause; what was sent before there were handlers is handled in the order in which it came, whatever its name. A
- *   start with its workflow id finds it, of whatever version it is.
+ * - 1: a wait that lost its race consumes no signal while nothing listens to it. A result is encoded after the last handler has ended. A
+ *   ScopeTimeoutError has no cause. Messages sent before handlers were registered are handled in arrival order, regardless of name. A
+ *   start with the run's workflow id finds it, whatever its workflow version.
  *
- * What the leader decides needs no rule: it is in the history.
+ * The leader's decisions need no rule, because they are in the history.
  */
 
-/** What runs are started under, once all members know it. */
+/** The rules of new runs, once all members support them. */
 export const REPLAY_RULES = 1;
 
-/** The level of commands by which members know REPLAY_RULES. */
+/** The command level from which members support REPLAY_RULES. */
 export const REPLAY_RULES_LEVEL = 2;

@@ -1,24 +1,24 @@
 /**
- * ReplicatedLog is the port on which machine, workflow and graph stand: an ordered log of command
- * batches for one group, with a leader, and a place for the state that follows from it.
+ * ReplicatedLog is the interface that machine, workflow and graph are built on: an ordered log of command batches for one group, with a
+ * leader, and storage for the resulting state.
  *
- * Only bytes and plain numbers cross it, so that the same port can be served inline, by a worker
- * thread, by the simulator, or by a log that a user already operates.
+ * Only bytes and plain numbers cross it, so it can be implemented inline, by a worker thread, by the simulator, or by a log that a user
+ * already operates.
  *
  * Contract:
- * - Everything reaches the host through one ordered stream (`LogSink.onEvents`). Batches come in index order,
- *   each once per stream; the stream begins after the applied index that is on disk.
- * - A command is appended only in the term it was proposed under; otherwise its ticket comes back in
- *   `dropped`. A ticket that has been neither committed nor dropped when `lostLeadership` has been
- *   delivered may still commit: its bytes are then found in the stream like anybody's.
- * - The host takes at most `windowBytes` that it has not answered with `applied`; the rest waits in the log.
+ * - The host receives everything through one ordered stream (`LogSink.onEvents`). Batches arrive in index order, once per stream. The
+ *   stream starts after the applied index on disk.
+ * - A command is appended only in the term that it was proposed in; otherwise its ticket is reported in `dropped`. A ticket that is
+ *   neither committed nor dropped when `lostLeadership` is delivered may still commit. Its command then appears in the stream like any
+ *   other.
+ * - The host receives at most `windowBytes` that it has not acknowledged with `applied`; the rest waits in the log.
  */
 import type { StateChanges, StateReader } from "./state-reader.ts";
 
-/** Why a proposal was not appended. Nothing of it will ever commit. */
+/** Why a proposal was not appended. It will never commit. */
 export type DropReason = "notLeader" | "staleTerm" | "transferring" | "overloaded" | "closed";
 
-/** Whose proposal it is: the engine has a quarter of the in-flight bytes to itself, and is never refused. */
+/** The origin of a proposal. A quarter of the in-flight bytes is reserved for the engine, whose proposals are never rejected for load. */
 export type ProposalSource = "engine" | "outside";
 
 /** A batch that is committed; the host applies it before anything that follows. */
@@ -27,28 +27,28 @@ export interface CommittedBatch {
   readonly index: number;
   readonly term: number;
   /**
-   * An encoded batch, see model/batch.ts. A view: copy what is kept. Empty for the log's own entries (a new leader's
-   * first one, configuration changes): nothing to apply, but the applied index moves on.
+   * An encoded batch (see model/batch.ts). It is a view, so copy what you keep. Empty for the log's own entries (a new leader's first
+   * entry, configuration changes): there is nothing to apply, but the applied index advances.
    */
   readonly bytes: Uint8Array;
-  /** Tickets of its commands in order when they were proposed at this node since it opened, else null. */
+  /** Tickets of its commands, in order, if this node proposed them since it opened; otherwise null. */
   readonly tickets: readonly number[] | null;
 }
 
-/** This node leads in `term`. `firstIndex` is its first entry: drive only after that is applied. */
+/** This node leads in `term`. `firstIndex` is its first entry: dispatch only after that is applied. */
 export interface BecameLeader {
   readonly type: "becameLeader";
   readonly term: number;
   readonly firstIndex: number;
 }
 
-/** This node leads no more. */
+/** This node is no longer the leader. */
 export interface LostLeadership {
   readonly type: "lostLeadership";
   readonly term: number;
 }
 
-/** The group's leader as this node knows it; 0 when none is known. Informs only. */
+/** The group's leader as this node knows it; 0 if unknown. Informational only. */
 export interface LeaderKnown {
   readonly type: "leaderKnown";
   readonly term: number;
@@ -68,14 +68,14 @@ export interface StateSaved {
   readonly appliedIndex: number;
 }
 
-/** The state as applied is to be saved now: something waits for it to be on disk. */
+/** The host should save the applied state now, because something waits for it to be on disk. */
 export interface SaveWanted {
   readonly type: "saveWanted";
 }
 
 /**
- * The state was replaced as a whole, by that of `index`: drop every copy of it, read again. `diskState` shows the new one
- * already. Batches behind `index` follow; nothing more is heard of tickets from before.
+ * The whole state was replaced by that of `index`: the host must drop every copy and read it again. `diskState` already has the new state.
+ * Batches after `index` follow, and earlier tickets are never reported.
  */
 export interface SnapshotInstalled {
   readonly type: "snapshotInstalled";
@@ -85,7 +85,7 @@ export interface SnapshotInstalled {
   readonly generation: number;
 }
 
-/** What the stream carries. */
+/** An event of the stream. */
 export type LogEvent =
   | CommittedBatch
   | BecameLeader
@@ -98,7 +98,7 @@ export type LogEvent =
 
 /** The host's side of the stream. */
 export interface LogSink {
-  /** Takes the next events, in order. Must not throw: what it throws stops the replica. */
+  /** Handles the next events, in order. Must not throw: an error stops the replica. */
   onEvents(events: readonly LogEvent[]): void;
 }
 
@@ -108,24 +108,24 @@ export interface Proposal {
   readonly command: Uint8Array;
   /** The term it was computed in; it is appended in no other. */
   readonly term: number;
-  /** A number of the host's own by which it knows the proposal again. */
+  /** A number chosen by the host to identify the proposal in later events. */
   readonly ticket: number;
   readonly source: ProposalSource;
 }
 
-/** How far the state is, and which one it is. */
+/** The applied index of the state, and its generation. */
 export interface AppliedPosition {
   readonly appliedIndex: number;
   readonly generation: number;
 }
 
-/** Where the group's state and log stand when the stream is opened. */
+/** The position of the group's state and log when the stream is opened. */
 export interface LogPosition {
   /** Everything through this index is in the state on disk. */
   readonly appliedIndex: number;
   /**
-   * Everything through this index was applied in an earlier life, and those who listened were told. What of it is not in the state comes
-   * first in the stream, whoever leads.
+   * Everything through this index was applied before the restart, and listeners were notified. Entries up to it that are not in the state
+   * come first in the stream, whichever node leads.
    */
   readonly toldIndex: number;
   readonly generation: number;
@@ -134,59 +134,52 @@ export interface LogPosition {
 /** The log of one group on one node. */
 export interface ReplicatedLog {
   readonly group: number;
-  /** The state as it is on disk; the host puts its overlay before it. */
+  /** The state on disk. The host puts its overlay on top of it. */
   readonly diskState: StateReader;
-  /**
-   * Opens the stream. Called once, with the machine time that the loaded state has (0 in an empty group): the log
-   * clock goes on from there.
-   */
+  /** Opens the stream. Called once, with the machine time of the loaded state (0 in an empty group), from which the log clock continues. */
   open(sink: LogSink, loaded: { machineTime: number }): void;
-  /** Where the state on disk stands: what the host loads before it opens the stream. */
+  /** Position of the state on disk, which the host loads before it opens the stream. */
   readonly position: LogPosition;
   /**
-   * Hands over a command; the answer comes by the stream. Never throws for load. After the log is closed
-   * nothing comes any more.
+   * Submits a command; the result arrives on the stream. Never throws because of load. No result arrives after the log is closed.
    *
-   * An `outside` proposal past the in-flight limit is dropped with reason `overloaded`.
+   * An `outside` proposal above the in-flight limit is dropped with reason `overloaded`.
    */
   propose(proposal: Proposal): void;
-  /** True while a proposal of this source would be taken, as far as load goes. */
+  /** Returns true if a proposal of this source would not be dropped for load. */
   hasCapacity(source: ProposalSource): boolean;
   /** Bytes proposed and not yet committed or dropped. */
   readonly inFlightBytes: number;
   /**
-   * The group's log clock in ms: what a batch proposed now would bear at the earliest. Exact on the leader; on
-   * others it stands where the newest batch they know left it, plus the time since.
+   * Returns the group's log clock in ms: the earliest time that a batch proposed now would carry. Exact on the leader. On other nodes it
+   * is the time of the newest known batch plus the time elapsed since.
    */
   machineTimeNow(): number;
   /**
-   * While this node leads: whether a majority is known to have followed it within the last election timeout. Asked
-   * before every side effect.
+   * On the leader, returns true if a majority is known to have followed it within the last election timeout. Checked before every side
+   * effect.
    */
   hasLease(): boolean;
-  /** For how much longer, in ms, {@link hasLease} holds; below 0 when it does not, Infinity for a node that is alone. */
+  /** Remaining time of the lease ({@link hasLease}), in ms. Negative if it has expired, and Infinity for a single node. */
   readonly contactLeftMs: number;
   /**
-   * Says that everything through `appliedIndex` has been applied: the next batches may come. Of an earlier generation it is ignored: a
-   * snapshot has replaced that state.
-   *
-   * @throws {InvariantError} when the index runs backwards.
+   * Reports that everything through `appliedIndex` is applied, so more batches may be delivered. Ignored for an earlier generation, whose
+   * state a snapshot has replaced.
+   * @throws {InvariantError} if the index decreases.
    */
   applied(position: AppliedPosition): void;
   /**
-   * Gives all that the state has changed since the last call, as of an index that was said to be applied. It goes to disk beside the
-   * flushes; `saved` tells. Of an earlier generation it is ignored, too. When to give it is the host's business, but soon when `saveWanted`
-   * comes: the log is kept through what is not on disk.
-   *
-   * @throws {InvariantError} when the index runs backwards, or was not said to be applied.
+   * Submits all state changes since the last call, as of an index reported as applied. They are written independently of log flushes, and
+   * a `saved` event follows. Ignored for an earlier generation. The host decides when to save, but should do so soon after `saveWanted`:
+   * the log cannot be compacted past the state on disk.
+   * @throws {InvariantError} if the index decreases, or was not reported as applied.
    */
   save(change: AppliedPosition & { readonly changes: StateChanges }): void;
   /**
-   * Resolves with an index such that state applied through it holds every write acknowledged before the call.
-   *
-   * @throws {NoQuorumError} when no majority answers within two election timeouts; never while no other peer has a vote.
+   * Resolves with an index such that the state applied through it has every write acknowledged before the call.
+   * @throws {NoQuorumError} if no majority responds within two election timeouts; never while this node is the only voter.
    */
   readIndex(): Promise<number>;
-  /** Resolves when the state as applied so far is on disk. Asks for it at once. */
+  /** Requests an immediate save, and resolves when the state applied so far is on disk. */
   flushed(): Promise<void>;
 }

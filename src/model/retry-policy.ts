@@ -1,6 +1,6 @@
 /**
- * Retry policies: how often and when a failed step is tried again. The leader decides, and its decision is
- * a command; nobody computes it a second time.
+ * Retry policies: how often and when a failed step is retried. The decision is made once and recorded as a command; it is never
+ * recomputed.
  */
 import { InvalidArgumentError, RaftworkError, type RaftworkErrorOptions } from "../errors/index.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
@@ -9,32 +9,32 @@ import { errorOf, failureOf, isInstance, matchesError } from "./failure.ts";
 
 /** How a step is retried. */
 export interface RetryPolicy {
-  /** Attempts in all, the first one with them; Infinity for no bound. @defaultValue 10 */
+  /** Total number of attempts, including the first; Infinity for no limit. @defaultValue 10 */
   maximumAttempts?: number | undefined;
-  /** Pause after the first failure. @defaultValue 200 ms */
+  /** Delay after the first failure. @defaultValue 200 ms */
   initialInterval?: Duration | undefined;
-  /** What the pause is multiplied with after each further failure; 1 or more. @defaultValue 2 */
+  /** Factor by which the delay grows after each further failure; 1 or more. @defaultValue 2 */
   backoffCoefficient?: number | undefined;
-  /** Longest pause. @defaultValue 30 s, or `initialInterval` when that is longer */
+  /** Maximum delay. @defaultValue 30 s, or `initialInterval` when that is longer */
   maximumInterval?: Duration | undefined;
   /** No attempt starts later than this after the call. @defaultValue no bound */
   maximumDuration?: Duration | undefined;
-  /** `full`: anything up to the pause; `equal`: half of it and anything up to the other half. @defaultValue "equal" */
+  /** `full`: a random time up to the delay. `equal`: half of the delay, plus a random time up to the other half. @defaultValue "equal" */
   jitter?: "none" | "full" | "equal" | undefined;
   /**
-   * What follows when attempts or `maximumDuration` are used up. `fail`: the step fails. `pause`: its run is paused, and the step is tried
-   * again, with as many attempts, when somebody resumes it. @defaultValue "fail"
+   * What happens when the attempts or `maximumDuration` are exhausted. `fail`: the step fails. `pause`: its run is paused, and when the
+   * run is resumed the step gets the same number of attempts again. @defaultValue "fail"
    */
   whenExhausted?: "fail" | "pause" | undefined;
-  /** Classes or names; an error that has one, or a cause that has one, is not retried. */
+  /** Error classes or names. An error is not retried if it or one of its causes matches one. */
   nonRetryableErrors?:
     | ReadonlyArray<string | (abstract new (...args: never[]) => Error)>
     | undefined;
-  /** Asked on the node where the attempt ran, after a failure. False ends the step; so does throwing. */
+  /** Called after a failure, on the node that ran the attempt. If it returns false or throws, the step is not retried. */
   shouldRetry?: ((error: Error, attempt: number) => boolean) | undefined;
 }
 
-/** A policy with its defaults, checked. */
+/** A validated policy with defaults filled in. */
 export interface ResolvedRetryPolicy {
   readonly maximumAttempts: number;
   readonly initialIntervalMs: number;
@@ -48,7 +48,7 @@ export interface ResolvedRetryPolicy {
   readonly shouldRetry: ((error: Error, attempt: number) => boolean) | null;
 }
 
-/** Why a step is not tried again. */
+/** Why a step is not retried. */
 export type RetryEnd =
   | "maximumAttempts"
   | "maximumDuration"
@@ -56,17 +56,16 @@ export type RetryEnd =
   | "shouldRetry"
   | "shouldRetryThrew";
 
-/** What follows a failed attempt. */
+/** The decision after a failed attempt. */
 export type RetryDecision =
   | { readonly type: "retry"; readonly delayMs: number }
-  /** `thrown` is what `shouldRetry` threw, null in every other case; it belongs into the log. */
+  /** `thrown` is the error that `shouldRetry` threw, otherwise null. The caller should log it. */
   | { readonly type: "fail"; readonly reason: RetryEnd; readonly thrown: unknown };
 
 /**
- * Thrown by a step to say when it wants to be tried again; counts as an attempt.
+ * Thrown by a step to set the delay before its retry. It counts as an attempt.
  *
- * It goes before `nonRetryableErrors`, `shouldRetry` and the policy's pauses, but neither before
- * `maximumAttempts` nor before `maximumDuration`.
+ * It overrides `nonRetryableErrors`, `shouldRetry` and the policy's delays, but not `maximumAttempts` or `maximumDuration`.
  *
  * ```ts
  * if (response.status === 429) throw new RetryAfter("30s");
@@ -75,10 +74,10 @@ export type RetryDecision =
 export class RetryAfter extends RaftworkError {
   readonly code = "ERR_RETRY_AFTER";
   readonly retryable = true;
-  /** Pause until the next attempt in ms. */
+  /** Delay before the next attempt, in ms. */
   readonly delayMs: number;
 
-  /** A delay until a time that is past is 0. @throws {InvalidArgumentError} when it is no duration. */
+  /** The delay until a time in the past is 0. @throws {InvalidArgumentError} if `delay` is not a duration. */
   constructor(delay: Duration, options: RaftworkErrorOptions = {}) {
     const delayMs = parseTimeLeft(delay, "RetryAfter delay");
     super(`Try again in ${delayMs} ms`, options);
@@ -101,19 +100,18 @@ const KEYS: ReadonlySet<string> = new Set([
 const MAXIMUM_INTERVAL_MS = 30_000;
 
 /**
- * Checks a policy and fills in the defaults. `field` is the option's path, as `step.retry`.
- *
- * @throws {InvalidArgumentError} naming the part that is wrong, also for keys that are not known.
+ * Validates a policy and fills in the defaults. `field` is the option's path, such as `step.retry`.
+ * @throws {InvalidArgumentError} naming the invalid field or unknown key.
  */
 export function resolveRetryPolicy(
   policy: RetryPolicy | undefined,
   field: string,
 ): ResolvedRetryPolicy {
-  const given: unknown = policy ?? {};
-  if (typeof given !== "object" || given === null) {
-    throw new InvalidArgumentError({ field, expected: "a retry policy", found: typeof given });
+  const input: unknown = policy ?? {};
+  if (typeof input !== "object" || input === null) {
+    throw new InvalidArgumentError({ field, expected: "a retry policy", found: typeof input });
   }
-  for (const key of Object.keys(given)) {
+  for (const key of Object.keys(input)) {
     if (KEYS.has(key)) continue;
     const expected = `one of ${[...KEYS].join(", ")}`;
     throw new InvalidArgumentError({ field: `${field} key`, expected, found: JSON.stringify(key) });
@@ -147,13 +145,13 @@ export function retryDecision(failed: {
   random: Random;
 }): RetryDecision {
   const { policy, attempt, error } = failed;
-  const asked = isInstance(error, RetryAfter) ? error.delayMs : null;
-  if (asked === null) {
+  const requestedMs = isInstance(error, RetryAfter) ? error.delayMs : null;
+  if (requestedMs === null) {
     const refusal = refusalOf(policy, attempt, error);
     if (refusal !== null) return refusal;
   }
   if (attempt >= policy.maximumAttempts) return fail("maximumAttempts");
-  const delayMs = asked ?? pauseMs(policy, attempt, failed.random);
+  const delayMs = requestedMs ?? backoffMs(policy, attempt, failed.random);
   const { maximumDurationMs } = policy;
   if (maximumDurationMs !== null && failed.elapsedMs + delayMs > maximumDurationMs) {
     return fail("maximumDuration");
@@ -169,7 +167,7 @@ function refusalOf(
   for (const kind of policy.nonRetryableErrors) {
     if (matchesError(error, kind)) return fail("nonRetryableErrors");
   }
-  // At the last attempt the answer could change nothing but the reason.
+  // After the last attempt, `shouldRetry` could change only the reason.
   if (policy.shouldRetry === null || attempt >= policy.maximumAttempts) return null;
   try {
     const asError = isInstance(error, Error) ? error : errorOf(failureOf(error));
@@ -183,17 +181,17 @@ function fail(reason: RetryEnd): RetryDecision {
   return { type: "fail", reason, thrown: null };
 }
 
-function pauseMs(policy: ResolvedRetryPolicy, attempt: number, random: Random): number {
+function backoffMs(policy: ResolvedRetryPolicy, attempt: number, random: Random): number {
   const grown = policy.initialIntervalMs * policy.backoffCoefficient ** (attempt - 1);
-  // 0 times infinity is no number; a policy without a pause has none.
-  const pause = Number.isNaN(grown) ? 0 : Math.min(grown, policy.maximumIntervalMs);
+  // 0 times Infinity is NaN; a policy with an interval of 0 has no delay.
+  const backoff = Number.isNaN(grown) ? 0 : Math.min(grown, policy.maximumIntervalMs);
   switch (policy.jitter) {
     case "none":
-      return Math.ceil(pause);
+      return Math.ceil(backoff);
     case "full":
-      return Math.ceil(pause * random.next());
+      return Math.ceil(backoff * random.next());
     default:
-      return Math.ceil(pause / 2 + (pause / 2) * random.next());
+      return Math.ceil(backoff / 2 + (backoff / 2) * random.next());
   }
 }
 
@@ -259,17 +257,17 @@ function kindsOf(
   value: ResolvedRetryPolicy["nonRetryableErrors"],
   field: string,
 ): ResolvedRetryPolicy["nonRetryableErrors"] {
-  const given: unknown = value;
-  if (Array.isArray(given)) {
-    const odd: unknown = given.find(
+  const input: unknown = value;
+  if (Array.isArray(input)) {
+    const odd: unknown = input.find(
       (kind) => typeof kind !== "string" && typeof kind !== "function",
     );
-    if (odd === undefined && !given.includes(undefined)) return [...value];
+    if (odd === undefined && !input.includes(undefined)) return [...value];
   }
   throw new InvalidArgumentError({
     field,
     expected: "an array of error classes and names",
-    found: Array.isArray(given) ? "other items" : typeof given,
+    found: Array.isArray(input) ? "other items" : typeof input,
   });
 }
 

@@ -1,22 +1,22 @@
-/** richJson() writes and reads values that JSON does not know: superjson, with forms of our own for bytes and errors. */
+/** Serializes values that JSON does not support, using superjson with custom forms for bytes and errors. */
 import { SuperJSON } from "superjson";
 import { PackageIncompleteError } from "../errors/index.ts";
 import { type ErrorParts, reviveError } from "./error-revival.ts";
 import { bytesOfText, isErrorParts, WrittenBytes } from "./payload-copy.ts";
 
-let made: SuperJSON | null = null;
+let instance: SuperJSON | null = null;
 
 /**
- * An instance of our own: what users register with theirs has no place in a log. The shipped package loads superjson here, for the first value that needs it.
- *
- * @throws {PackageIncompleteError} when it does not load, as under Jest.
+ * Returns a private superjson instance, so that types that users register with theirs never reach the log. The published package loads
+ * superjson here, on first use.
+ * @throws {PackageIncompleteError} if it fails to load, as under Jest.
  */
 export function richJson(): SuperJSON {
-  made ??= newRichJson();
-  return made;
+  instance ??= newRichJson();
+  return instance;
 }
 
-// What superjson makes of an error's parts is typed as JSON, but it walks on into them, so they may be rich.
+// superjson types the serialized parts of an error as JSON, but it recurses into them, so they may be rich values.
 type WrittenError = { [key: string]: never };
 
 function newRichJson(): SuperJSON {

@@ -1,27 +1,27 @@
 /**
- * RowTail is the end of a row of rows that are only ever added, as those of a run's history are: those that the disk does not show yet.
+ * A RowTail holds the newest rows of an append-only sequence, such as a run's history: the rows that are not on disk yet.
  *
- * Whoever adds them has it, and the overlay shows it, gives its rows to be saved, and lets go of them when they are. That is less than
- * half the work of rows that may change.
+ * The writer owns the tail. The overlay serves reads from it, passes its rows on to be saved, and releases them once they are. This takes
+ * less than half the work of mutable rows.
  *
- * Invariants: rows are numbered without a gap, and are taken, and let go of, in that order.
+ * Invariants: rows are numbered without gaps, and are taken and released in that order.
  */
 import { orderedNumber } from "./key-parts.ts";
 
-/** Who has the tail: null when the disk shows all. */
+/** The owner of a tail. `tail` is null when all rows are on disk. */
 export interface TailOwner {
   tail: RowTail | null;
 }
 
-/** Rows at the end. */
+/** The unsaved rows at the end of a sequence. */
 export class RowTail {
-  /** What the keys begin with; an ordered number follows. */
+  /** Prefix of the keys; an ordered number follows. */
   readonly prefix: string;
   readonly #owner: TailOwner;
   /** Number of the first row that is held. */
   #first: number;
   #rows: Uint8Array[] = [];
-  /** Number of the first row that nobody has taken. */
+  /** Number of the first row not yet taken for saving. */
   #untaken: number;
 
   constructor(
@@ -34,7 +34,7 @@ export class RowTail {
     this.#untaken = first;
   }
 
-  /** Whether it holds no row. It will get no other then: another tail goes on. */
+  /** True if it holds no rows. It then gets no more: later rows go to a new tail. */
   get isEmpty(): boolean {
     return this.#rows.length === 0;
   }
@@ -44,19 +44,19 @@ export class RowTail {
     this.#rows.push(row);
   }
 
-  /** The row with a number if it is held. */
+  /** Returns the row with this number, if it is held. */
   row(number: number): Uint8Array | undefined {
     return this.#rows[number - this.#first];
   }
 
-  /** The same by its key, which begins with the prefix. */
+  /** Returns the row with this key, which must start with the prefix. */
   get(key: string): Uint8Array | undefined {
     const number = Number.parseInt(key.slice(this.prefix.length + 1), 16);
     const isOne = number >= 0 && this.prefix + orderedNumber(number) === key;
     return isOne ? this.row(number) : undefined;
   }
 
-  /** Goes through the rows that are held. */
+  /** Iterates over the rows that are held. */
   *rows(): Iterable<{ readonly key: string; readonly value: Uint8Array }> {
     let number = this.#first;
     for (const value of this.#rows) {
@@ -65,7 +65,7 @@ export class RowTail {
     }
   }
 
-  /** Takes the rows that nobody has taken, and gives the number behind them. */
+  /** Adds the rows not taken yet to `into`, and returns the number after the last one. */
   take(into: { readonly keys: string[]; readonly values: (Uint8Array | null)[] }): number {
     const rows = this.#rows;
     for (let at = this.#untaken - this.#first; at < rows.length; at += 1) {
@@ -76,7 +76,7 @@ export class RowTail {
     return this.#untaken;
   }
 
-  /** The disk shows the rows before a number. */
+  /** Releases the rows before `number`, which are now on disk. */
   saved(number: number): void {
     const count = number - this.#first;
     if (count <= 0) return;
@@ -85,7 +85,7 @@ export class RowTail {
     if (this.isEmpty) this.#leave();
   }
 
-  /** Something else stands in the place of all rows: none is to be saved. Gives the number before which the disk may have some. */
+  /** Discards all rows unsaved, because the caller stores them another way. Rows before the returned number may be on disk. */
   drop(): number {
     this.#rows = [];
     this.#leave();

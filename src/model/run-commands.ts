@@ -1,4 +1,4 @@
-/** Commands of a run's own making: its leader proposes them, for that run and no other. */
+/** A run's own commands, which the leader proposes for that run only, and their encodings. Also has the encoding of RunFork. */
 
 import { raftwork } from "../gen/raftwork.js";
 import { type Attribute, attributeFromWire, attributeToWire } from "./attribute.ts";
@@ -23,49 +23,49 @@ export interface Checkpoint extends RunRef {
   readonly type: "Checkpoint";
   readonly key: string;
   readonly outcome: Outcome;
-  /** How long the attempt of a step took that came to this, in ms; never 0. */
+  /** Duration of the step attempt that produced the outcome, in ms; never 0. */
   readonly tookMs?: number | undefined;
 }
 
-/** An attempt of a step begins, and that must be known before it does. No history event. */
+/** Records the start of a step attempt before it runs. Not a history event. */
 export interface StepAttemptStarted extends RunRef {
   readonly type: "StepAttemptStarted";
   readonly key: string;
   /** From 1. */
   readonly attempt: number;
-  /** The attempt before did not end: its leader died or was deposed. @defaultValue false */
+  /** The previous attempt did not end: its leader died or was deposed. @defaultValue false */
   readonly interrupted?: boolean | undefined;
 }
 
-/** An attempt of a step lasts: whoever leads next waits for the node that has it. No history event. */
+/** Records the worker of a long-running attempt, so that the next leader waits for it. Not a history event. */
 export interface StepPlaced extends RunRef {
   readonly type: "StepPlaced";
   readonly key: string;
   /** From 1. */
   readonly attempt: number;
-  /** Of the node. */
+  /** Replica id of the worker. */
   readonly replicaId: number;
 }
 
-/** An attempt of a step failed and another one follows. */
+/** An attempt of a step failed and will be retried. */
 export interface StepAttemptFailed extends RunRef {
   readonly type: "StepAttemptFailed";
   readonly key: string;
   readonly attempt: number;
   readonly failure: Failure;
   readonly retryDelayMs: number;
-  /** Details of its last heartbeat as a payload; absent: those that are known already. */
+  /** Details of its last heartbeat as a payload; if absent, the stored details remain. */
   readonly lastHeartbeat?: Uint8Array | undefined;
   /** How long the attempt took, in ms; never 0. */
   readonly tookMs?: number | undefined;
 }
 
-/** An attempt of a step is alive. No history event. */
+/** A heartbeat of a step attempt. Not a history event. */
 export interface StepHeartbeat extends RunRef {
   readonly type: "StepHeartbeat";
   readonly key: string;
   readonly attempt: number;
-  /** A payload. */
+  /** Encoded as a payload. */
   readonly details: Uint8Array;
 }
 
@@ -76,31 +76,31 @@ export interface TimerSet extends RunRef {
   readonly due: { readonly durationMs: number } | { readonly deadlineMs: number };
 }
 
-/** The timer of an operation is due. Of TIMEOUT_KEY it ends the run. */
+/** The timer of an operation is due. With TIMEOUT_KEY, it ends the run. */
 export interface TimerFired extends RunRef {
   readonly type: "TimerFired";
   readonly key: string;
-  /** The time of a promise is over: it takes no settlement any more. @defaultValue false */
+  /** A promise has timed out and can no longer be settled. @defaultValue false */
   readonly settles?: boolean | undefined;
 }
 
-/** Nothing waits for a timer or a retry delay any more. No history event. */
+/** Removes a timer or retry delay that is no longer awaited. Not a history event. */
 export interface TimerCancelled extends RunRef {
   readonly type: "TimerCancelled";
   readonly key: string;
 }
 
-/** The run has left the leader's memory, with everything through `seq` consumed. No history event. */
+/** The leader suspended the run, which has consumed all events through `seq`. Not a history event. */
 export interface RunParked extends RunRef {
   readonly type: "RunParked";
   readonly seq: number;
 }
 
-/** What the end of a function says of the history that it has seen. */
+/** How much of the history a function had seen when it ended. */
 export interface SeenHistory {
   /** Seq of the last event that it had consumed. */
   readonly consumedThrough: number;
-  /** The run ends only if that is its last event; else it is closing, and the function consumes the rest. @defaultValue false */
+  /** The run ends only if that is its last event. Otherwise it is closing, and the function consumes the rest. @defaultValue false */
   readonly allSeen?: boolean | undefined;
 }
 
@@ -114,43 +114,43 @@ export interface RunComplete extends RunRef, SeenHistory {
 export interface RunFail extends RunRef, SeenHistory {
   readonly type: "RunFail";
   readonly failure: Failure;
-  /** `cancelled`: it threw because it was asked to end. @defaultValue "failed" */
+  /** `cancelled`: it threw because cancellation was requested. @defaultValue "failed" */
   readonly kind?: "failed" | "cancelled" | undefined;
 }
 
-/** Ends a run at once; the engine's own, and the last event of a run that gave way to a new one. */
+/** Ends a run immediately. Issued by the engine; also the last event of a run that was replaced by a new one. */
 export interface TerminateRun extends RunRef {
   readonly type: "Terminate";
-  /** For people; "" when none was given. */
+  /** Human-readable; "" if none was given. */
   readonly reason: string;
 }
 
-/** The function has returned and its handlers still work: the run takes no signal or update any more. No history event. */
+/** The function has returned but handlers are still running, so the run rejects further signals and updates. Not a history event. */
 export interface RunClosing extends RunRef {
   readonly type: "RunClosing";
 }
 
-/** What the handler of an update has answered. */
+/** The result of an update handler. */
 export interface UpdateCompleted extends RunRef {
   readonly type: "UpdateCompleted";
   /** `update:add#3` */
   readonly key: string;
   readonly outcome: Outcome;
-  /** Of the Update. */
+  /** Request id of the Update. */
   readonly requestId: Uint8Array;
 }
 
-/** The run changes the attributes by which it is found. */
+/** The run changes its search attributes. */
 export interface AttributesSet extends RunRef {
   readonly type: "AttributesSet";
   /** `attributes#3` */
   readonly key: string;
   readonly attributes: readonly Attribute[];
-  /** Names of those that are gone. */
+  /** Names of the attributes to remove. */
   readonly removed: readonly string[];
 }
 
-/** Events side by side, the last one included. */
+/** An inclusive range of events. */
 export interface SeqRange {
   readonly from: number;
   readonly through: number;
@@ -159,14 +159,14 @@ export interface SeqRange {
 /** Ends a run and starts the next one of its workflow id. */
 export interface RunContinueAsNew extends RunRef {
   readonly type: "RunContinueAsNew";
-  /** Everything behind this seq that was sent to the run is carried over… */
+  /** All messages after this seq are carried over… */
   readonly consumedThrough: number;
-  /** …and these events before it, which nobody has taken. */
+  /** …and so are these earlier ones, which were not handled. */
   readonly kept: readonly SeqRange[];
   readonly start: RunStart;
 }
 
-// Commands of a run's own making, to bytes and back. A checkpoint with a value is written and read by checkpoint-wire.ts as a rule.
+// The commands of RUN_FORMS. A checkpoint with a value is normally encoded and decoded by checkpoint-wire.ts.
 
 type RunCommand =
   | Checkpoint
@@ -185,7 +185,7 @@ type RunCommand =
   | UpdateCompleted
   | AttributesSet;
 
-/** By type. */
+/** Encodings of a run's own commands, by type. */
 export const RUN_FORMS: FormsOf<RunCommand> = {
   Checkpoint: commandForm(2, "checkpoint", {
     message: raftwork.Checkpoint,
@@ -328,7 +328,7 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
 
 function checkpointFromWire(wire: raftwork.Checkpoint.$Properties): Checkpoint {
   const outcome = outcomeFromWire(wire, "Checkpoint");
-  // No spread in the most frequent ones: after one, each property is added the slow way.
+  // No spread in the most frequent commands: after one, each property is added on the slow path.
   const { workflowId, runId } = refFromWire(wire, "Checkpoint");
   const key = keyFromWire(wire.key, "Checkpoint.key");
   const tookMs = uint64(wire.tookMs, "Checkpoint.tookMs");
@@ -420,7 +420,7 @@ function continueAsNewFromWire(wire: raftwork.RunContinueAsNew.$Properties): Run
   };
 }
 
-/** Reads ranges of events. @throws {MalformedBytesError} when a bound is none. */
+/** Decodes ranges of events. @throws {MalformedBytesError} if a bound is invalid. */
 export function rangesFromWire(
   ranges: readonly raftwork.SeqRange.$Properties[] | null | undefined,
 ): SeqRange[] {
@@ -430,9 +430,7 @@ export function rangesFromWire(
   }));
 }
 
-// Forks, to bytes and back.
-
-/** By type. */
+/** Encoding of RunFork. */
 export const FORK_FORMS: FormsOf<RunFork> = {
   RunFork: commandForm(34, "runFork", {
     message: raftwork.RunFork,

@@ -1,8 +1,8 @@
 /**
- * Links between runs: what one of them does to another one, and hears of it.
+ * Links between runs: the commands for calls from one run to another and for children, with their encodings and keys.
  *
- * A Send is carried out by apply as if its call had come from outside, and its outcome is written into the sender's history in the same
- * entry: nothing of it can be half done.
+ * Apply executes the call of a Send like an external call, and writes its outcome to the sender's history in the same entry, so it is
+ * atomic.
  */
 
 import { raftwork } from "../gen/raftwork.js";
@@ -32,7 +32,7 @@ import { keyInRun, parseKeyInRun, type RunName } from "./state-keys.ts";
 import type { KeyRange } from "./state-reader.ts";
 import { bytes, choice, decodeWith, flag, malformed, name, text, uint32, uint64 } from "./wire.ts";
 
-/** What becomes of a child when its parent ends, and when the scope is cancelled that it was started in. */
+/** What happens to a child when its parent ends, and when the scope that started it is cancelled. */
 export interface ChildPolicy {
   readonly onClose: "terminate" | "cancel" | "abandon";
   readonly onCancel: "wait" | "try" | "abandon";
@@ -40,7 +40,7 @@ export interface ChildPolicy {
   readonly keepOnContinueAsNew?: boolean | undefined;
 }
 
-/** What a run can send to another one: calls as they come from outside. */
+/** The external calls that a run can also send. */
 export type SentCall = RunStart | Signal | Cancel | PromiseSettled;
 
 /** A run calls another one. */
@@ -52,18 +52,18 @@ export interface Send extends RunRef {
   readonly child: ChildPolicy | null;
 }
 
-/** What became of a Send. Never proposed: apply writes it into the sender's history. */
+/** The outcome of a Send. Never proposed: apply writes it into the sender's history. */
 export interface Sent extends RunRef {
   readonly type: "Sent";
   readonly key: string;
   readonly outcome: RequestRecord["outcome"];
-  /** The run that was found or made; 0 for none. */
+  /** The run that was found or started; 0 for none. */
   readonly runNumber: number;
-  /** How that run stood. */
+  /** Status of that run. */
   readonly status: RunStatusWord;
-  /** What that run is of, when it is of another workflow than was asked for; else null. */
+  /** Definition of that run if it belongs to a different workflow than requested; otherwise null. */
   readonly existing: { readonly workflowName: string; readonly workflowVersion: number } | null;
-  /** Size of the history that was full for the call. @defaultValue it was not */
+  /** Size of the history, if it was too full for the call. @defaultValue it was not */
   readonly full?: HistorySize | undefined;
 }
 
@@ -86,27 +86,27 @@ export interface ChildAdopt extends RunRef {
   readonly restart: RunStart | null;
 }
 
-/** What a run that has ended does to another one. */
+/** A call that an ended run makes to another run. */
 export type OutboxCall = Cancel | TerminateCall;
 
-/** A row of the outbox: what a run that has ended still has to do to another one. */
+/** Identifies a row of the outbox: a pending call from an ended run to another run. */
 export interface OutboxRow extends RunName {
-  /** Of the operation that the other run belongs to. */
+  /** Key of the operation that the other run belongs to. */
   readonly key: string;
 }
 
-/** Does what these rows of the outbox say, and removes them. */
+/** Executes these rows of the outbox and removes them. */
 export interface Deliver {
   readonly type: "Deliver";
   readonly rows: readonly OutboxRow[];
 }
 
-// Links between runs, to bytes and back.
+// Encoding of links.
 
 const ON_CLOSE: readonly ChildPolicy["onClose"][] = ["terminate", "cancel", "abandon"];
 const ON_CANCEL: readonly ChildPolicy["onCancel"][] = ["wait", "try", "abandon"];
 
-/** By type. */
+/** Encodings of the link commands, by type. */
 export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver> = {
   Sent: commandForm(13, "sent", {
     message: raftwork.Sent,
@@ -177,7 +177,7 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver
   }),
 };
 
-/** Those that a run can send. */
+/** Forms of the calls that a run can send. */
 const SENT_FORMS = [
   CALL_FORMS.RunStart,
   CALL_FORMS.Signal,
@@ -186,7 +186,7 @@ const SENT_FORMS = [
 ] as const;
 
 function encodeCall(call: SentCall | OutboxCall): Uint8Array {
-  // The form of its type takes this call, which the compiler cannot see.
+  // The form of the call's type accepts it, which the compiler cannot see.
   const { toWire } = CALL_FORMS[call.type] as Pick<CommandForm<never>, "toWire">;
   return raftwork.Command.encode(toWire(call as never)).finish();
 }
@@ -200,7 +200,7 @@ function decodeSentCall(encoded: Uint8Array): SentCall {
   return malformed("Send.call", "a call that a run can send", "another command");
 }
 
-/** Writes a policy. */
+/** Encodes a child policy. */
 export function childPolicyToWire({
   onClose,
   onCancel,
@@ -213,7 +213,7 @@ export function childPolicyToWire({
   };
 }
 
-/** Reads a policy. @throws {MalformedBytesError} when it is none. */
+/** Decodes a child policy. @throws {MalformedBytesError} if it is invalid. */
 export function childPolicyFromWire(
   wire: raftwork.ChildPolicy.$Properties,
   keeps: unknown = wire.keepOnContinueAsNew,
@@ -256,22 +256,22 @@ function deliverFromWire(wire: raftwork.Deliver.$Properties): Deliver {
   return { type: "Deliver", rows };
 }
 
-/** The bytes of a row under `parent/`. */
+/** Encodes a row under `parent/`. */
 export function encodeParent(parent: ParentRef): Uint8Array {
   return raftwork.ParentRef.encode(parent).finish();
 }
 
-/** Who waits for the end of a run. @throws {MalformedBytesError} when the row is none. */
+/** Decodes a row under `parent/`. @throws {MalformedBytesError} if it is malformed. */
 export function decodeParent(encoded: Uint8Array): ParentRef {
   return decodeWith("ParentRef", () => parentFromWire(raftwork.ParentRef.decode(encoded)));
 }
 
-/** The bytes of a row under `outbox/`. */
+/** Encodes a row under `outbox/`. */
 export function encodeOutbox(call: OutboxCall): Uint8Array {
   return raftwork.OutboxRecord.encode({ call: encodeCall(call) }).finish();
 }
 
-/** What is to be done. @throws {MalformedBytesError} when the row is none. */
+/** Decodes a row under `outbox/`. @throws {MalformedBytesError} if it is malformed. */
 export function decodeOutbox(encoded: Uint8Array): OutboxCall {
   return decodeWith("OutboxRecord", () => {
     const { call } = raftwork.OutboxRecord.decode(encoded);
@@ -282,24 +282,24 @@ export function decodeOutbox(encoded: Uint8Array): OutboxCall {
   });
 }
 
-// Keys of what ties runs to each other, beside those of state-keys.ts.
+// Keys of links. state-keys.ts has the layout of all keys.
 
-/** Key of who waits for the end of a run. */
+/** Key of a run's parent. */
 export function parentKey({ workflowId, runNumber }: RunName): string {
   return `parent/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
 }
 
-/** Key of what a run that has ended has to do to the run of one of its operations. */
+/** Key of an ended run's pending call to the run of one of its operations. */
 export function outboxKey(run: RunName, key: string): string {
   return keyInRun("outbox", run, key);
 }
 
-/** What all runs that have ended still have to do. */
+/** Key range of the whole outbox. */
 export function allOutbox(): KeyRange {
   return below("outbox/");
 }
 
-/** What a key of the outbox says. @throws {MalformedBytesError} when it is none. */
+/** Parses a key of the outbox. @throws {MalformedBytesError} if it is malformed. */
 export function parseOutboxKey(key: string): RunName & { key: string } {
   return parseKeyInRun("outbox", key);
 }

@@ -1,5 +1,6 @@
 /**
- * A search for runs, newest first. It does no I/O: it says what to scan and is given the places of the rows.
+ * Searches for runs, newest first, and encodes page cursors. It does no I/O: it yields scans, and the caller passes back the positions of
+ * the rows.
  *
  * ```ts
  * const listing = listRuns(query, source);
@@ -8,15 +9,15 @@
  * next.value.runs;
  * ```
  *
- * Several indexes have runs in the order of their starts: that of statuses, and one for each value of an attribute. One of those that the
- * query names is gone through, and each run in it looked at: the first that has little more than a page, or else the narrowest. Where only
- * a few runs have a workflow id, or a value, within a range, they are gathered from there, and put in order here. Little is read at first,
- * and then as much as the page needs if runs go on to fit as often as they did.
+ * Several indexes have runs in start order: the status index, and one for each value of an attribute. The search walks one of those that
+ * the query names and examines each run in it. It picks the first with little more than a page of runs, or otherwise the narrowest. If few
+ * runs have a workflow id or a value within a requested range, it gathers them from that range and sorts them. The first scan is small;
+ * later ones are sized to fill the page at the match rate so far.
  *
- * Invariants: a run that ends while it goes on is found once: the rows of running runs are read before those of ended ones over the same
- * span of starts, and what is told is what `find` says last. Order is by start, then by the UTF-8 bytes of the workflow id, then by run
- * number, all downwards. A filter that few runs fit may give a page that is short, even empty, and has a cursor all the same: no page
- * looks at more than LIST_EXAMINED_MAX runs.
+ * Invariants: a run that ends during the search is found once, because the rows of running runs are read before those of ended runs for
+ * the same span of starts, and the result is the latest value of `find`. The order is by start, then by the UTF-8 bytes of the workflow
+ * id, then by run number, all descending. No page examines more than LIST_EXAMINED_MAX runs, so a selective filter may give a short or
+ * empty page that still has a cursor.
  */
 
 import { InvalidArgumentError } from "../errors/index.ts";
@@ -42,30 +43,30 @@ import { decodeRunRecord } from "./run-record.ts";
 import { type PlaceSpan, parseRunKey, placeOf, placesWithin, type RunName } from "./state-keys.ts";
 import type { KeyRange, StateRow } from "./state-reader.ts";
 
-/** Which runs, and which page of them. */
+/** A filter and the page to return. */
 export interface RunQuery extends RunConditions {
-  /** Most runs on the page. */
+  /** Maximum number of runs on the page. */
   readonly limit: number;
-  /** `nextCursor` of the page before; null for the first one. */
+  /** `nextCursor` of the previous page; null for the first page. */
   readonly cursor: string | null;
 }
 
-/** Where runs are looked at. */
+/** Looks up runs and their attributes. */
 export interface ListingSource<Run> {
-  /** A run as it is now, undefined when it is gone. */
+  /** Returns the current state of a run; undefined if it was deleted. */
   readonly find: (name: RunName) => Run | undefined;
   readonly attributesOf: (run: Run) => readonly Attribute[];
 }
 
-/** A scan to make, last key first. */
+/** A scan to run, in descending key order. */
 export interface ListingScan {
-  /** Of all runs in the range; null when they are not gone through by their status. */
+  /** Status of all runs in the range; null if this is not the status index. */
   readonly status: RunStatusWord | null;
   readonly range: KeyRange;
-  /** Starts in the range, where it has them in order. */
+  /** The start times that the range covers, if it is in start order. */
   readonly span: PlaceSpan;
   readonly limit: number;
-  /** The run's place in the order of starts. @throws {MalformedBytesError} when the row is of none. */
+  /** Returns the run's position in start order. @throws {MalformedBytesError} if the row is malformed. */
   readonly placeOf: (row: StateRow) => string;
 }
 
@@ -75,17 +76,17 @@ interface ListedPage<Run> {
   readonly nextCursor: string | null;
 }
 
-/** Gives scans, takes the places of their rows, and returns something in the end. */
+/** A generator that yields scans, receives the positions of their rows, and returns a result. */
 export type Search<T> = Generator<ListingScan, T, readonly string[]>;
 
-/** Rows of one scan when each must be looked at. */
+/** Rows per scan when each run must be examined. */
 const SCANNED_ROWS = { min: 50, firstMax: 250, max: 1_000 } as const;
-/** Rows that are read for each one that is likely to be needed. */
+/** Rows read for each row that is expected to be needed. */
 const SPARE_RATIO = 1.25;
-/** Rows that are gathered and put in order where no more of them can fit, after as many as the first scan reads; each is tried once. */
+/** Row limits for gathering and sorting all candidates, after the size of the first scan. Each limit is tried once. */
 const GATHERED_ROWS = [1_000, LIST_EXAMINED_MAX] as const;
 
-/** Finds one page of runs. @throws {InvalidArgumentError} when the cursor is none, or of another filter. */
+/** Finds one page of runs. @throws {InvalidArgumentError} if the cursor is invalid or belongs to another filter. */
 export function listRuns<Run extends ListedRun>(
   query: RunQuery,
   source: ListingSource<Run>,
@@ -105,7 +106,7 @@ function* pageBelow<Run extends ListedRun>(
   const found: { readonly place: string; readonly run: Run }[] = [];
   const take = (run: Run, place: string): boolean => {
     found.push({ place, run });
-    // One more than fits says that there is another page.
+    // One extra run shows that there is another page.
     return found.length > limit;
   };
   const search = { wanted: query, source, take, rowsMax: limit + 1 };
@@ -116,51 +117,53 @@ function* pageBelow<Run extends ListedRun>(
   return { runs: runs.map(({ run }) => run), nextCursor };
 }
 
-/** What is searched, and who takes it. */
+/** The filter of a search, and the consumer of its results. */
 interface RunSearch<Run> {
   readonly wanted: RunConditions;
   readonly source: ListingSource<Run>;
-  /** True when that is enough. */
+  /** Returns true to stop the search. */
   readonly take: (run: Run, place: string) => boolean;
-  /** Rows of one scan when none of them must be looked at. */
+  /** Rows per scan when all of them are known to match. */
   readonly rowsMax: number;
-  /** Most runs that are looked at. @defaultValue LIST_EXAMINED_MAX */
+  /** Maximum number of runs to examine. @defaultValue LIST_EXAMINED_MAX */
   readonly examinedMax?: number | undefined;
 }
 
-/** Finds runs below a place, newest first. Returns the place through which it has come; null for the end. */
+/** Finds runs below a position, newest first. Returns the position that it reached, or null at the end. */
 export function* searchRuns<Run extends ListedRun>(
   from: string | null,
-  { wanted, source, take, rowsMax, examinedMax = LIST_EXAMINED_MAX }: RunSearch<Run>,
+  { wanted: conditions, source, take, rowsMax, examinedMax = LIST_EXAMINED_MAX }: RunSearch<Run>,
 ): Search<string | null> {
   const firstRows = Math.min(SCANNED_ROWS.firstMax, rowsFor(rowsMax));
-  const { index, round: first } = yield* narrowest(wanted, { below: from, limit: firstRows });
-  // Whoever is in the index has the value: that need not be read again.
+  const { index, round: first } = yield* narrowest(conditions, { below: from, limit: firstRows });
+  // Every run in the index has the value, so that condition need not be checked.
   const rest: RunConditions = {
-    ...wanted,
-    attributes: wanted.attributes?.filter((one) => one !== index.value),
+    ...conditions,
+    attributes: conditions.attributes?.filter((one) => one !== index.value),
   };
   const attempts = [firstRows, ...GATHERED_ROWS];
-  // Where runs are counted, all of them are needed.
+  // A count needs all runs.
   const needed = examinedMax === Infinity ? Infinity : rowsMax;
   let above = from;
   let round = first;
   let limit = index.isEnough ? rowsMax : firstRows;
   let [examined, taken, expected] = [0, 0, Infinity];
   for (;;) {
-    let asked = rest;
+    let toCheck = rest;
     const gatheredMax = attempts[0] ?? Infinity;
     if (round?.floor !== null && expected > gatheredMax) {
       attempts.shift();
-      const all = yield* gathered(wanted, above, gatheredMax);
-      if (all !== null) [round, asked] = [all, wanted];
+      const all = yield* gathered(conditions, above, gatheredMax);
+      if (all !== null) [round, toCheck] = [all, conditions];
     }
-    round ??= yield* readRound(index, { ...spanOf(wanted), below: above }, limit);
+    round ??= yield* readRound(index, { ...spanOf(conditions), below: above }, limit);
     const { places, floor } = round;
     for (const place of places) {
       const name = nameAt(place);
-      const run = isWantedId(name.workflowId, wanted.workflowId) ? source.find(name) : undefined;
-      if (run === undefined || !isWanted(run, asked, () => source.attributesOf(run))) continue;
+      const run = isWantedId(name.workflowId, conditions.workflowId)
+        ? source.find(name)
+        : undefined;
+      if (run === undefined || !isWanted(run, toCheck, () => source.attributesOf(run))) continue;
       taken += 1;
       if (take(run, place)) return place;
     }
@@ -175,24 +178,24 @@ export function* searchRuns<Run extends ListedRun>(
   }
 }
 
-/** Rows to read where so many are likely to be needed. */
+/** Returns how many rows to read if `expected` are likely to be needed. */
 function rowsFor(expected: number): number {
   return Math.max(SCANNED_ROWS.min, Math.ceil(expected * SPARE_RATIO));
 }
 
-/** Runs side by side in the order of their starts, the newest first. */
+/** Consecutive runs in start order, newest first. */
 interface Round {
   readonly places: readonly string[];
-  /** Everything from here on upwards is among them; null for the end. */
+  /** The round has all runs from this position upwards; null if it reaches the end. */
   readonly floor: string | null;
 }
 
-/** Keys that end with places, and of which each run has one. */
+/** Keys that end with positions, one for each run. */
 interface Index {
   readonly parts: readonly { readonly prefix: string; readonly status: RunStatusWord | null }[];
-  /** What holds of each run in it; null when that is its status. */
+  /** The condition that every run in it meets; null for the status index. */
   readonly value: AttributeCondition | null;
-  /** Nothing else is asked of a run in it. */
+  /** True if the filter has no other condition. */
   readonly isEnough: boolean;
 }
 
@@ -203,36 +206,36 @@ function spanOf({
   return { startedFrom, startedBefore };
 }
 
-/** An index in which few runs are, and what has been read of it. */
+/** Picks an index with few runs, and returns it with the round already read from it. */
 function* narrowest(
-  wanted: RunConditions,
+  conditions: RunConditions,
   { below, limit }: { readonly below: string | null; readonly limit: number },
 ): Search<{ index: Index; round: Round | null }> {
-  const [first, ...others] = indexesOf(wanted);
+  const [first, ...others] = indexesOf(conditions);
   invariant(first !== undefined, "a query names no index");
   if (others.length === 0) return { index: first, round: null };
   let best: { index: Index; round: Round } | null = null;
   for (const index of [first, ...others]) {
-    const round = yield* readRound(index, { ...spanOf(wanted), below }, limit);
-    // To look at all of its runs costs no more than to read another index.
+    const round = yield* readRound(index, { ...spanOf(conditions), below }, limit);
+    // Examining all its runs costs no more than reading another index.
     if (round.floor === null) return { index, round };
     if (best === null || isNarrower(round, best.round)) best = { index, round };
   }
   return best ?? { index: first, round: null };
 }
 
-/** The same number of rows goes further back where there are fewer of them. */
+/** In a sparser index, the same number of rows reaches further back. */
 function isNarrower(one: Round, other: Round): boolean {
   if (one.floor === null && other.floor === null) return one.places.length < other.places.length;
   if (one.floor === null || other.floor === null) return one.floor === null;
   return compareUtf8(one.floor, other.floor) < 0;
 }
 
-function indexesOf(wanted: RunConditions): readonly Index[] {
-  const { statuses, workflowName, workflowVersion, workflowId, needsLook = false } = wanted;
-  const { attributes = [] } = wanted;
+function indexesOf(conditions: RunConditions): readonly Index[] {
+  const { statuses, workflowName, workflowVersion, workflowId, needsLook = false } = conditions;
+  const { attributes = [] } = conditions;
   const isOfAll = workflowName === null && workflowVersion === null && workflowId === undefined;
-  // Running ones are the first among them: see the invariants.
+  // Running runs are scanned first: see the invariants.
   const byStatus: Index = {
     parts: RUN_STATUSES.filter((one) => statuses?.includes(one) !== false).map((status) => ({
       prefix: `status/${status}/`,
@@ -241,7 +244,7 @@ function indexesOf(wanted: RunConditions): readonly Index[] {
     value: null,
     isEnough: isOfAll && attributes.length === 0 && !needsLook,
   };
-  // Few runs need a look, and these are known.
+  // Few runs need attention, and they are known.
   if (needsLook) return [byStatus];
   const byValue = attributes.flatMap((condition): Index[] => {
     if (!("anyOf" in condition)) return [];
@@ -267,7 +270,7 @@ function* readRound(index: Index, span: PlaceSpan, limit: number): Search<Round>
     };
     for (const place of places) found.add(place);
     const last = places.at(-1);
-    // What lies below the last row has not been read in this part, and may have to stand above others.
+    // This part has unread rows below its last one, which may sort above rows of other parts.
     if (last === undefined || places.length < limit) continue;
     if (floor === null || compareUtf8(last, floor) > 0) floor = last;
   }
@@ -276,15 +279,15 @@ function* readRound(index: Index, span: PlaceSpan, limit: number): Search<Round>
   return { places: newestFirst(places), floor };
 }
 
-/** All runs that can fit, from a range of keys that are in another order; null when there is none with so few. */
+/** Gathers all candidates from a range that is not in start order; null if no range has at most `rowsMax` rows. */
 function* gathered(
-  wanted: RunConditions,
+  conditions: RunConditions,
   below: string | null,
   rowsMax: number,
 ): Search<Round | null> {
-  if (wanted.needsLook === true) return null;
-  const span = { ...spanOf(wanted), below };
-  for (const range of rangesOf(wanted)) {
+  if (conditions.needsLook === true) return null;
+  const span = { ...spanOf(conditions), below };
+  for (const range of rangesOf(conditions)) {
     const all = yield { status: null, span, limit: rowsMax + 1, ...range };
     if (all.length > rowsMax) continue;
     const places = new Set(all.filter((place) => isWithin(place, span)));
@@ -310,15 +313,15 @@ function placeOfValue({ key }: StateRow): string {
   return checkedPlace(parseAttributeKey(key).place);
 }
 
-/** The run at a place that has been checked: to take all of it apart again would cost as much as to read its row. */
+/** Returns the run at a validated position. Parsing it fully again would cost as much as reading its row. */
 function nameAt(place: string): RunName {
   const end = place.indexOf(END_OF_ID);
   const workflowId = place.slice(place.indexOf("/") + 1, end);
-  // Behind the number of its digits.
+  // Skip the digit count.
   return { workflowId, runNumber: Number.parseInt(place.slice(end + 2), 16) };
 }
 
-/** @throws {MalformedBytesError} when it is none. */
+/** @throws {MalformedBytesError} if the position is malformed. */
 function checkedPlace(place: string): string {
   runAt(place);
   return place;
@@ -332,17 +335,17 @@ function newestFirst(places: string[]): readonly string[] {
   return places.sort((one, other) => compareUtf8(other, one));
 }
 
-// Cursors of listings: a place between two pages, opaque to whoever holds it.
+// A cursor is an opaque position between two pages.
 //
-// A run keeps its place for ever (it is made of its start and its name), so that no run is told twice or left out
-// however many start or end between two pages. A cursor bears a check over its place and the filter it was made for.
+// A run's position consists of its start time and name, and never changes. So no run is repeated or skipped, however many start or end
+// between two pages. A cursor has a checksum of its position and its filter.
 
-/** The cursor behind the run at `place`, for the filter that `filter` describes. */
+/** Returns the cursor after the run at `place`, for the filter that `filter` describes. */
 export function encodeCursor(place: string, filter: string): string {
   return Buffer.from(`${checkOf(place, filter)}${place}`).toString("base64url");
 }
 
-/** The place of a cursor. @throws {InvalidArgumentError} when it is none, or of another filter. */
+/** Returns the position of a cursor. @throws {InvalidArgumentError} if it is invalid or belongs to another filter. */
 export function decodeCursor(cursor: string, filter: string): string {
   const text = Buffer.from(cursor, "base64url").toString();
   const place = text.slice(CHECK_DIGITS);
@@ -356,7 +359,7 @@ export function decodeCursor(cursor: string, filter: string): string {
 
 const CHECK_DIGITS = 8;
 
-/** FNV-1a with 32 bits: against mistakes, not against anybody who wants to forge a place. */
+/** 32-bit FNV-1a. It detects mistakes, not forgery. */
 function checkOf(place: string, filter: string): string {
   let hash = 0x811c9dc5;
   for (const byte of Buffer.from(`${filter}\u0000${place}`)) {

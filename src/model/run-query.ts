@@ -1,4 +1,4 @@
-/** Queries: what is asked of runs that are listed or counted, and whether a run fits. */
+/** Filters for listing and counting runs, and the test whether a run matches. */
 
 import { compareUtf8 } from "../util/utf8-order.ts";
 import type { Attribute } from "./attribute.ts";
@@ -15,72 +15,72 @@ import { SCHEDULE_WORKFLOW } from "./names.ts";
 import { type PlaceSpan, parseStatusKey, type RunName, runsOf } from "./state-keys.ts";
 import type { KeyRange } from "./state-reader.ts";
 
-/** One workflow id, or how it begins. */
+/** An exact workflow id, or a prefix. */
 export type IdCondition = { readonly id: string } | { readonly prefix: string };
 
-/** What is asked of one attribute. Of a list, one of its texts has to fit. */
+/** A condition on one attribute. A list matches if one of its strings does. */
 export type AttributeCondition = { readonly name: string } & (
   | { readonly anyOf: readonly SingleValue[] }
   | { readonly within: ValueRange }
   | { readonly isMissing: true }
 );
 
-/** What is asked of runs. */
+/** A filter for runs. */
 export interface RunConditions {
   /** Null for all. */
   readonly statuses: readonly RunStatusWord[] | null;
   readonly workflowName: string | null;
   readonly workflowVersion: number | null;
-  /** Only runs that need a look: `find` gives no others. @defaultValue false */
+  /** Only runs that need attention; `find` returns no others. @defaultValue false */
   readonly needsLook?: boolean | undefined;
-  /** In ms of machine time; this instant or later. */
+  /** In ms of machine time, inclusive. */
   readonly startedFrom: number | null;
-  /** In ms of machine time; before this instant. */
+  /** In ms of machine time, exclusive. */
   readonly startedBefore: number | null;
   /** @defaultValue any */
   readonly workflowId?: IdCondition | undefined;
-  /** All of them have to hold. @defaultValue none */
+  /** All of them must match. @defaultValue none */
   readonly attributes?: readonly AttributeCondition[] | undefined;
 }
 
-/** What a query knows of a run. */
+/** The fields of a run that a filter reads. */
 export interface ListedRun extends RunName {
   readonly status: RunStatusWord;
   readonly workflowName: string;
   readonly workflowVersion: number;
 }
 
-/** True for a run that fits, but for the time of its start, which its place tells. `attributesOf` is asked only when it matters. */
+/** True if a run matches, ignoring its start time, which is checked by its position. `attributesOf` is called only if needed. */
 export function isWanted(
   { workflowId, status, workflowName, workflowVersion }: ListedRun,
-  wanted: RunConditions,
+  query: RunConditions,
   attributesOf: () => readonly Attribute[],
 ): boolean {
-  if (wanted.statuses?.includes(status) === false) return false;
-  if (wanted.workflowName !== null && wanted.workflowName !== workflowName) return false;
-  if (wanted.workflowVersion !== null && wanted.workflowVersion !== workflowVersion) return false;
-  if (!isWantedId(workflowId, wanted.workflowId)) return false;
-  if (isLeftOut({ workflowName }, wanted)) return false;
-  const { attributes = [] } = wanted;
+  if (query.statuses?.includes(status) === false) return false;
+  if (query.workflowName !== null && query.workflowName !== workflowName) return false;
+  if (query.workflowVersion !== null && query.workflowVersion !== workflowVersion) return false;
+  if (!isWantedId(workflowId, query.workflowId)) return false;
+  if (isLeftOut({ workflowName }, query)) return false;
+  const { attributes = [] } = query;
   if (attributes.length === 0) return true;
   const known = attributesOf();
   return attributes.every((condition) => holds(condition, known));
 }
 
-/** True for the own run of a schedule, unless such runs may be meant. */
-export function isLeftOut(run: Pick<ListedRun, "workflowName">, wanted: RunConditions): boolean {
+/** True for the internal run of a schedule, unless the filter may be meant to include such runs. */
+export function isLeftOut(run: Pick<ListedRun, "workflowName">, query: RunConditions): boolean {
   if (run.workflowName !== SCHEDULE_WORKFLOW) return false;
-  const { workflowName, workflowId, needsLook } = wanted;
+  const { workflowName, workflowId, needsLook } = query;
   return workflowName === null && workflowId === undefined && needsLook !== true;
 }
 
-/** True for a workflow id that fits. */
-export function isWantedId(workflowId: string, wanted: IdCondition | undefined): boolean {
-  if (wanted === undefined) return true;
-  return "id" in wanted ? workflowId === wanted.id : workflowId.startsWith(wanted.prefix);
+/** True if a workflow id matches. */
+export function isWantedId(workflowId: string, query: IdCondition | undefined): boolean {
+  if (query === undefined) return true;
+  return "id" in query ? workflowId === query.id : workflowId.startsWith(query.prefix);
 }
 
-/** True for a place of the order of starts that lies within a span. */
+/** True if a position in start order is within a span. */
 export function isWithin(place: string, { startedFrom, startedBefore, below }: PlaceSpan): boolean {
   if (below !== null && compareUtf8(place, below) >= 0) return false;
   if (startedFrom === null && startedBefore === null) return true;
@@ -88,28 +88,28 @@ export function isWithin(place: string, { startedFrom, startedBefore, below }: P
   return startedAt >= (startedFrom ?? 0) && startedAt < (startedBefore ?? Infinity);
 }
 
-/** The run at a place of the order of starts. */
+/** Returns the run at a position in start order. */
 export function runAt(place: string): RunName & { readonly startedAt: number } {
   return parseStatusKey(`status/running/${place}`);
 }
 
-/** The records of the runs whose workflow ids fit. */
-export function recordsWith(wanted: IdCondition): KeyRange {
-  return "id" in wanted ? runsOf(wanted.id) : allWith(`run/${wanted.prefix}`);
+/** Returns the key range of the run records whose workflow ids match. */
+export function recordsWith(query: IdCondition): KeyRange {
+  return "id" in query ? runsOf(query.id) : allWith(`run/${query.prefix}`);
 }
 
-/** The same queries give the same text, and others another one. */
-export function textOfConditions(wanted: RunConditions): string {
-  const { statuses, workflowName, workflowVersion, startedFrom, startedBefore } = wanted;
+/** Returns a string that identifies a filter: equal filters give the same string, different filters different ones. */
+export function textOfConditions(query: RunConditions): string {
+  const { statuses, workflowName, workflowVersion, startedFrom, startedBefore } = query;
   const asked = statuses === null ? null : [...new Set(statuses)].toSorted();
   const filter: unknown[] = [asked, workflowName, workflowVersion, startedFrom, startedBefore];
-  if (wanted.needsLook === true) filter.push("needsLook");
-  if (wanted.workflowId !== undefined) filter.push(wanted.workflowId);
-  if (wanted.attributes !== undefined) filter.push({ attributes: wanted.attributes });
+  if (query.needsLook === true) filter.push("needsLook");
+  if (query.workflowId !== undefined) filter.push(query.workflowId);
+  if (query.attributes !== undefined) filter.push({ attributes: query.attributes });
   return JSON.stringify(filter);
 }
 
-/** By the texts that stand in keys, so that a run fits exactly when it is found by them. */
+/** Compares the strings used in index keys, so that a run matches exactly when the index finds it. */
 function holds(condition: AttributeCondition, known: readonly Attribute[]): boolean {
   const { name } = condition;
   const own = known.find((one) => one.name === name && one.value !== null);

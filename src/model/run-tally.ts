@@ -1,6 +1,6 @@
 /**
- * Tallies count runs by the rows of one scan, where keys and records say all that is asked for. All other counts are made by a search
- * (run-listing.ts), which looks at each run.
+ * Tallies count runs from the rows of a scan, when keys and records have everything that the filter needs. All other counts use a search
+ * (run-listing.ts), which looks up each run.
  */
 import type { Attribute } from "./attribute.ts";
 import {
@@ -25,30 +25,30 @@ import { decodeRunRecord } from "./run-record.ts";
 import { parseStatusKey, placesWithin } from "./state-keys.ts";
 import type { KeyRange, StateRow } from "./state-reader.ts";
 
-/** By what runs are counted apart; null for all in one. */
+/** The field to group by; null for a single total. */
 export type CountBy = "status" | "workflowName" | { readonly attribute: string } | null;
 
-/** Which runs are counted, and how. */
+/** Which runs to count, and how to group them. */
 export interface CountRequest {
   readonly wanted: RunConditions;
   readonly by: CountBy;
 }
 
-/** A scan, and what each of its rows counts for. */
+/** A scan, and the group that each of its rows counts towards. */
 export interface Tally {
   readonly range: KeyRange;
-  /** The group that counts one more; null for a run that is not meant. */
+  /** Returns the group to increment; null if the run does not match. */
   readonly groupOf: (row: StateRow) => string | null;
 }
 
-/** The group of runs that are not counted apart. */
+/** Name of the only group of an ungrouped count. */
 export const ALL_RUNS = "all";
 
-/** How runs are counted without a look at each; null when that cannot be. */
-export function talliesOf(wanted: RunConditions, by: CountBy): readonly Tally[] | null {
-  const tally = tallyOf(wanted, by);
+/** Returns the scans that count runs without looking up each one; null if that is not possible. */
+export function talliesOf(query: RunConditions, by: CountBy): readonly Tally[] | null {
+  const tally = tallyOf(query, by);
   if (tally === null || !tally.isByStatus) return tally && [tally];
-  // Keys do not tell whether such a run is a schedule; its record does.
+  // Only the record shows whether a run with this prefix is a schedule.
   const maybeSchedules = { workflowId: { prefix: SCHEDULE_RUN_PREFIX } };
   const isOwn = (row: StateRow): boolean =>
     parseStatusKey(row.key).workflowId.startsWith(SCHEDULE_RUN_PREFIX);
@@ -60,36 +60,36 @@ export function talliesOf(wanted: RunConditions, by: CountBy): readonly Tally[] 
         return group === null || isOwn(row) ? null : group;
       },
     },
-    byRecord(wanted, by as "status" | null, maybeSchedules),
+    byRecord(query, by as "status" | null, maybeSchedules),
   ];
 }
 
 function tallyOf(
-  wanted: RunConditions,
+  query: RunConditions,
   by: CountBy,
 ): (Tally & { readonly isByStatus?: true }) | null {
-  const { attributes = [], workflowName, workflowVersion } = wanted;
-  if (wanted.needsLook === true) return null;
+  const { attributes = [], workflowName, workflowVersion } = query;
+  if (query.needsLook === true) return null;
   const isOfAny = workflowName === null && workflowVersion === null;
   if (typeof by === "object" && by !== null) {
-    const isByKeys = isOfAny && wanted.statuses === null && attributes.length === 0;
-    return isByKeys ? byAttribute(wanted, runsWithAttribute(by.attribute), groupOfValue) : null;
+    const isByKeys = isOfAny && query.statuses === null && attributes.length === 0;
+    return isByKeys ? byAttribute(query, runsWithAttribute(by.attribute), groupOfValue) : null;
   }
   const [condition, other] = attributes;
   if (condition === undefined) {
-    const isByStatus = isOfAny && wanted.workflowId === undefined && by !== "workflowName";
-    return isByStatus ? { ...byStatus(wanted, by), isByStatus } : byRecord(wanted, by, wanted);
+    const isByStatus = isOfAny && query.workflowId === undefined && by !== "workflowName";
+    return isByStatus ? { ...byStatus(query, by), isByStatus } : byRecord(query, by, query);
   }
-  const isByValue = isOfAny && wanted.statuses === null && other === undefined && by === null;
+  const isByValue = isOfAny && query.statuses === null && other === undefined && by === null;
   if (!isByValue || !("anyOf" in condition)) return null;
   const [value, another] = condition.anyOf;
-  // A list may have two of the values, and would be counted twice.
+  // A list may contain two of the values, and would be counted twice.
   if (value === undefined || another !== undefined) return null;
-  const range = placesWithin(runsWithValue(condition.name, value), { ...wanted, below: null });
-  return byAttribute(wanted, range, () => ALL_RUNS);
+  const range = placesWithin(runsWithValue(condition.name, value), { ...query, below: null });
+  return byAttribute(query, range, () => ALL_RUNS);
 }
 
-/** The groups for which a run counts that has been looked at. */
+/** Returns the groups that a run found by a search counts towards. */
 export function groupsOf(
   run: ListedRun,
   by: CountBy,
@@ -107,9 +107,9 @@ function groupOfRun(
   return by === null ? ALL_RUNS : by === "status" ? status : workflowName;
 }
 
-/** One status has a range of its own; several are read in one scan, so that a run that ends meanwhile is not counted twice. */
-function byStatus(wanted: RunConditions, by: "status" | null): Tally {
-  const { statuses, startedFrom, startedBefore } = wanted;
+/** One status has its own range. Several are read in one scan, so that a run that ends meanwhile is not counted twice. */
+function byStatus(query: RunConditions, by: "status" | null): Tally {
+  const { statuses, startedFrom, startedBefore } = query;
   const [status, other] = statuses ?? [];
   const isOne = status !== undefined && other === undefined;
   const span = { startedFrom, startedBefore, below: null };
@@ -117,42 +117,42 @@ function byStatus(wanted: RunConditions, by: "status" | null): Tally {
     range: isOne ? placesWithin(`status/${status}/`, span) : allWith("status/"),
     groupOf: ({ key }) => {
       const end = key.indexOf("/", "status/".length);
-      // What stands between them is no run.
+      // A fence between statuses is not a run.
       if (end < 0) return null;
       const own = key.slice("status/".length, end);
       if (statuses?.includes(own as RunStatusWord) === false) return null;
-      if (!isInSpan(wanted, () => parseStatusKey(key).startedAt)) return null;
+      if (!isInSpan(query, () => parseStatusKey(key).startedAt)) return null;
       return by === null ? ALL_RUNS : own;
     },
   };
 }
 
 function byRecord(
-  wanted: RunConditions,
+  query: RunConditions,
   by: "status" | "workflowName" | null,
   { workflowId }: Pick<RunConditions, "workflowId">,
 ): Tally {
-  const { statuses, workflowName: name, workflowVersion: version } = wanted;
+  const { statuses, workflowName: name, workflowVersion: version } = query;
   return {
     range: recordsWith(workflowId ?? { prefix: "" }),
     groupOf: ({ value }) => {
       const record = decodeRunRecord(value);
       if (name !== null && record.workflowName !== name) return null;
-      if (isLeftOut(record, wanted)) return null;
+      if (isLeftOut(record, query)) return null;
       if (version !== null && record.workflowVersion !== version) return null;
       if (statuses?.includes(record.status) === false) return null;
-      if (!isInSpan(wanted, () => record.startedAt)) return null;
+      if (!isInSpan(query, () => record.startedAt)) return null;
       return groupOfRun(record, by);
     },
   };
 }
 
 function byAttribute(
-  wanted: RunConditions,
+  query: RunConditions,
   range: KeyRange,
   groupOf: (key: string) => string,
 ): Tally {
-  const { workflowId, startedFrom, startedBefore } = wanted;
+  const { workflowId, startedFrom, startedBefore } = query;
   const isOfAll = workflowId === undefined && startedFrom === null && startedBefore === null;
   return {
     range,
@@ -160,7 +160,7 @@ function byAttribute(
       if (!isOfAll) {
         const run = runAt(parseAttributeKey(key).place);
         if (!isWantedId(run.workflowId, workflowId)) return null;
-        if (!isInSpan(wanted, () => run.startedAt)) return null;
+        if (!isInSpan(query, () => run.startedAt)) return null;
       }
       return groupOf(key);
     },
@@ -180,7 +180,7 @@ function groupOfValue(key: string): string {
   return textOfValue(parseAttributeKey(key).value);
 }
 
-/** A value as the name of a group: a time as ISO text, all others as they are written. */
+/** Formats a value as a group name: a Date in ISO format, anything else as a string. */
 function textOfValue(value: SingleValue): string {
   return value instanceof Date ? value.toISOString() : `${value}`;
 }

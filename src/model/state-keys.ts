@@ -1,37 +1,37 @@
 /**
- * Keys of a group's state, below the prefix that storage puts before them.
+ * Keys of a group's state, without the prefix that storage adds.
  *
  * ```
  * machine                                             clock of the machine
  * members                                             nodes of the group
- * published/<node id>                                 what a member can run
+ * published/<node id>                                 definitions that a member can run
  * head/<workflow id>NUL                               newest run of a workflow id
  * run/<workflow id>NUL<run number>                    run record
  * history/<workflow id>NUL<run number>/<seq>          history event, or all events through seq
  * operation/<workflow id>NUL<run number>/<key>        pending operation
  * timer/<deadline>/<workflow id>NUL<run number>/<key> pending operation by deadline; no value
- * parent/<workflow id>NUL<run number>                 who waits for the end of a run
- * outbox/<workflow id>NUL<run number>/<key>           what a run that has ended still has to do to another one
+ * parent/<workflow id>NUL<run number>                 parent of a run
+ * outbox/<workflow id>NUL<run number>/<key>           pending call from an ended run to another run
  * request/<workflow id>NUL<request id in hex>         first outcome of a request
- * held/<workflow id>NUL<run number>/<request id in hex>   requests that go with a run; no value
- * queue/<name>                                        what somebody has set of a queue
- * queueStarts/<name>NUL<machine time>                 its runs that have begun then
+ * held/<workflow id>NUL<run number>/<request id in hex>   requests retained with a run; no value
+ * queue/<name>                                        settings of a queue
+ * queueStarts/<name>NUL<machine time>                 number of its runs started at that time
  * requestTime/<machine time>/<workflow id>NUL<request id in hex>   requests by age; no value
  * status/<status>/<started at>/<workflow id>NUL<run number>   runs by status and start; no value
- * status/<status>0                                    where the runs of a status end; no value
+ * status/<status>0                                    fence after the runs of a status; no value
  * attributes/<workflow id>NUL<run number>             attributes of a run
  * attribute/<name>NUL<value>NUL<started at>/<workflow id>NUL<run number>   runs by attribute and start; no value
  * closed/<closed at>/<workflow id>NUL<run number>     ended runs by their end; no value
  * expiry/<expires at>/<workflow id>NUL<run number>    ended runs with a retention of their own; no value
  * ```
  *
- * What steps have written to streams has its keys in stream-keys.ts.
+ * The keys of streams are in stream-commands.ts.
  *
  * An ended run is either under `closed/` or under `expiry/`, and a request under `requestTime/` or under `held/`.
  *
- * Invariants: ids hold no control characters, so that U+0000 ends one and no id's keys can be inside
- * another's. Numbers are a digit that says how many hex digits follow, and these, so that strings are ordered
- * as the numbers are. Keys are ordered by their UTF-8 bytes, the workflow ids among them too.
+ * Invariants: ids contain no control characters, so U+0000 terminates an id and the keys of two ids never interleave. A number is its
+ * count of hex digits followed by those digits, so the strings sort like the numbers. Keys, including their workflow ids, are ordered by
+ * their UTF-8 bytes.
  */
 import type { RunStatusWord } from "./history-event.ts";
 import {
@@ -44,7 +44,7 @@ import {
 } from "./key-parts.ts";
 import type { KeyRange } from "./state-reader.ts";
 
-/** One run, as keys name it. */
+/** Identifies a run in keys. */
 export interface RunName {
   readonly workflowId: string;
   /** From 1. */
@@ -56,7 +56,7 @@ export const MACHINE_KEY = "machine";
 /** Key of the MembersRecord. */
 export const MEMBERS_KEY = "members";
 
-/** Key of what a member has published. */
+/** Key of a member's published definitions. */
 export function publishedKey(nodeId: string): string {
   return `published/${nodeId}`;
 }
@@ -81,7 +81,7 @@ export function historyKey(run: RunName, seq: number): string {
   return historyPrefix(run) + orderedNumber(seq);
 }
 
-/** What the keys of a history begin with; an ordered number follows. */
+/** Key prefix of a history; an ordered number follows. */
 export function historyPrefix({ workflowId, runNumber }: RunName): string {
   return `history/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}/`;
 }
@@ -94,7 +94,7 @@ export function operationStateKey(run: RunName, key: string): string {
 /** Families of rows of which a run may have many. */
 export type RowsOfRun = "operation" | "outbox" | "held";
 
-/** Key of one of the many rows that a run has of a family. */
+/** Key of one of a run's rows in a family. */
 export function keyInRun(
   family: RowsOfRun,
   { workflowId, runNumber }: RunName,
@@ -103,7 +103,7 @@ export function keyInRun(
   return `${family}/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}/${key}`;
 }
 
-/** What such a key says. @throws {MalformedBytesError} when it is none. */
+/** Parses a key from `keyInRun`. @throws {MalformedBytesError} if it is malformed. */
 export function parseKeyInRun(family: RowsOfRun, key: string): RunName & { key: string } {
   // oxlint-disable-next-line no-control-regex -- U+0000 is what ends an id
   const parts = /^(\w+)\/([^\0]+)\0([0-9a-f]+)\/(.*)$/su.exec(key);
@@ -115,17 +115,17 @@ export function parseKeyInRun(family: RowsOfRun, key: string): RunName & { key: 
   };
 }
 
-/** Key of a request that goes with a run. */
+/** Key of a request that is retained with a run. */
 export function heldKey(run: RunName, requestId: Uint8Array): string {
   return keyInRun("held", run, hexOf(requestId));
 }
 
-/** The requests that go with a run. */
+/** The requests that are retained with a run. */
 export function heldOf(run: RunName): KeyRange {
   return below(keyInRun("held", run, ""));
 }
 
-/** The request that a key of `held/` names. @throws {MalformedBytesError} when it is none. */
+/** Returns the request id in a key under `held/`. @throws {MalformedBytesError} if the key is malformed. */
 export function parseHeldKey(key: string): Uint8Array {
   const { key: hex } = parseKeyInRun("held", key);
   if (!/^[0-9a-f]{32}$/u.test(hex)) throw malformedKey(key);
@@ -158,7 +158,7 @@ export function closedKey(run: RunName, closedAt: number): string {
   return timedRunKey("closed", run, closedAt);
 }
 
-/** Key of an ended run with a retention of its own, in the order in which they may go. */
+/** Key of an ended run with a retention of its own, in order of expiry. */
 export function expiryKey(run: RunName, expiresAt: number): string {
   return timedRunKey("expiry", run, expiresAt);
 }
@@ -175,7 +175,7 @@ const HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
   byte.toString(16).padStart(2, "0"),
 );
 
-/** By a table, because every request has two keys. */
+/** Uses a lookup table for speed: every request has two keys. */
 function hexOf(bytes: Uint8Array): string {
   let hex = "";
   for (let at = 0; at < bytes.length; at += 1) hex += HEX[bytes[at] ?? 0];
@@ -190,7 +190,7 @@ export function statusKey(
   return `status/${status}/${placeOf({ workflowId, runNumber, startedAt })}`;
 }
 
-/** The place of a run in the order of starts, with which keys of several indexes end. It has it for ever. */
+/** Returns the position of a run in start order, which is the suffix of its keys in several indexes. It never changes. */
 export function placeOf({
   workflowId,
   runNumber,
@@ -211,7 +211,7 @@ export function historyOf(
 ): KeyRange {
   return {
     gte: historyKey(run, from),
-    // The key itself is the smallest after which nothing of that seq can come.
+    // The smallest key after the row of `through`.
     lt: `${historyKey(run, through)}${END_OF_ID}`,
   };
 }
@@ -236,17 +236,17 @@ export function allTimers(): KeyRange {
   return below("timer/");
 }
 
-/** Known requests of a workflow id. */
+/** Stored requests of a workflow id. */
 export function requestsOf(workflowId: string): KeyRange {
   return below(`request/${workflowId}${END_OF_ID}`);
 }
 
-/** Known requests, in the order of their workflow ids. */
+/** All stored requests, ordered by workflow id. */
 export function allRequests(): KeyRange {
   return below("request/");
 }
 
-/** The workflow id in the key of a head or a request. @throws {MalformedBytesError} when there is none. */
+/** Returns the workflow id in the key of a head or a request. @throws {MalformedBytesError} if it has none. */
 export function workflowIdOf(key: string): string {
   const begin = key.indexOf("/") + 1;
   const end = key.indexOf(END_OF_ID);
@@ -270,7 +270,7 @@ export function closedBefore(before: number | null = null): KeyRange {
   return { gte: "closed/", lt: `closed/${orderedNumber(before)}/` };
 }
 
-/** Ended runs with a retention of their own that is over before `before`, or all of them; first to go first. */
+/** Ended runs whose own retention expires before `before`, or all with their own retention; earliest expiry first. */
 export function expiresBefore(before: number | null = null): KeyRange {
   if (before === null) return below("expiry/");
   return { gte: "expiry/", lt: `expiry/${orderedNumber(before)}/` };
@@ -282,39 +282,39 @@ export function expiresBetween(from: number, before: number | null): KeyRange {
   return { gte: `expiry/${orderedNumber(from)}/`, lt };
 }
 
-/** Starts within a span, and, with `below`, places that come before that place. */
+/** A span of start times. With `below`, only the positions before that one. */
 export interface PlaceSpan {
   readonly startedFrom: number | null;
   readonly startedBefore: number | null;
   readonly below: string | null;
 }
 
-/** Runs of one status whose places are within a span. */
+/** Runs of one status whose positions are within a span. */
 export function statusRange(status: RunStatusWord, span: PlaceSpan): KeyRange {
   return placesWithin(`status/${status}/`, span);
 }
 
-/** The key behind those of all runs of a status. */
+/** The key after those of all runs of a status. */
 export function fenceKey(status: RunStatusWord): string {
   return upperBound(`status/${status}/`);
 }
 
-/** Keys that are `prefix` and a place within a span. */
+/** Keys that consist of `prefix` and a position within a span. */
 export function placesWithin(prefix: string, span: PlaceSpan): KeyRange {
   const gte = span.startedFrom === null ? prefix : `${prefix}${orderedNumber(span.startedFrom)}/`;
   const { startedBefore, below: place } = span;
-  // A cursor lies within the span that it was made for.
+  // A cursor is always within the span that it was created for.
   if (place !== null) return { gte, lt: `${prefix}${place}` };
   if (startedBefore === null) return { gte, lt: upperBound(prefix) };
   return { gte, lt: `${prefix}${orderedNumber(startedBefore)}/` };
 }
 
-/** A status key without the status: the run's place in the order of starts, the same whatever its status. */
+/** Strips the status from a status key, leaving the run's position in start order. */
 export function placeOfStatusKey(key: string): string {
   return key.slice(key.indexOf("/", "status/".length) + 1);
 }
 
-/** What a status key says. @throws {MalformedBytesError} when it is none. */
+/** Parses a status key. @throws {MalformedBytesError} if it is malformed. */
 export function parseStatusKey(key: string): RunName & { startedAt: number } {
   // oxlint-disable-next-line no-control-regex -- U+0000 is what ends an id
   const parts = /^status\/\w+\/([0-9a-f]+)\/([^\0]+)\0([0-9a-f]+)$/u.exec(key);
@@ -325,7 +325,7 @@ export function parseStatusKey(key: string): RunName & { startedAt: number } {
   };
 }
 
-/** What a timer key says. @throws {MalformedBytesError} when it is none. */
+/** Parses a timer key. @throws {MalformedBytesError} if it is malformed. */
 export function parseTimerKey(key: string): RunName & { deadline: number; key: string } {
   // oxlint-disable-next-line no-control-regex -- U+0000 is what ends an id
   const parts = /^timer\/([0-9a-f]+)\/([^\0]+)\0([0-9a-f]+)\/(.*)$/su.exec(key);
@@ -337,19 +337,19 @@ export function parseTimerKey(key: string): RunName & { deadline: number; key: s
   };
 }
 
-/** What the key of a pending operation says. @throws {MalformedBytesError} when it is none. */
+/** Parses the key of a pending operation. @throws {MalformedBytesError} if it is malformed. */
 export function parseOperationStateKey(key: string): RunName & { key: string } {
   return parseKeyInRun("operation", key);
 }
 
-/** What the key of a run record says. @throws {MalformedBytesError} when it is none. */
+/** Parses the key of a run record. @throws {MalformedBytesError} if it is malformed. */
 export function parseRunKey(key: string): RunName {
   // oxlint-disable-next-line no-control-regex -- U+0000 is what ends an id
   const parts = /^run\/([^\0]+)\0([0-9a-f]+)$/u.exec(key);
   return { workflowId: parts?.[1] ?? "", runNumber: parseNumber(parts?.[2], key) };
 }
 
-/** What a history key says. @throws {MalformedBytesError} when it is none. */
+/** Parses a history key. @throws {MalformedBytesError} if it is malformed. */
 export function parseHistoryKey(key: string): RunName & { seq: number } {
   // oxlint-disable-next-line no-control-regex -- U+0000 is what ends an id
   const parts = /^history\/([^\0]+)\0([0-9a-f]+)\/([0-9a-f]+)$/u.exec(key);
@@ -360,7 +360,7 @@ export function parseHistoryKey(key: string): RunName & { seq: number } {
   };
 }
 
-/** What a key of `closed/` or `expiry/` says. @throws {MalformedBytesError} when it is none. */
+/** Parses a key under `closed/` or `expiry/`. @throws {MalformedBytesError} if it is malformed. */
 export function parseEndedKey(key: string): RunName & { time: number } {
   // oxlint-disable-next-line no-control-regex -- U+0000 is what ends an id
   const parts = /^(?:closed|expiry)\/([0-9a-f]+)\/([^\0]+)\0([0-9a-f]+)$/u.exec(key);
@@ -371,7 +371,7 @@ export function parseEndedKey(key: string): RunName & { time: number } {
   };
 }
 
-/** What a key of `requestTime/` says. @throws {MalformedBytesError} when it is none. */
+/** Parses a key under `requestTime/`. @throws {MalformedBytesError} if it is malformed. */
 export function parseRequestTimeKey(key: string): {
   machineTime: number;
   workflowId: string;

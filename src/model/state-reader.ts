@@ -1,8 +1,8 @@
 /**
- * StateReader is the port through which the state machine and the engine read a group's state.
+ * The interface through which the state machine and the engine read a group's state.
  *
- * Keys are strings without lone surrogates, ordered by their UTF-8 bytes; values are bytes. Reads show
- * what has been applied, whether or not it is on disk yet: the overlay of storage/ stands before the disk.
+ * Keys are strings without lone surrogates, ordered by their UTF-8 bytes; values are bytes. Reads reflect everything applied, whether or
+ * not it is on disk yet, because they go through the overlay of storage/.
  */
 
 import type { MalformedBytesError } from "../errors/index.ts";
@@ -22,7 +22,7 @@ export interface StateRow {
 
 /** Order and bounds of a scan. */
 export interface ScanOptions {
-  /** Most rows to give back. @defaultValue no bound */
+  /** Maximum number of rows. @defaultValue no bound */
   readonly limit?: number | undefined;
   /** Last key first. @defaultValue false */
   readonly reverse?: boolean | undefined;
@@ -32,19 +32,19 @@ export interface ScanOptions {
 export interface StateReader {
   /** The value under `key`, or undefined. Synchronous, because apply is. */
   get(key: string): Uint8Array | undefined;
-  /** Rows of a range, in pages of unspecified size, as of one moment. */
+  /** Returns the rows of a range from one consistent view, in pages of unspecified size. */
   scan(range: KeyRange, options?: ScanOptions): AsyncIterable<readonly StateRow[]>;
-  /** What to throw when the row under `key` cannot be read: names that row and where it lies, with `cause`. See state-rows.ts. */
+  /** Returns the error for an undecodable row. It names the row and its location, and wraps `cause`. See state-rows.ts. */
   damaged(key: string, cause: MalformedBytesError): Error;
 }
 
-/** What one save changes: `values[i]` is put under `keys[i]`, null removes. The last of a key wins. */
+/** The changes of one save: `values[i]` is put under `keys[i]`, and null deletes. The last change of a key wins. */
 export interface StateChanges {
   readonly keys: readonly string[];
   readonly values: readonly (Uint8Array | null)[];
 }
 
-/** What a batch changes: rows, and new tails, which are shown from now on. */
+/** The changes of a batch: rows, and new tails that reads must include from now on. */
 export interface AppliedChanges extends StateChanges {
   readonly tails: readonly RowTail[];
 }

@@ -1,14 +1,14 @@
 /**
- * Reading rows of the state so that one that says nothing sensible is told for what it is: the data of a node are damaged, or something
- * else wrote them. A row of a newer version stays what its decoder says.
+ * Reads rows of the state and reports an undecodable row as corruption: the node's data is damaged, or another program wrote it. The
+ * decoder's error for a row of a newer version is passed on unchanged.
  */
 import { MalformedBytesError } from "../errors/index.ts";
 import type { StateReader, StateRow } from "./state-reader.ts";
 
-/** Where rows are read by key. */
+/** A source of rows by key. */
 export type RowSource = Pick<StateReader, "get" | "damaged">;
 
-/** What the row under `key` says; undefined when there is none. @throws {StorageCorruptedError} naming the row when it cannot be read. */
+/** Decodes the row under `key`; undefined if there is none. @throws {StorageCorruptedError} naming the row if it is malformed. */
 export function readValue<T>(
   source: RowSource,
   key: string,
@@ -19,11 +19,11 @@ export function readValue<T>(
   try {
     return decode(value);
   } catch (error) {
-    throw told(source, key, error);
+    throw translated(source, key, error);
   }
 }
 
-/** What a row says. @throws {StorageCorruptedError} naming the row when it cannot be read. */
+/** Decodes a row. @throws {StorageCorruptedError} naming the row if it is malformed. */
 export function readRow<T>(
   source: Pick<StateReader, "damaged">,
   row: StateRow,
@@ -32,10 +32,10 @@ export function readRow<T>(
   try {
     return read(row);
   } catch (error) {
-    throw told(source, row.key, error);
+    throw translated(source, row.key, error);
   }
 }
 
-function told(source: Pick<StateReader, "damaged">, key: string, error: unknown): unknown {
+function translated(source: Pick<StateReader, "damaged">, key: string, error: unknown): unknown {
   return error instanceof MalformedBytesError ? source.damaged(key, error) : error;
 }

@@ -1,4 +1,4 @@
-/** What leaders and the nodes that run steps for them tell each other, to bytes and back. */
+/** Messages between a leader and the workers that run steps for it, and their encodings. */
 import { raftwork } from "../gen/raftwork.js";
 import type { Failure, Outcome, RunRef } from "./command.ts";
 import { failureFromWire, failureToWire } from "./failure-wire.ts";
@@ -15,62 +15,62 @@ import {
   uint64,
 } from "./wire.ts";
 
-/** One attempt of one step. Its number is given once: no two functions are ever called for it. */
+/** One attempt of one step. Each attempt number is used once: the step's function is never called twice for it. */
 export interface AttemptName extends RunRef {
   readonly key: string;
   /** From 1. */
   readonly attempt: number;
 }
 
-/** An attempt that a node is to carry out. */
+/** An attempt assigned to a worker. */
 export interface StepAssignment extends AttemptName {
-  /** Counts what the leader has given away in its term: an attempt that did not begin may be given again. */
+  /** Counts the leader's assignments to this worker in its term. An attempt that did not start may be assigned again. */
   readonly offer: number;
   /** Since the step was called, in ms. */
   readonly elapsedMs: number;
-  /** Details of the last heartbeat before, as a payload; null without one. */
+  /** Details of the previous heartbeat, as a payload; null if there was none. */
   readonly lastHeartbeat: Uint8Array | null;
-  /** The log says that the attempt runs there: it goes on, and is not begun if it does not. */
+  /** The log says that the attempt runs on this worker. The worker continues it, and does not start it if it is not running. */
   readonly isPlaced: boolean;
 }
 
-/** Steps for one node. Without any the leader only asks for a new quote. */
+/** Steps for one worker. Without steps, the leader only requests a new lease token. */
 export interface StepAssignments {
   readonly group: number;
   readonly term: number;
-  /** The replica that leads: it takes the reports. */
+  /** Replica id of the leader, which receives the reports. */
   readonly leaderId: number;
-  /** Whom it asks. */
+  /** Replica id of the worker. */
   readonly replicaId: number;
-  /** The node has to have applied the log through here before it begins. */
+  /** The worker must have applied the log through this index before it starts a step. */
   readonly appliedIndex: number;
-  /** The newest one that the node has given; empty when there is none. */
+  /** The newest lease token from the worker; empty if there is none. */
   readonly quote: Uint8Array;
-  /** How long after the quote came the leader could still count on a majority, in ms. */
+  /** How long the leader lease lasts, counted from when the token arrived, in ms. */
   readonly contactLeftMs: number;
   readonly steps: readonly StepAssignment[];
 }
 
-/** What a node says of itself when it is given steps. */
+/** A worker's response to assignments. */
 export interface AssignmentsAnswer {
-  /** Its own time, which only this process can read: steps are begun if they come with a recent one. */
+  /** A lease token: the worker's clock, which only its process can read. Steps start only if they come with a recent token. */
   readonly quote: Uint8Array;
-  /** Of its process. */
+  /** Boot id of its process. */
   readonly life: Uint8Array;
   readonly labels: readonly string[];
-  /** Attempts that it takes at a time; null for no bound. */
+  /** Maximum number of concurrent attempts; null for no limit. */
   readonly concurrency: number | null;
-  /** It closes and takes nothing new. */
+  /** The worker is closing and accepts no new steps. */
   readonly isDraining: boolean;
 }
 
-/** Why an attempt has not begun. Nobody begins it any more where this was said. */
+/** Why an attempt did not start. The worker that reports this will not start it later. */
 export type NotBegun = "late" | "unable" | "full" | "draining" | "over";
 
-/** Why nobody will hear how an attempt ended. */
+/** Why the result of an attempt will never be reported. */
 export type Gone = "givenBack" | "unknown";
 
-/** What has become of an attempt. */
+/** The result or progress of an attempt. */
 export type ReportedEnd =
   | { readonly type: "outcome"; readonly outcome: Outcome }
   | {
@@ -84,14 +84,14 @@ export type ReportedEnd =
     }
   | { readonly type: "notBegun"; readonly why: NotBegun }
   | { readonly type: "gone"; readonly why: Gone }
-  /** No end: it is alive. */
+  /** Not a result: the attempt is alive. */
   | { readonly type: "heartbeat"; readonly details: Uint8Array }
-  /** No end: it has begun, and takes long. */
+  /** Not a result: the attempt has started and is long-running. */
   | { readonly type: "lasts" };
 
-/** What a node has to say of one attempt. */
+/** A worker's report on one attempt. */
 export interface StepReport extends AttemptName {
-  /** Of the assignment that this answers: its term and its number. */
+  /** Term and offer number of the assignment that this reports on. */
   readonly term: number;
   readonly offer: number;
   readonly what: ReportedEnd;
@@ -99,25 +99,25 @@ export interface StepReport extends AttemptName {
   readonly tookMs: number;
 }
 
-/** What a node has to say to a leader. */
+/** A worker's reports to a leader. */
 export interface StepReports {
   readonly group: number;
-  /** The replica that says it. */
+  /** Replica id of the worker. */
   readonly replicaId: number;
   readonly reports: readonly StepReport[];
 }
 
-/** On the wire they count from 1. */
-const NOT_BEGUN: readonly NotBegun[] = ["late", "unable", "full", "draining", "over"];
+/** Numbered from 1 on the wire. */
+const NOT_STARTED: readonly NotBegun[] = ["late", "unable", "full", "draining", "over"];
 const GONE: readonly Gone[] = ["givenBack", "unknown"];
 
 /**
- * What is given away may begin for so long at most, in ms: an election timeout. A leader may count on its majority for longer, but only
- * as long as no connection breaks, and it cannot take back what it has said to a node.
+ * Maximum time in which an assigned step may start, in ms: one election timeout. The leader lease may be longer, but only while no
+ * connection breaks, and a leader cannot revoke an assignment.
  */
 export const LEASE_MS_MAX = 120;
 
-/** The bytes of assignments. */
+/** Encodes assignments. */
 export function encodeStepAssignments(assignments: StepAssignments): Uint8Array {
   const steps = assignments.steps.map(({ isPlaced, ...step }) => ({
     ...step,
@@ -127,7 +127,7 @@ export function encodeStepAssignments(assignments: StepAssignments): Uint8Array 
   return raftwork.StepAssignments.encode({ ...assignments, contactLeftMs, steps }).finish();
 }
 
-/** Reads assignments. @throws {MalformedBytesError} */
+/** Decodes assignments. @throws {MalformedBytesError} */
 export function decodeStepAssignments(encoded: Uint8Array): StepAssignments {
   const wire = decodeWith("StepAssignments", () => raftwork.StepAssignments.decode(encoded));
   return {
@@ -148,13 +148,13 @@ export function decodeStepAssignments(encoded: Uint8Array): StepAssignments {
   };
 }
 
-/** The bytes of an answer to assignments. */
+/** Encodes a response to assignments. */
 export function encodeAssignmentsAnswer(answer: AssignmentsAnswer): Uint8Array {
   const wire = { ...answer, labels: [...answer.labels], isDraining: answer.isDraining || null };
   return raftwork.StepAssignmentsAnswer.encode(wire).finish();
 }
 
-/** Reads an answer to assignments. @throws {MalformedBytesError} */
+/** Decodes a response to assignments. @throws {MalformedBytesError} */
 export function decodeAssignmentsAnswer(encoded: Uint8Array): AssignmentsAnswer {
   const name = "StepAssignmentsAnswer";
   const wire = decodeWith(name, () => raftwork.StepAssignmentsAnswer.decode(encoded));
@@ -171,13 +171,13 @@ export function decodeAssignmentsAnswer(encoded: Uint8Array): AssignmentsAnswer 
   };
 }
 
-/** The bytes of reports. */
+/** Encodes reports. */
 export function encodeStepReports({ reports, ...rest }: StepReports): Uint8Array {
   const wire = reports.map(({ what, ...report }) => ({ ...report, ...endToWire(what) }));
   return raftwork.StepReports.encode({ ...rest, reports: wire }).finish();
 }
 
-/** Reads reports. @throws {MalformedBytesError} */
+/** Decodes reports. @throws {MalformedBytesError} */
 export function decodeStepReports(encoded: Uint8Array): StepReports {
   const wire = decodeWith("StepReports", () => raftwork.StepReports.decode(encoded));
   return {
@@ -223,7 +223,7 @@ function endToWire(end: ReportedEnd): raftwork.StepReport.$Properties {
       return { retry: { failure: failureToWire(failure), delayMs, lastHeartbeat, exhausted } };
     }
     case "notBegun":
-      return { notBegun: NOT_BEGUN.indexOf(end.why) + 1 };
+      return { notBegun: NOT_STARTED.indexOf(end.why) + 1 };
     case "gone":
       return { gone: GONE.indexOf(end.why) + 1 };
     case "lasts":
@@ -235,15 +235,15 @@ function endToWire(end: ReportedEnd): raftwork.StepReport.$Properties {
 
 function endFromWire(wire: raftwork.StepReport.$Properties): ReportedEnd {
   const { value, failure, retry, notBegun, gone, heartbeat, lasts } = wire;
-  if (isThere(value)) {
+  if (isPresent(value)) {
     const payload = bytes(value, "StepReport.value").slice();
     return { type: "outcome", outcome: { type: "value", payload } };
   }
-  if (isThere(failure)) {
+  if (isPresent(failure)) {
     return { type: "outcome", outcome: { type: "failure", failure: failureFromWire(failure, 0) } };
   }
-  if (isThere(retry)) {
-    if (!isThere(retry.failure)) malformed("StepRetry.failure", "a failure", "none");
+  if (isPresent(retry)) {
+    if (!isPresent(retry.failure)) malformed("StepRetry.failure", "a failure", "none");
     return {
       type: "retry",
       failure: failureFromWire(retry.failure ?? {}, 0),
@@ -252,17 +252,17 @@ function endFromWire(wire: raftwork.StepReport.$Properties): ReportedEnd {
       ...(flag(retry.exhausted, "StepRetry.exhausted") ? { isExhausted: true } : null),
     };
   }
-  if (isThere(notBegun)) {
-    return { type: "notBegun", why: choice(NOT_BEGUN, notBegun - 1, "StepReport.notBegun") };
+  if (isPresent(notBegun)) {
+    return { type: "notBegun", why: choice(NOT_STARTED, notBegun - 1, "StepReport.notBegun") };
   }
-  if (isThere(gone)) {
+  if (isPresent(gone)) {
     return { type: "gone", why: choice(GONE, gone - 1, "StepReport.gone") };
   }
   if (lasts === true) return { type: "lasts" };
-  if (!isThere(heartbeat)) malformed("StepReport.what", "what has become of it", "nothing");
+  if (!isPresent(heartbeat)) malformed("StepReport.what", "what has become of it", "nothing");
   return { type: "heartbeat", details: bytes(heartbeat, "StepReport.heartbeat").slice() };
 }
 
-function isThere<T>(value: T | null | undefined): value is T {
+function isPresent<T>(value: T | null | undefined): value is T {
   return value !== null && value !== undefined;
 }

@@ -1,4 +1,4 @@
-/** StreamWrite is what steps write to streams of their run while they work. */
+/** Streams that steps write while they run: the StreamWrite command, the stored records, and their keys. */
 
 import { raftwork } from "../gen/raftwork.js";
 import type { RunRef } from "./command.ts";
@@ -7,32 +7,32 @@ import { END_OF_ID, orderedNumber } from "./key-parts.ts";
 import type { RunName } from "./state-keys.ts";
 import { bytes, decodeWith, flag, malformed, name, text, uint32, uint64 } from "./wire.ts";
 
-/** Chunks that an attempt of a step has written, in their order. No history event. */
+/** Chunks written by a step attempt, in order. Not a history event. */
 export interface StreamWrite extends RunRef {
   readonly type: "StreamWrite";
-  /** Of the step. */
+  /** Key of the step. */
   readonly key: string;
-  /** Of the leader that began the attempt. */
+  /** Term of the leader that started the attempt. */
   readonly term: number;
   /** From 1. */
   readonly attempt: number;
-  /** Chunks that the attempt had written before these. */
+  /** Number of chunks that the attempt wrote before these. */
   readonly first: number;
-  /** Bytes that the streams of the run may come to with them. */
+  /** Size limit of the run's streams, including these chunks. */
   readonly bytesMax: number;
   readonly written: readonly StreamChunks[];
 }
 
-/** Chunks that follow each other in one stream. */
+/** Consecutive chunks of one stream. */
 export interface StreamChunks {
   readonly stream: string;
-  /** Payloads. */
+  /** Encoded as payloads. */
   readonly chunks: readonly Uint8Array[];
 }
 
-// The command and the records of streams, to bytes and back. Everything read is checked here once.
+// Encoding of the command and the records. Decoding validates everything once.
 
-/** By type. */
+/** Encoding of StreamWrite. */
 export const STREAM_FORMS: FormsOf<StreamWrite> = {
   StreamWrite: commandForm(36, "streamWrite", {
     message: raftwork.StreamWrite,
@@ -71,23 +71,23 @@ function payloads(wire: readonly Uint8Array[] | null | undefined, field: string)
   });
 }
 
-/** What the streams of a run come to. */
+/** Summary of a run's streams. */
 export interface StreamsRecord {
   readonly bytes: number;
   /** "" for none. */
   readonly lastStream: string;
   /** Key of a step; "" for none. */
   readonly lastWriter: string;
-  /** The run is being forgotten, and some of it is gone. */
+  /** The run is being deleted, and some stream rows are already gone. */
   readonly isGoing: boolean;
 }
 
-/** The bytes of what streams come to. */
+/** Encodes the summary of a run's streams. */
 export function encodeStreams(record: StreamsRecord): Uint8Array {
   return raftwork.StreamsRecord.encode({ ...record, isGoing: record.isGoing || null }).finish();
 }
 
-/** Reads what streams come to. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes the summary of a run's streams. @throws {MalformedBytesError} if it is malformed. */
 export function decodeStreams(encoded: Uint8Array): StreamsRecord {
   const wire = decodeWith("StreamsRecord", () => raftwork.StreamsRecord.decode(encoded));
   return {
@@ -100,19 +100,19 @@ export function decodeStreams(encoded: Uint8Array): StreamsRecord {
 
 /** One stream. */
 export interface StreamRecord {
-  /** Chunks and resets. */
+  /** Number of chunks and resets. */
   readonly length: number;
   readonly rows: number;
-  /** The stream of the run that came before it; "" for none. */
+  /** The run's previous stream; "" for none. */
   readonly previous: string;
 }
 
-/** The bytes of a stream's record. */
+/** Encodes a stream's record. */
 export function encodeStream(record: StreamRecord): Uint8Array {
   return raftwork.StreamRecord.encode(record).finish();
 }
 
-/** Reads a stream's record. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes a stream's record. @throws {MalformedBytesError} if it is malformed. */
 export function decodeStream(encoded: Uint8Array): StreamRecord {
   const wire = decodeWith("StreamRecord", () => raftwork.StreamRecord.decode(encoded));
   return {
@@ -122,27 +122,27 @@ export function decodeStream(encoded: Uint8Array): StreamRecord {
   };
 }
 
-/** A step that has written: its newest attempt. */
+/** The newest attempt of a step that has written to streams. */
 export interface StreamWriterRecord {
   readonly term: number;
   readonly attempt: number;
-  /** That it has written so far. */
+  /** Number of chunks written so far. */
   readonly chunks: number;
   /** The newest stream that it has written to; "" for none. */
   readonly lastStream: string;
   /** Key of the step that wrote before it; "" for none. */
   readonly previous: string;
-  /** The step has come to an end. */
+  /** The step has ended. */
   readonly isOver: boolean;
 }
 
-/** The bytes of a writer's record. */
+/** Encodes a writer's record. */
 export function encodeStreamWriter(record: StreamWriterRecord): Uint8Array {
   const { isOver, ...rest } = record;
   return raftwork.StreamWriterRecord.encode({ ...rest, isOver: isOver || null }).finish();
 }
 
-/** Reads a writer's record. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes a writer's record. @throws {MalformedBytesError} if it is malformed. */
 export function decodeStreamWriter(encoded: Uint8Array): StreamWriterRecord {
   const wire = decodeWith("StreamWriterRecord", () => raftwork.StreamWriterRecord.decode(encoded));
   return {
@@ -155,12 +155,12 @@ export function decodeStreamWriter(encoded: Uint8Array): StreamWriterRecord {
   };
 }
 
-/** The bytes of a writer's use of a stream: the one that it has written to before, or "". */
+/** Encodes a writer's use of a stream. `previous` is the stream that it wrote to before, or "". */
 export function encodeStreamUse(previous: string): Uint8Array {
   return raftwork.StreamUse.encode({ previous }).finish();
 }
 
-/** Reads it. @throws {MalformedBytesError} when the bytes are none. */
+/** Decodes a writer's use of a stream. @throws {MalformedBytesError} if it is malformed. */
 export function decodeStreamUse(encoded: Uint8Array): string {
   const wire = decodeWith("StreamUse", () => raftwork.StreamUse.decode(encoded));
   return text(wire.previous, "StreamUse.previous");
@@ -173,27 +173,27 @@ export type StreamRowPart =
 
 /** Parts of a stream in one row. */
 export interface StreamRow {
-  /** Offset of the first one. */
+  /** Offset of the first part. */
   readonly from: number;
   readonly parts: readonly StreamRowPart[];
 }
 
-/** What begins a row whose first part has an offset. */
+/** Encodes the header of a row whose first part has the offset `from`. */
 export function beginStreamRow(from: number): Uint8Array {
   return raftwork.StreamRow.encode({ from: from || null }).finish();
 }
 
-/** Chunks of a step as they stand in a row, behind whatever is there. */
+/** Encodes chunks of a step, to be appended to a row. */
 export function chunksInRow(step: string, chunks: readonly Uint8Array[]): Uint8Array {
   return raftwork.StreamRow.encode({ parts: [{ step, chunks: [...chunks] }] }).finish();
 }
 
-/** The same of a reset. */
+/** Encodes a reset, to be appended to a row. */
 export function resetInRow(step: string): Uint8Array {
   return raftwork.StreamRow.encode({ parts: [{ step, isReset: true }] }).finish();
 }
 
-/** Reads a row; its payloads are views. @throws {MalformedBytesError} when it is none. */
+/** Decodes a row; its payloads are views. @throws {MalformedBytesError} if it is malformed. */
 export function decodeStreamRow(encoded: Uint8Array): StreamRow {
   const wire = decodeWith("StreamRow", () => raftwork.StreamRow.decode(encoded));
   return {
@@ -208,20 +208,19 @@ export function decodeStreamRow(encoded: Uint8Array): StreamRow {
   };
 }
 
-// Keys of what a run has written to streams, among those of state-keys.ts.
+// Keys of streams, in addition to those of state-keys.ts.
 //
 // ```
-// streams/<workflow id>NUL<run number>                          what all of it comes to
+// streams/<workflow id>NUL<run number>                          summary of the run's streams
 // stream/<workflow id>NUL<run number>/<name>                    one stream
-// streamRow/<workflow id>NUL<run number>/<name>NUL<row>         a part of it
+// streamRow/<workflow id>NUL<run number>/<name>NUL<row>         a row of its parts
 // streamWriter/<workflow id>NUL<run number>/<key>               the newest attempt of a step that has written
 // streamUse/<workflow id>NUL<run number>/<key>NUL<name>         a stream that this attempt has written to
 // ```
 //
-// Rows of a stream are counted from 0. Streams, steps, and the streams of a step each name the one that came before, so that all of it is
-// found by key.
+// Rows of a stream are numbered from 0. Streams, writers and a writer's streams each link to the previous one, so all can be found by key.
 
-/** Key of what the streams of a run come to. */
+/** Key of the summary of a run's streams. */
 export function streamsKey(run: RunName): string {
   return `streams/${runOf(run)}`;
 }
@@ -231,7 +230,7 @@ export function streamKey(run: RunName, name: string): string {
   return `stream/${runOf(run)}/${name}`;
 }
 
-/** Key of a part of a stream. */
+/** Key of a row of a stream. */
 export function streamRowKey(run: RunName, name: string, row: number): string {
   return `streamRow/${runOf(run)}/${name}${END_OF_ID}${orderedNumber(row)}`;
 }

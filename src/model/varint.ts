@@ -1,27 +1,24 @@
-/**
- * Varints of protobuf's wire format for the few messages that are read and written by hand, because a hot path
- * needs it. Numbers are safe integers; what is larger on the wire is malformed.
- */
+/** Protobuf varints for the few hot messages that do not use generated code. Numbers are safe integers; a larger one is malformed. */
 import { MalformedBytesError } from "../errors/index.ts";
 
-/** A place in bytes that are being read. */
+/** A read position in a byte array. */
 export interface Cursor {
   readonly bytes: Uint8Array;
   at: number;
 }
 
-/** Bytes that a number takes as a varint. */
+/** Returns the size of a number as a varint, in bytes. */
 export function varintSize(value: number): number {
   let size = 1;
   for (let rest = value; rest >= 0x80; rest = Math.floor(rest / 0x80)) size += 1;
   return size;
 }
 
-/** Writes a varint and gives the offset behind it. */
+/** Writes a varint and returns the offset after it. */
 export function writeVarint(target: Uint8Array, offset: number, value: number): number {
   let at = offset;
   let rest = value;
-  // Beyond 2^31 bit operators would cut the number, so the high part goes by division.
+  // Bit operators would truncate numbers above 2^31, so this divides.
   while (rest >= 0x80) {
     target[at] = (rest % 0x80) + 0x80;
     rest = Math.floor(rest / 0x80);
@@ -31,7 +28,7 @@ export function writeVarint(target: Uint8Array, offset: number, value: number): 
   return at + 1;
 }
 
-/** Reads a varint and moves the cursor behind it. @throws {MalformedBytesError} naming `field`. */
+/** Reads a varint and advances the cursor. @throws {MalformedBytesError} naming `field`. */
 export function readVarint(cursor: Cursor, field: string): number {
   let value = 0;
   let factor = 1;

@@ -1,9 +1,8 @@
 /**
- * The border between generated protobuf code and the model: every number, string and byte that comes out
- * of a decoder is checked here once, and everything malformed ends as MalformedBytesError.
+ * The boundary between generated protobuf code and the model. Every decoded number, string and byte array is validated here once, and
+ * anything malformed throws MalformedBytesError.
  *
- * The generated decoders return Long for uint64 whatever their typings say, and bytes as views into the
- * frame.
+ * The generated decoders return Long for uint64 despite their typings, and bytes as views into the frame.
  */
 import { MalformedBytesError } from "../errors/index.ts";
 import { ID_BYTES, NAME_BYTES_MAX } from "./limits.ts";
@@ -15,7 +14,7 @@ interface LongLike {
   readonly unsigned: boolean;
 }
 
-/** A decoded uint64 as a safe integer. @throws {MalformedBytesError} past 2^53 - 1. */
+/** Returns a decoded uint64 as a safe integer. @throws {MalformedBytesError} above 2^53 - 1. */
 export function uint64(value: unknown, field: string): number {
   if (value === undefined || value === null) return 0;
   if (typeof value === "number") {
@@ -31,7 +30,7 @@ export function uint64(value: unknown, field: string): number {
   });
 }
 
-/** A decoded uint32. @throws {MalformedBytesError} when it is none. */
+/** Validates a decoded uint32. @throws {MalformedBytesError} if it is not one. */
 export function uint32(value: unknown, field: string): number {
   if (value === undefined || value === null) return 0;
   if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value < 0x100000000) {
@@ -44,7 +43,7 @@ export function uint32(value: unknown, field: string): number {
   });
 }
 
-/** A decoded string, "" when absent. @throws {MalformedBytesError} with U+FFFD where bytes were no UTF-8 is not found here. */
+/** Returns a decoded string, "" if absent. Invalid UTF-8 is not detected here. @throws {MalformedBytesError} if it is not a string. */
 export function text(value: unknown, field: string): string {
   if (value === undefined || value === null) return "";
   if (typeof value === "string") return value;
@@ -53,10 +52,7 @@ export function text(value: unknown, field: string): string {
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-/**
- * Decoded bytes, empty when absent; a view into the frame. Never a Buffer, whose slice() gives views where that
- * of other arrays gives copies.
- */
+/** Returns decoded bytes as a view into the frame, empty if absent. Never a Buffer, whose slice() returns a view instead of a copy. */
 export function bytes(value: unknown, field: string): Uint8Array {
   if (value === undefined || value === null) return NO_BYTES;
   if (value instanceof Uint8Array) {
@@ -67,32 +63,32 @@ export function bytes(value: unknown, field: string): Uint8Array {
   throw new MalformedBytesError({ field, expected: "bytes", found: typeof value });
 }
 
-/** A decoded uint64 for which 0 means none. @throws {MalformedBytesError} past 2^53 - 1. */
+/** Returns a decoded uint64, or null for 0. @throws {MalformedBytesError} above 2^53 - 1. */
 export function someUint64(value: unknown, field: string): number | null {
   const number = uint64(value, field);
   return number === 0 ? null : number;
 }
 
-/** Decoded bytes, of which an empty list means none; a view into the frame. @throws {MalformedBytesError} */
+/** Returns decoded bytes as a view into the frame, or null if empty. @throws {MalformedBytesError} */
 export function someBytes(value: unknown, field: string): Uint8Array | null {
   const found = bytes(value, field);
   return found.length === 0 ? null : found;
 }
 
-/** A decoded bool, false when absent. @throws {MalformedBytesError} when it is none. */
+/** Returns a decoded bool, false if absent. @throws {MalformedBytesError} if it is not a bool. */
 export function flag(value: unknown, field: string): boolean {
   if (value === undefined || value === null) return false;
   return typeof value === "boolean" ? value : malformed(field, "a bool", typeof value);
 }
 
-/** A decoded run id or request id; a view into the frame. @throws {MalformedBytesError} when it is none. */
+/** Returns a decoded run id or request id as a view into the frame. @throws {MalformedBytesError} if its length is wrong. */
 export function id(value: unknown, field: string): Uint8Array {
   const found = bytes(value, field);
   if (found.length === ID_BYTES) return found;
   return malformed(field, `${ID_BYTES} bytes`, `${found.length} bytes`);
 }
 
-/** A decoded id or name of a user's, fit to be part of a key. @throws {MalformedBytesError} when it is none. */
+/** Validates a decoded user id or name, which may become part of a key. @throws {MalformedBytesError} if it is invalid. */
 export function name(value: unknown, field: string): string {
   const found = text(value, field);
   const problem = nameProblem(found);
@@ -101,14 +97,14 @@ export function name(value: unknown, field: string): string {
   return malformed(field, expected, problem);
 }
 
-/** What a decoded number stands for: its place among the choices. @throws {MalformedBytesError} past them. */
+/** Returns the choice that a decoded number is the index of. @throws {MalformedBytesError} if it is out of range. */
 export function choice<T>(choices: readonly T[], value: unknown, field: string): T {
   const number = uint32(value, field);
   const chosen = choices[number];
   return chosen ?? malformed(field, `0 to ${choices.length - 1}`, `${number}`);
 }
 
-/** Throws. @throws {MalformedBytesError} always, naming `field`. */
+/** Reports a malformed field. @throws {MalformedBytesError} always, naming `field`. */
 export function malformed(field: string, expected: string, found: string): never {
   throw new MalformedBytesError({ field, expected, found });
 }
