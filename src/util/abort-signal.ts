@@ -1,11 +1,11 @@
-/** Abort signals that many listen to. */
+/** Abort signals with many listeners. */
 import { setMaxListeners } from "node:events";
 
 /**
- * Node 20 warns of a memory leak from the eleventh listener of a signal on. One that is given to many requests has as many, and loses them
- * with the requests.
+ * Disables the leak warning that Node 20 prints for the eleventh listener of a signal. A signal shared by many requests has one listener
+ * per request, which is removed when the request ends.
  */
 export function allowManyListeners(signal: AbortSignal): void {
-  // Not 0, which means the same: getMaxListeners takes a signal with that for something else, and throws.
+  // Not the equivalent 0: getMaxListeners does not recognize a signal with that limit, and throws.
   setMaxListeners(Infinity, signal);
 }

@@ -1,10 +1,9 @@
 /**
- * Invariants say what must hold in every run of a correct program. They are always on. A broken
- * invariant is a bug in Raftwork, not an operating error: it is no RaftworkError, and it stops the
- * replica in which it happened.
+ * Invariants state what must hold in a correct program. They are always checked. A broken invariant is a bug in Raftwork, not an operating
+ * error: it is not a RaftworkError, and it stops the replica in which it occurs.
  */
 
-/** A broken invariant. Do not catch it and go on: the replica that meets it stops. */
+/** A broken invariant. Do not catch it and continue: the replica must stop. */
 export class InvariantError extends Error {
   override readonly name: string = "InvariantError";
 }

@@ -1,6 +1,6 @@
 /**
- * Built-in classes of any realm: under Jest and in node:vm the arrays, dates and errors that Node gives out are not of the classes that the
- * code there knows by these names.
+ * Recognizes built-in classes of any realm. Under Jest and in node:vm, the arrays, dates and errors that Node returns are not instances of
+ * the global classes that the code sees.
  */
 
 const NAMES: ReadonlySet<string> = new Set([
@@ -33,36 +33,36 @@ const NAMES: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * By the prototype, those that were met. Those of this realm are known from the beginning: frameworks put functions of their own in the place of
- * some constructors, as Next.js does with that of dates, and leave the prototype as it is.
+ * Class names by prototype. Those of this realm are added at load, because frameworks replace some constructors but keep the prototype, as
+ * Next.js does with Date.
  */
 const known = new WeakMap<object, string>();
 for (const name of NAMES) {
-  const made: unknown = Reflect.get(globalThis, name);
-  if (typeof made === "function") known.set(made.prototype as object, name);
+  const ctor: unknown = Reflect.get(globalThis, name);
+  if (typeof ctor === "function") known.set(ctor.prototype as object, name);
 }
 
-/** Name of the built-in class that has this prototype, in whatever realm; null for every other prototype. */
+/** Returns the name of the built-in class with this prototype, in any realm; null for any other prototype. */
 export function builtInName(prototype: object): string | null {
-  const met = known.get(prototype);
-  if (met !== undefined) return met;
+  const cached = known.get(prototype);
+  if (cached !== undefined) return cached;
   const name = foundName(prototype);
   if (name !== null) known.set(prototype, name);
   return name;
 }
 
 function foundName(prototype: object): string | null {
-  const made: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
-  if (typeof made !== "function" || made.prototype !== prototype) return null;
-  const { name } = made;
-  // Written in JavaScript; there is one of each for all realms of a process.
-  if (made === URL || made === Buffer) return name;
-  return NAMES.has(name) && sourceOf(made) === sourceOf(Object).replace("Object", name)
+  const ctor: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
+  if (typeof ctor !== "function" || ctor.prototype !== prototype) return null;
+  const { name } = ctor;
+  // These are implemented in JavaScript, and shared by all realms of a process.
+  if (ctor === URL || ctor === Buffer) return name;
+  return NAMES.has(name) && sourceOf(ctor) === sourceOf(Object).replace("Object", name)
     ? name
     : null;
 }
 
-/** `instanceof` for built-in classes, whatever realm the value is of; false for every other class. */
+/** `instanceof` for built-in classes, across realms; false for any other class. */
 export function isOfBuiltIn(value: object, kind: { readonly prototype: object }): boolean {
   const name = builtInName(kind.prototype);
   if (name === null) return false;
@@ -74,8 +74,8 @@ export function isOfBuiltIn(value: object, kind: { readonly prototype: object })
   return false;
 }
 
-/** As the engine shows it. Functions that users write show their own text, never that of a native one. */
-function sourceOf(made: unknown): string {
+/** Returns the source text of a function. A user's function never has the text of a native one. */
+function sourceOf(ctor: unknown): string {
   // oxlint-disable-next-line typescript/unbound-method -- called with the function as its `this`
-  return Reflect.apply(Function.prototype.toString, made as () => void, []);
+  return Reflect.apply(Function.prototype.toString, ctor as () => void, []);
 }

@@ -1,28 +1,21 @@
 /**
- * BusyPoll keeps a thread's event loop turning while the thread waits for something that comes
- * soon, so that the thread does not fall asleep.
+ * BusyPoll spins a thread's event loop during short waits, so that the thread does not go to sleep.
  *
- * A disk flush is often shorter than the time it takes to put a thread to sleep, wake it on a
- * halted processor and warm its caches again. On a virtual machine that doubles what a step waits
- * for. The loop turns with immediates, so everything else in the process still gets its turn. The
- * price is processor time: as much as the thread would have slept.
+ * A disk flush often takes less time than putting a thread to sleep, waking it on a halted processor and warming its caches again. On a
+ * virtual machine that doubles the latency of a step. The loop spins with immediates, so all other work in the process still runs. The
+ * cost is processor time: as much as the thread would have slept.
  *
- * Polling is for processors that have nothing else to do. The thread polls only after a while in
- * which it hardly ever waited for a processor. When it has to wait, because of other processes,
- * other threads or a quota, it stops polling for a time that grows. Where the system does not
- * report such waiting, it never polls.
+ * Polling is only for idle processors. The thread polls only after a period in which it rarely waited for a processor. When it has to
+ * wait, because of other processes, other threads or a quota, it stops polling with exponential backoff. If the system does not report
+ * such waiting, it never polls.
  *
- * Invariants: without {@link began} nothing turns. For one wait the loop turns for at most
- * {@link POLL_MS_MAX}, and then for `lingerMs`.
+ * Invariants: the loop spins only after {@link began}. For one wait it spins for at most {@link POLL_MS_MAX}, and then for `lingerMs`.
  */
 import { availableParallelism } from "node:os";
 import { Contention, openRunQueue, type RunQueue } from "./contention.ts";
 import { type Scheduler, systemScheduler } from "./scheduler.ts";
 
-/**
- * Longest wait that is worth polling for, in ms. In a longer wait, sleep and waking are a small
- * part.
- */
+/** Longest wait that is worth polling for, in ms. In a longer wait, the cost of sleeping and waking is small. */
 const POLL_MS_MAX = 1;
 /**
  * Share of its time that a thread may wait for a processor, 0 to 1. Without contention it is 0 to
@@ -30,31 +23,28 @@ const POLL_MS_MAX = 1;
  */
 const WAITED_SHARE_MAX = 0.12;
 /**
- * Number of windows in the moving mean of the waited share. In some windows the database writes in
- * the background, ten times a second, with threads of its own.
+ * Number of windows in the moving mean of the waited share. It smooths out the database's background threads, which write ten times a
+ * second.
  */
 const WAITED_OF = 4;
 /** Pause after contention, in ms: the first one, and the longest. */
 const PAUSE_MS = { first: 200, max: 10_000 };
-/** Number of waits in the moving mean of the usual time. */
+/** Number of waits in the moving mean of their duration. */
 const USUAL_OF = 8;
 
-/** Code that has something to look at while a thread's loop turns. */
+/** Callbacks for code that checks something while the loop spins. */
 export interface PollWatch {
   began(): void;
-  /** Called each time the loop has turned. */
+  /** Called on each iteration of the loop. */
   turned(): void;
   ended(): void;
 }
 
-/** What BusyPoll needs. */
 export interface BusyPollOptions {
   readonly scheduler: Pick<Scheduler, "now" | "setImmediate">;
   readonly runQueue: RunQueue;
   /**
-   * Time after the end of a wait for which the thread stays awake for the next one, in ms. It does
-   * so only if the last wait began that soon, too.
-   *
+   * How long the thread stays awake after a wait for the next one, in ms. Applies only if the last wait also started that soon.
    * @defaultValue 0
    */
   readonly lingerMs?: number | undefined;
@@ -69,9 +59,9 @@ export class BusyPoll {
   readonly #lingerMs: number;
   readonly #watch: PollWatch | undefined;
   #until = 0;
-  #isTurning = false;
+  #isSpinning = false;
   #isStopped = false;
-  #beganAt = 0;
+  #startedAt = 0;
   #endedAt = Number.NEGATIVE_INFINITY;
   #usualMs = 0;
   #lingers = false;
@@ -92,8 +82,8 @@ export class BusyPoll {
   }
 
   /**
-   * Makes a BusyPoll for the calling thread. Undefined where polling is no use: with one processor,
-   * or on a system that does not report contention.
+   * Creates a BusyPoll for the calling thread. Returns undefined if polling is useless: with one processor, or on a system that does not
+   * report contention.
    */
   static ofThread(options: Pick<BusyPollOptions, "lingerMs" | "watch"> = {}): BusyPoll | undefined {
     if (availableParallelism() < 2) return undefined;
@@ -102,22 +92,22 @@ export class BusyPoll {
     return new BusyPoll({ ...options, scheduler: systemScheduler, runQueue });
   }
 
-  /** Tells that a wait has begun. */
+  /** Called when a wait starts. */
   began(): void {
     const now = this.#scheduler.now();
-    this.#beganAt = now;
+    this.#startedAt = now;
     this.#lingers = now - this.#endedAt <= this.#lingerMs;
-    this.#look(now);
-    if (this.#polls(now)) this.#turnUntil(now + POLL_MS_MAX);
+    this.#checkContention(now);
+    if (this.#polls(now)) this.#spinUntil(now + POLL_MS_MAX);
   }
 
-  /** Tells that the wait is over. */
+  /** Called when the wait ends. */
   ended(): void {
     const now = this.#scheduler.now();
     this.#endedAt = now;
-    this.#usualMs += (now - this.#beganAt - this.#usualMs) / USUAL_OF;
+    this.#usualMs += (now - this.#startedAt - this.#usualMs) / USUAL_OF;
     this.#until = now;
-    if (this.#lingers && this.#polls(now)) this.#turnUntil(now + this.#lingerMs);
+    if (this.#lingers && this.#polls(now)) this.#spinUntil(now + this.#lingerMs);
   }
 
   /** Ends all polling. Idempotent. */
@@ -133,27 +123,27 @@ export class BusyPoll {
     return isWorth && !this.#isContended && now >= this.#pausedUntil && !this.#isStopped;
   }
 
-  #turnUntil(until: number): void {
+  #spinUntil(until: number): void {
     this.#until = until;
-    if (this.#isTurning) return;
-    this.#isTurning = true;
+    if (this.#isSpinning) return;
+    this.#isSpinning = true;
     this.#watch?.began();
-    this.#scheduler.setImmediate(this.#turn);
+    this.#scheduler.setImmediate(this.#spin);
   }
 
-  readonly #turn = (): void => {
+  readonly #spin = (): void => {
     try {
       this.#watch?.turned();
     } finally {
-      // The loop goes on even if the watch threw: the process may survive that.
-      this.#isTurning = this.#scheduler.now() < this.#until;
-      if (this.#isTurning) this.#scheduler.setImmediate(this.#turn);
+      // The loop continues even if the watch threw, because the process may survive that.
+      this.#isSpinning = this.#scheduler.now() < this.#until;
+      if (this.#isSpinning) this.#scheduler.setImmediate(this.#spin);
       else this.#watch?.ended();
     }
   };
 
-  /** Judges the contention of a window that has ended. */
-  #look(now: number): void {
+  /** Updates the contention estimate if a window has ended. */
+  #checkContention(now: number): void {
     const waitedShare = this.#contention.look(now);
     if (waitedShare === null) return;
     this.#waitedShare ??= waitedShare;

@@ -1,18 +1,18 @@
 /**
- * ChurnMap and ChurnSet are Map and Set for entries that come and go all the time.
+ * ChurnMap and ChurnSet are a Map and a Set for entries that are constantly added and removed.
  *
- * An old table of a V8 Map keeps all later ones alive until a full collection: ADR 7 has the
- * figures. So the entries move to a new Map before the table of the present one has grown old.
+ * A V8 Map table in the old generation keeps all its successors alive until a full collection (ADR 7 has the figures). So the entries move
+ * to a new Map before the current table is promoted.
  *
- * Caveat: during an iteration entries may be deleted, but none may be added.
+ * Caveat: during an iteration entries may be deleted, but not added.
  */
 
-/** Removals before the entries move. The number of entries is added to it, up to SIZE_MAX. */
+/** The entries move after this many removals plus the size of the map. */
 const REMOVALS_MIN = 32;
-/** Most entries that may move at once, so that no single call becomes slow. */
+/** Larger maps do not move, so that no single call becomes slow. */
 const SIZE_MAX = 4096;
 
-/** A Map for entries that do not stay long. */
+/** A Map for short-lived entries. */
 export class ChurnMap<K, V> implements Iterable<[K, V]> {
   #map = new Map<K, V>();
   #removals = 0;
@@ -66,7 +66,7 @@ export class ChurnMap<K, V> implements Iterable<[K, V]> {
   }
 }
 
-/** A Set for values that do not stay long. */
+/** A Set for short-lived values. */
 export class ChurnSet<T> implements Iterable<T> {
   readonly #map = new ChurnMap<T, true>();
 

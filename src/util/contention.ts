@@ -1,12 +1,11 @@
 /**
- * Contention is the share of its time that a thread had to wait for a processor, because of other
- * processes, other threads of this one or a quota. It is measured in windows. A window ends when
- * somebody calls `look()`: there is no timer.
+ * Measures contention: the share of its time that a thread waited for a processor, because of other processes, other threads or a quota.
+ * It is measured in windows, from the scheduler statistics of Linux. There is no timer: a call of `look()` ends a window.
  */
 import { closeSync, openSync, readSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 
-/** Length of a window in ms. A window longer than twice that says nothing. */
+/** Length of a window in ms. A window longer than twice that is discarded. */
 const WINDOW_MS = 50;
 
 /** Measures the contention of the thread that opened the run queue. */
@@ -16,15 +15,14 @@ export class Contention {
   #window: { readonly since: number; readonly waitedMs: number } | null = null;
   #isClosed = false;
 
-  /** Takes over the run queue: `close()` closes it, too. */
+  /** Takes ownership of the run queue: `close()` closes it too. */
   constructor(runQueue: RunQueue) {
     this.#runQueue = runQueue;
   }
 
   /**
-   * Ends the window when it is long enough; `now` is in ms. Returns the share of it that the thread
-   * waited, from 0 to 1, or NaN when the system does not tell. Returns null when no window has
-   * ended.
+   * Ends the window if it is long enough; `now` is in ms. Returns the share of it that the thread waited, from 0 to 1, or NaN if the
+   * system does not report it. Returns null if no window has ended.
    */
   look(now: number): number | null {
     if (this.#isClosed) return null;
@@ -44,28 +42,20 @@ export class Contention {
   }
 }
 
-// RunQueue tells how long threads were ready to run but had to wait for a processor, as the system
-// counts it.
+// RunQueue reports how long the calling thread was runnable but waiting for a processor, as counted by the system.
 //
-// It counts for the calling thread. For a worker it returns the mean of the worker and the main
-// thread: a worker that stays awake may be what the main thread waits for, and cannot notice that
-// by itself.
+// For a worker thread it returns the mean of the worker and the main thread: a polling worker may be what delays the main thread, and
+// could not detect that from its own statistics.
 
-/**
- * Statistics of the calling thread on Linux: nanoseconds on a processor, nanoseconds of waiting for
- * one, number of times it got one.
- */
+/** Statistics of the calling thread on Linux: nanoseconds running, nanoseconds waiting for a processor, and number of timeslices. */
 const OWN_PATH = "/proc/thread-self/schedstat";
 /** The same statistics of the main thread. */
 const MAIN_PATH = "/proc/self/schedstat";
 const NS_PER_MS = 1e6;
 
-/** The waiting of a thread for processors. */
+/** The time that a thread spends waiting for a processor. */
 export interface RunQueue {
-  /**
-   * Returns how long the thread has waited since it began, in ms; NaN when the system does not tell
-   * any more. Never throws.
-   */
+  /** Returns how long the thread has waited since it started, in ms; NaN if the system no longer reports it. Never throws. */
   waitedMs(): number;
   close(): void;
 }

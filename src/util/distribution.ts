@@ -1,30 +1,30 @@
-/** Distribution counts lengths of time in buckets. To add one is an addition and a short search. */
+/** A histogram of durations. Adding one takes an addition and a short search. */
 
-/** What a distribution has counted, as plain values: it may go to another thread. */
+/** A snapshot of a distribution, as plain values that can be sent to another thread. */
 export interface Spread {
-  /** Upper ends of the buckets, ascending, in seconds. */
+  /** Upper bounds of the buckets, ascending, in seconds. */
   readonly bounds: readonly number[];
-  /** How many are in each bucket; those above the last one are in `count` alone. */
+  /** Count of each bucket. Durations above the last bound are only in `count`. */
   readonly counts: readonly number[];
-  /** All of them together, in seconds. */
+  /** Sum of all durations, in seconds. */
   readonly sum: number;
   readonly count: number;
 }
 
-/** Lengths of time. */
+/** Counts durations in buckets. */
 export class Distribution {
   readonly #bounds: readonly number[];
   readonly #counts: number[];
   #sum = 0;
   #count = 0;
 
-  /** `bounds` are the upper ends of the buckets, ascending, in seconds. */
+  /** `bounds` are the upper bounds of the buckets, ascending, in seconds. */
   constructor(bounds: readonly number[]) {
     this.#bounds = bounds;
     this.#counts = bounds.map(() => 0);
   }
 
-  /** Adds a length of time in ms. */
+  /** Adds a duration in ms. */
   add(ms: number): void {
     const seconds = ms / 1000;
     this.#sum += seconds;
@@ -38,7 +38,7 @@ export class Distribution {
     }
   }
 
-  /** What it has counted so far. */
+  /** Returns a snapshot of the counts. */
   spread(): Spread {
     const [bounds, counts] = [this.#bounds, [...this.#counts]];
     return { bounds, counts, sum: this.#sum, count: this.#count };

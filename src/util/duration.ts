@@ -3,8 +3,8 @@ import { types } from "node:util";
 import { InvalidArgumentError } from "../errors/index.ts";
 
 /**
- * Milliseconds, or a number with a unit: `"1.5s"`, `"2h"`, `"30d"`. Calls of a running program,
- * such as `ctx.sleep(due - ctx.now())`, take a negative duration as 0.
+ * Milliseconds, or a number with a unit: `"1.5s"`, `"2h"`, `"30d"`. Calls made at run time, such as `ctx.sleep(due - ctx.now())`, treat a
+ * negative duration as 0.
  */
 export type Duration = number | `${number}${"ms" | "s" | "m" | "h" | "d" | "w"}`;
 
@@ -26,20 +26,17 @@ const UNIT_MS: ReadonlyMap<string, number> = new Map([
 const GRAMMAR = /^(-?\d+(?:\.\d+)?)(ms|s|m|h|d|w)$/;
 
 /**
- * Parses a duration to whole milliseconds, rounded up, so that nobody waits less than they asked
- * for. `field` is the name of the option as the caller spells it.
- *
- * @throws {InvalidArgumentError} unless the value is finite, from 0 to 1,000 years, and without
- * spaces, sign or exponent.
+ * Parses a duration to whole milliseconds, rounded up so that a wait is never shorter than requested. `field` is the name of the option as
+ * the caller spells it.
+ * @throws {InvalidArgumentError} unless the value is finite, from 0 to 1,000 years, and without spaces, sign or exponent.
  */
 export function parseDuration(value: Duration, field: string): number {
   return wholeMs(millisecondsOf(value), value, field);
 }
 
 /**
- * Like {@link parseDuration}, for the calls of a running program: a negative duration is 0. There a
- * duration is often the rest until some time, as in `ctx.sleep(due - ctx.now())`, and an outage
- * makes that rest negative.
+ * Like {@link parseDuration}, but a negative duration is 0. For calls made at run time, where a duration is often the time left until a
+ * deadline, as in `ctx.sleep(due - ctx.now())`, and an outage can make it negative.
  */
 export function parseTimeLeft(value: Duration, field: string): number {
   const milliseconds = millisecondsOf(value);
@@ -48,7 +45,7 @@ export function parseTimeLeft(value: Duration, field: string): number {
     : wholeMs(milliseconds, value, field);
 }
 
-/** What {@link durationOfText} accepts, for errors. */
+/** Describes the input of {@link durationOfText}, for error messages. */
 export const DURATION_FORMS = "a duration such as 500ms, 1.5s, 1m30s, 2h or 30d";
 
 /** Each group is one unit of {@link UNIT_MS}, in the same order. */
@@ -56,11 +53,11 @@ const PART =
   /(\d+(?:\.\d+)?)(?:(ms|msecs?|milliseconds?)|(s|secs?|seconds?)|(m|mins?|minutes?)|(h|hrs?|hours?)|(d|days?)|(w|weeks?))(?![a-z])/giy;
 
 /**
- * Reads a duration as people type it in a file or a flag: also `1 min`, `30 days` and `1m30s`. Returns undefined for any other text.
- * Code keeps the narrow grammar of {@link Duration}: a workflow that was refused a value must be refused it again in replay.
+ * Parses a duration from a file or a flag, where `1 min`, `30 days` and `1m30s` are accepted too. Returns undefined for any other text.
+ * Code keeps the narrow grammar of {@link Duration}: a value that was rejected in a workflow must be rejected again in replay.
  */
-export function durationOfText(given: string): Duration | undefined {
-  const text = given.replaceAll(/\s/g, "");
+export function durationOfText(input: string): Duration | undefined {
+  const text = input.replaceAll(/\s/g, "");
   if (GRAMMAR.test(text)) return text as Duration;
   const parts = [...text.matchAll(PART)];
   // A capital M often means months.
@@ -80,29 +77,29 @@ export function timeToMs(time: unknown): unknown {
 }
 
 /** Callers without types can pass anything, so the declared type is not trusted. */
-function millisecondsOf(given: unknown): number {
-  return typeof given === "number" ? given : textToMs(given);
+function millisecondsOf(input: unknown): number {
+  return typeof input === "number" ? input : textToMs(input);
 }
 
-function wholeMs(milliseconds: number, given: unknown, field: string): number {
+function wholeMs(milliseconds: number, input: unknown, field: string): number {
   if (!Number.isFinite(milliseconds) || milliseconds < 0 || milliseconds > DURATION_MS_MAX) {
     throw new InvalidArgumentError({
       field,
       expected: 'milliseconds, or a number with ms, s, m, h, d or w ("2h"), at most 1,000 years',
-      found: shown(given),
+      found: shown(input),
     });
   }
   // 1.1 s is 1100.0000000000002 ms in floating point. Without this, rounding up would add 1 ms.
   return Math.max(0, Math.ceil(Number(milliseconds.toFixed(6))));
 }
 
-function textToMs(given: unknown): number {
-  const parts = typeof given === "string" ? GRAMMAR.exec(given) : null;
+function textToMs(input: unknown): number {
+  const parts = typeof input === "string" ? GRAMMAR.exec(input) : null;
   const unitMs = UNIT_MS.get(parts?.[2] ?? "");
   return unitMs === undefined ? Number.NaN : Number(parts?.[1]) * unitMs;
 }
 
-function shown(given: unknown): string {
-  if (typeof given === "string") return JSON.stringify(given.slice(0, 40));
-  return typeof given === "number" ? `${given}` : typeof given;
+function shown(input: unknown): string {
+  if (typeof input === "string") return JSON.stringify(input.slice(0, 40));
+  return typeof input === "number" ? `${input}` : typeof input;
 }

@@ -1,4 +1,4 @@
-/** Decodes files and request bodies as people save them. */
+/** Decodes files and request bodies in the encodings that editors save. */
 import { InvalidArgumentError } from "../errors/index.ts";
 import { positionIn } from "./json-text.ts";
 
@@ -14,8 +14,8 @@ export function fileText(bytes: Uint8Array): string {
 }
 
 /**
- * Like {@link fileText}, for YAML. The parser does not take a lone CR for a line end, so a comment would hide the rest of the file. Text
- * that is copied from a web page may have no-break spaces before and after a key.
+ * Like {@link fileText}, for YAML. The parser does not treat a lone CR as a line end, so a comment would hide the rest of the file. Text
+ * copied from a web page may have no-break spaces before and after a key.
  */
 export function yamlText(bytes: Uint8Array): string {
   return fileText(bytes)

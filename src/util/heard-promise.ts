@@ -1,6 +1,6 @@
 /**
- * HeardPromise knows whether anybody has asked for its outcome. Its rejection is never an unhandled one: whoever made it looks whether it was
- * heard, and tells it otherwise.
+ * A promise that records whether its outcome was observed. Its rejection is never an unhandled one: its creator checks `isHeard`, and
+ * reports the error if that is false.
  */
 export class HeardPromise<T> extends Promise<T> {
   #isHeard = false;
@@ -15,17 +15,17 @@ export class HeardPromise<T> extends Promise<T> {
     void super.then(undefined, () => {});
   }
 
-  /** What follows from it is of the usual kind. */
+  /** Derived promises are ordinary ones. */
   static override get [Symbol.species](): PromiseConstructor {
     return Promise;
   }
 
-  /** Whether somebody has awaited it, or given it a handler. */
+  /** True if it was awaited or given a handler. */
   get isHeard(): boolean {
     return this.#isHeard;
   }
 
-  // oxlint-disable-next-line unicorn/no-thenable -- a promise has one, and who calls it has heard
+  // oxlint-disable-next-line unicorn/no-thenable -- a promise has one; calling it observes the outcome
   override then<A = T, B = never>(
     onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,

@@ -1,7 +1,4 @@
-/**
- * Ids come from the system's random generator, or from a seed, so that simulators can make the same
- * ids again.
- */
+/** Generates ids from the system's random generator, or from a seed so that simulations are repeatable. */
 
 import { randomFillSync } from "node:crypto";
 import type { Random } from "./random.ts";
@@ -9,23 +6,19 @@ import { systemScheduler } from "./scheduler.ts";
 
 /** A source of ids. */
 export interface IdSource {
-  /** Returns 128 random bits in an array of their own. */
+  /** Returns 128 random bits in a new array. */
   id16(): Uint8Array;
   /** Returns a new UUID. */
   uuid(): string;
 }
 
-/**
- * Bytes at the beginning of a UUID of version 7 that hold the milliseconds since 1970. A counter
- * follows them.
- */
+/** Leading bytes of a version 7 UUID that hold the milliseconds since 1970. A counter follows them. */
 const TIME_BYTES = 6;
 const COUNTER_MAX = 0xfff;
 
 /**
- * UUIDs of version 7 (RFC 9562, section 5.7) that ascend, even within one millisecond. A counter
- * sees to that; it begins at a random value in the lower half (section 6.2, method 1). 62 bits of
- * each UUID are random.
+ * Version 7 UUIDs (RFC 9562, section 5.7) that ascend even within one millisecond, using a counter that starts at a random value in its
+ * lower half (section 6.2, method 1). 62 bits of each UUID are random.
  */
 export class AscendingUuids {
   readonly #wallMs: () => number;
@@ -45,7 +38,7 @@ export class AscendingUuids {
     } else if (this.#counter < COUNTER_MAX) {
       this.#counter += 1;
     } else {
-      // The counter is used up: the time in the UUIDs runs ahead until the clock catches up.
+      // The counter is exhausted: the time in the UUIDs runs ahead until the clock catches up.
       this.#time += 1;
       this.#counter = 0;
     }
@@ -59,9 +52,8 @@ export class AscendingUuids {
 const uuids: AscendingUuids = new AscendingUuids(() => systemScheduler.wallMs());
 
 /**
- * Ids that nobody can guess. Their UUIDs begin with the time and ascend. So runs that start one
- * after the other lie side by side on disk, which is less work for a database that keeps its rows
- * sorted.
+ * Unguessable ids. Their UUIDs start with the time and ascend, so runs started in sequence are adjacent on disk, which is less work for a
+ * database with sorted rows.
  */
 export const secureIds: IdSource = Object.freeze({
   id16: () => randomId(16),
@@ -85,7 +77,7 @@ export class SeededIds implements IdSource {
   }
 }
 
-/** Returns the UUID (version 8) of bytes that were derived from something: the same bytes, the same UUID. */
+/** Formats derived bytes as a version 8 UUID. The same bytes give the same UUID. */
 export function derivedUuid(bytes: Uint8Array): string {
   return uuidOf(bytes.slice(0, 16), 8);
 }
@@ -99,24 +91,20 @@ function uuidOf(bytes: Uint8Array, version: number): string {
   return `${part(0, 8)}-${part(8, 12)}-${part(12, 16)}-${part(16, 20)}-${part(20, 32)}`;
 }
 
-// Random ids from the system's generator. Bytes are drawn many at a time, because a call to the
-// generator costs more than the bytes.
+// Size of the pool of random bytes. They are drawn in bulk, because a call to the generator costs more than the bytes.
 
 const POOL_BYTES = 4096;
 const pool: Buffer = Buffer.allocUnsafe(POOL_BYTES);
 let used: number = POOL_BYTES;
 
-/**
- * Returns `count` random bytes in an array of their own, 4,096 at most. They are fit for ids that
- * nobody may guess.
- */
+/** Returns `count` random bytes in a new array, 4,096 at most. They are suitable for unguessable ids. */
 export function randomId(count: number): Uint8Array {
   if (used + count > POOL_BYTES) {
     randomFillSync(pool);
     used = 0;
   }
   const id = new Uint8Array(pool.subarray(used, used + count));
-  // The pool forgets the bytes that it gave out.
+  // Erase the returned bytes from the pool.
   pool.fill(0, used, used + count);
   used += count;
   return id;

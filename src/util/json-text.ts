@@ -1,6 +1,6 @@
 /** Parses JSON from users, for the command line, the HTTP API and the page. Stored values do not pass through here. */
 
-/** Why a text was refused. */
+/** The reason why a text was rejected. */
 export interface JsonProblem {
   readonly type: "syntax" | "rounded";
   readonly expected: string;
@@ -15,7 +15,7 @@ const SHOWN_MAX = 40;
 /** Shorter integers are always exact. */
 const LONG_DIGITS = /\d{16}/;
 
-/** Like `JSON.parse`, but reports where a syntax error is, and refuses integers that would be rounded. Decimals may be rounded. */
+/** Like `JSON.parse`, but reports the position of a syntax error, and rejects integers that would be rounded. Decimals may be rounded. */
 export function parseJson(text: string): ParsedJson {
   let value: unknown;
   try {
@@ -42,7 +42,10 @@ export function positionIn(text: string, offset: number): string {
   return `line ${line}, column ${offset - start + 1}`;
 }
 
-/** Finds the first one in valid JSON. Strings are not matched whole: a long one would overflow the stack of the regular expression. */
+/**
+ * Finds the first rounded integer in valid JSON. Strings are not matched whole: a long one would overflow the stack of the regular
+ * expression.
+ */
 function roundedInteger(text: string): JsonProblem | null {
   let isInString = false;
   for (const { 0: token, index } of text.matchAll(/\\.|"|-?\d[\d.e+-]*/gi)) {

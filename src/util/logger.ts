@@ -1,11 +1,8 @@
-/**
- * Logger is what every part writes its log lines to: fields first, then a constant message. pino
- * fits it.
- */
+/** The logging interface of all components: fields first, then a constant message. A pino logger implements it. */
 
 /**
- * Takes log lines. Levels: debug is for the developers of Raftwork, info for changes of role, warn
- * for what recovered by itself, error for what a human must look at.
+ * Receives log lines. Levels: debug is for the developers of Raftwork, info for changes of role, warn for problems that resolved
+ * themselves, and error for those that need an operator.
  */
 export interface Logger {
   debug(fields: object, message: string): void;

@@ -1,4 +1,4 @@
-/** MinHeap gives the value with the lowest order first, and of those of one order the one that was added first. */
+/** MinHeap returns the value with the lowest order first, and values of equal order in insertion order. */
 
 interface Entry<T> {
   readonly order: number;
@@ -9,7 +9,7 @@ interface Entry<T> {
 /** A binary heap. */
 export class MinHeap<T> {
   readonly #entries: Entry<T>[] = [];
-  /** Values that were ever added. */
+  /** Number of values ever added. */
   #added = 0;
 
   get size(): number {
@@ -40,7 +40,7 @@ export class MinHeap<T> {
     this.#entries[at] = entry;
   }
 
-  /** Takes the first value away, and returns it; undefined when it is empty. */
+  /** Removes and returns the first value; undefined if the heap is empty. */
   take(): T | undefined {
     const first = this.#entries[0];
     const last = this.#entries.pop();
@@ -59,8 +59,8 @@ export class MinHeap<T> {
     return first.value;
   }
 
-  #at(place: number): Entry<T> {
-    return this.#entries[place] as Entry<T>;
+  #at(index: number): Entry<T> {
+    return this.#entries[index] as Entry<T>;
   }
 }
 

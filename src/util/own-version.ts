@@ -2,12 +2,12 @@
 import { existsSync, readFileSync } from "node:fs";
 import { InvariantError } from "./assert.ts";
 
-let known: string | null = null;
+let cached: string | null = null;
 
-/** Such as `0.2.0`. How deep the file lies depends on how it was built. */
+/** Returns the version, such as `0.2.0`. The depth of this file in the package depends on the build. */
 export function ownVersion(): string {
-  known ??= readVersion();
-  return known;
+  cached ??= readVersion();
+  return cached;
 }
 
 function readVersion(): string {

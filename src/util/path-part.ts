@@ -1,8 +1,8 @@
-/** Parts of the paths of the HTTP API, for programs and browsers alike. */
+/** Path segments of the HTTP API, for both programs and browsers. */
 
 /**
- * A text as one part of a path, whatever it is made of. Percent-encoded `.` and `..` would lead elsewhere, and `~` marks base64url: these
- * go as that.
+ * Encodes any string as one path segment. A string that starts with `.` or `~` becomes `~` and base64url, because `.` and `..` change the
+ * path even when percent-encoded.
  */
 export function pathPart(text: string): string {
   if (!/^[.~]/.test(text)) return encodeURIComponent(text);

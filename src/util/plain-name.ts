@@ -1,21 +1,21 @@
-/** A name without regard to case, blanks, hyphens and underscores: `data-dir`, `DATA_DIR` and `dataDir` are one. */
+/** Normalizes a name by ignoring case, spaces, hyphens and underscores: `data-dir`, `DATA_DIR` and `dataDir` are equal. */
 export function plainName(name: string): string {
   return name.replaceAll(/[-_\s]/g, "").toLowerCase();
 }
 
-/** The name of `names` that is most like the given one; null when none is. */
-export function nearestName(given: string, names: Iterable<string>): string | null {
-  const wanted = plainName(given);
+/** Returns the most similar of `names`; null if none is similar. */
+export function nearestName(input: string, names: Iterable<string>): string | null {
+  const normalized = plainName(input);
   let best: { name: string; distance: number } | null = null;
   for (const name of names) {
-    const distance = editDistance(wanted, plainName(name));
+    const distance = editDistance(normalized, plainName(name));
     if (distance < (best?.distance ?? Infinity)) best = { name, distance };
   }
-  // Half of its letters may be wrong.
-  return best !== null && best.distance <= wanted.length / 2 ? best.name : null;
+  // Up to half of the letters may be wrong.
+  return best !== null && best.distance <= normalized.length / 2 ? best.name : null;
 }
 
-/** Letters to insert, remove or replace (Levenshtein). */
+/** Returns the number of letters to insert, remove or replace (Levenshtein). */
 function editDistance(from: string, to: string): number {
   let row = Array.from({ length: to.length + 1 }, (_, at) => at);
   for (let i = 0; i < from.length; i += 1) {

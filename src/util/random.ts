@@ -37,7 +37,7 @@ export class SeededRandom implements Random {
   }
 
   next(): number {
-    // A double has 53 bits: they are taken from two words.
+    // The 53 bits of a double come from two words.
     const high = this.#word() >>> 5;
     const low = this.#word() >>> 6;
     return (high * 0x4000000 + low) / 0x20000000000000;

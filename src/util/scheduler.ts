@@ -1,24 +1,23 @@
 /**
- * Scheduler is the only way to clocks, timers and macrotasks for all code around the pure layers.
- * So the same code can run on virtual time in a simulator.
+ * Scheduler is the only access to clocks, timers and macrotasks for all code outside the pure layers, so the same code can run on virtual
+ * time in a simulator.
  *
- * Contract: callbacks run one at a time, each as a macrotask of its own; microtasks run between two
- * of them. Immediates run in the order in which they were asked for, and those that one of them
- * asks for come after all the others. A timer never runs before its delay is over by `now()`.
+ * Contract: callbacks run one at a time, each as its own macrotask, with microtasks in between. Immediates run in the order in which they
+ * were scheduled, and those scheduled by an immediate run after all others. A timer never runs before its delay has elapsed according to
+ * `now()`.
  */
 
-/** A timer or an immediate, for the call that cancels it. Opaque. */
+/** An opaque handle for cancelling a timer or an immediate. */
 export type TimerHandle = object;
 
 /** Clocks, timers and macrotasks. */
 export interface Scheduler {
   /**
-   * Time between two looks at the clock of code that waits for a time of day, in ms. Timers stand
-   * still while a machine is suspended, and the wall clock does not. Undefined where time is
-   * virtual: an hour of it must not cost thousands of looks.
+   * Interval at which code that waits for a time of day checks the clock, in ms. Timers stop while a machine is suspended, but the wall
+   * clock does not. Undefined for virtual time, where an hour must not cost thousands of checks.
    */
   readonly clockCheckMs?: number | undefined;
-  /** Monotonic time in ms, with fractions. Only differences mean something. */
+  /** Monotonic time in ms, with fractions. Only differences are meaningful. */
   now(): number;
   /** Wall clock in ms since 1970. It may jump. */
   wallMs(): number;
@@ -28,15 +27,14 @@ export interface Scheduler {
    */
   setTimeout(callback: () => void, delayMs: number): TimerHandle;
   clearTimeout(handle: TimerHandle): void;
-  /** Runs `callback` once, after input that is pending has been handled. */
+  /** Runs `callback` once, after pending I/O has been handled. */
   setImmediate(callback: () => void): TimerHandle;
   clearImmediate(handle: TimerHandle): void;
 }
 
 /**
- * The timers of Node as they were when the package was loaded. Fake timers of a test framework
- * (`vi.useFakeTimers()`) replace the global ones later and stand still until they are advanced.
- * Users fake timers for their own code, and that must not stop the engine.
+ * Node's timers, captured when the package is loaded. Test frameworks (`vi.useFakeTimers()`) later replace the global ones with timers
+ * that fire only when advanced. Users fake timers for their own code, and that must not stop the engine.
  */
 const { setTimeout, clearTimeout, setImmediate, clearImmediate } = globalThis;
 const monotonicMs: () => number = performance.now.bind(performance);
@@ -44,7 +42,7 @@ const monotonicMs: () => number = performance.now.bind(performance);
 /** Longest delay that Node's timers accept, in ms. */
 const NODE_DELAY_MAX_MS = 2 ** 31 - 1;
 
-/** A timer that is set again until its whole delay is over. */
+/** A timer that is rearmed until its whole delay has elapsed. */
 interface SystemTimer {
   current: NodeJS.Timeout;
 }

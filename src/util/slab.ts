@@ -1,40 +1,33 @@
 /**
- * Slabs are large buffers from which small pieces of memory are cut. An array of its own for each
- * small value costs more than writing the value, and so does each view. So a piece is written
- * inside its slab, and one view is made of it at the end.
+ * Slabs are large buffers from which small pieces of memory are allocated. Allocating an array for each small value costs more than
+ * writing the value, and so does each view. So a piece is written directly in its slab, and one view is created at the end.
  *
- * Caveat: a slab stays in memory as long as any of its pieces. Copy what is kept for long with
- * {@link ownCopy}.
+ * Caveat: a slab stays in memory as long as any of its pieces. Copy long-lived bytes with {@link ownCopy}.
  */
 import { invariant } from "./assert.ts";
 
 const SLAB_BYTES = 16 * 1024;
-/** Largest piece that is cut from a slab, in bytes. */
+/** Largest piece that is allocated from a slab, in bytes. */
 const PIECE_BYTES_MAX = 4096;
 
 let slab: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);
 let used = 0;
 
-/**
- * Copies bytes into memory of their own. Use it for what is kept for long: a view keeps the whole
- * slab, or the whole row, that it was read from.
- */
+/** Copies bytes into their own memory. Use it for long-lived bytes: a view keeps its whole slab or row alive. */
 export function ownCopy(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/**
- * A piece of memory that is written from its beginning to its end. Until then it holds old bytes.
- */
+/** A piece of memory that is written sequentially. Unwritten bytes are uninitialized. */
 export class Piece {
-  /** The buffer in which the piece lies, among others. */
+  /** The buffer that contains the piece, and possibly others. */
   readonly buffer: Buffer;
   /** Position in the buffer of the next byte. */
   at: number;
   readonly #begin: number;
   readonly #size: number;
 
-  /** Cuts a piece of `size` bytes. */
+  /** Allocates a piece of `size` bytes. */
   constructor(size: number) {
     if (size > PIECE_BYTES_MAX) {
       this.buffer = Buffer.allocUnsafeSlow(size);
@@ -46,7 +39,7 @@ export class Piece {
       }
       this.buffer = slab;
       this.#begin = used;
-      // Pieces begin at whole words, which are copied fastest.
+      // Pieces are word-aligned, which makes copying fastest.
       used = (used + size + 7) & ~7;
     }
     this.at = this.#begin;
@@ -67,18 +60,14 @@ export class Piece {
     this.at = this.buffer.writeUInt32LE(value, this.at);
   }
 
-  /** Writes a text whose UTF-8 form has `size` bytes. */
+  /** Writes a string whose UTF-8 form has `size` bytes. */
   text(value: string, size: number): void {
-    // A text with as many bytes as characters is all ASCII, and latin1 is the quickest way to copy
-    // that.
+    // A string with as many bytes as characters is all ASCII, and latin1 is the fastest way to copy that.
     this.buffer.write(value, this.at, size, size === value.length ? "latin1" : "utf8");
     this.at += size;
   }
 
-  /**
-   * Returns the written bytes. They are never a Buffer: `slice()` of a Buffer gives a view, that of
-   * other arrays a copy.
-   */
+  /** Returns the written bytes. Never a Buffer, whose `slice()` returns a view instead of a copy. */
   finish(): Uint8Array {
     const { buffer } = this;
     const begin = this.#begin;

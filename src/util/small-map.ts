@@ -1,10 +1,7 @@
-/**
- * SmallMap is a map that holds one entry most of the time, and needs no table for it. Entries keep
- * the order in which they were added.
- */
+/** SmallMap usually holds one entry, and allocates no hash table for it. Entries keep their insertion order. */
 import { ChurnMap } from "./churn-map.ts";
 
-/** A map with text keys, for places where there are many maps with few entries each. */
+/** A map with string keys, for when there are many maps with few entries each. */
 export class SmallMap<V> implements Iterable<[string, V]> {
   #key = "";
   /** Value of the only entry; undefined when there is no entry, or more than one. */

@@ -1,4 +1,4 @@
-/** Switches as people write them in files, variables and flags. */
+/** Boolean values as users write them in files, variables and flags. */
 
 const SWITCHES: ReadonlyMap<string, boolean> = new Map([
   ["true", true],
@@ -11,7 +11,7 @@ const SWITCHES: ReadonlyMap<string, boolean> = new Map([
   ["0", false],
 ]);
 
-/** Whether a text means on or off; undefined for any other one. */
+/** Parses on or off; undefined for any other text. */
 export function parseSwitch(text: string): boolean | undefined {
   return SWITCHES.get(text.trim().toLowerCase());
 }

@@ -1,7 +1,4 @@
-/**
- * TaskGroup owns promises that nobody else awaits. No error in them is lost, and closing the group
- * waits for all of them.
- */
+/** TaskGroup owns promises that are not awaited elsewhere. None of their errors is lost, and closing the group waits for all of them. */
 import { ChurnSet } from "./churn-map.ts";
 
 /** Running tasks, each with a name. */
@@ -20,7 +17,7 @@ export class TaskGroup {
     return this.#closed;
   }
 
-  /** Starts a task at once. A closed group does not start it, because nobody would wait for it. */
+  /** Starts a task immediately. A closed group skips it, because nothing would wait for it. */
   run(taskName: string, task: () => Promise<void>): void {
     if (this.#closed) return;
     const running = this.#guard(taskName, task).finally(() => {

@@ -1,10 +1,8 @@
 /**
- * TicketQueue stores entries under consecutive numbers, for entries that are taken out nearly in
- * that order. It is a list with a window. A map would hash, and would grow tables for entries that
- * are long gone.
+ * TicketQueue stores entries under consecutive numbers, for entries that are removed roughly in that order. It is an array with a sliding
+ * window. A map would hash, and would grow tables for entries removed long ago.
  *
- * Invariant: the window begins at the oldest entry that was not taken, so memory grows with the
- * distance between that one and the newest.
+ * Invariant: the window starts at the oldest remaining entry, so memory grows with the distance between that one and the newest.
  */
 
 /**
@@ -28,7 +26,7 @@ export class TicketQueue<T> {
     return this.#first + this.#entries.length - 1;
   }
 
-  /** Takes an entry out; undefined when it is gone or never was there. */
+  /** Removes and returns an entry; undefined if it was already taken or never existed. */
   take(ticket: number): T | undefined {
     const at = ticket - this.#first;
     if (at < this.#front || at >= this.#entries.length) return undefined;
@@ -39,9 +37,7 @@ export class TicketQueue<T> {
     return entry;
   }
 
-  /**
-   * Takes out all entries, in the order of their tickets. New tickets go on from the last number.
-   */
+  /** Removes and returns all entries in ticket order. New tickets continue from the last number. */
   takeAll(): T[] {
     const all = this.#entries.filter((entry): entry is T & {} => entry !== null);
     this.#first += this.#entries.length;
@@ -58,8 +54,7 @@ export class TicketQueue<T> {
       this.#front = front;
       return;
     }
-    // The rest is copied to a new list. The old list is in the old generation of the heap and would
-    // take new entries there, too.
+    // Copy the rest to a new list. The old list is in the heap's old generation, and would get new entries promoted too.
     this.#entries = entries.slice(front);
     this.#first += front;
     this.#front = 0;

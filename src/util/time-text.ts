@@ -1,27 +1,27 @@
-/** Times that people write in addresses, files and on command lines. */
+/** Times as users write them in URLs, files and on command lines. */
 
-/** What is taken, for errors. */
+/** Describes the accepted forms, for error messages. */
 export const TIME_FORMS = "a time such as 2030-01-31 or 2030-01-31T12:00:00Z";
 
 const DAY = /^\d{4}-\d\d-\d\d$/;
-/** In an address the plus of a zone arrives as a blank. */
+/** In a URL, the plus sign of a zone arrives as a space. */
 const TIME =
   /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(?:(Z)|([+\- ])(\d\d):?(\d\d))?$/i;
 
 /**
- * The ms since 1970 of a time in ISO 8601; NaN for any other text. `Date.parse` finds a time in almost everything: `5` is in May 2001
- * to it. A day is its beginning in UTC, a time without a zone is local.
+ * Parses an ISO 8601 time to ms since 1970; NaN for any other text. `Date.parse` accepts almost anything: it reads `5` as May 2001. A date
+ * means the start of that day in UTC, and a time without a zone is local.
  */
 export function parseTime(text: string): number {
-  const given = text.trim();
-  if (DAY.test(given)) return Date.parse(given);
-  const [, day, time, utc = "", sign = "", hours, minutes] = TIME.exec(given) ?? [];
+  const trimmed = text.trim();
+  if (DAY.test(trimmed)) return Date.parse(trimmed);
+  const [, day, time, utc = "", sign = "", hours, minutes] = TIME.exec(trimmed) ?? [];
   if (day === undefined) return Number.NaN;
   const zone = sign === "" ? utc : `${sign === "-" ? "-" : "+"}${hours}:${minutes}`;
   return Date.parse(`${day}T${time}${zone.toUpperCase()}`);
 }
 
-/** The last moment at which a time is not over: of a day, its last ms in UTC. NaN as in {@link parseTime}. */
+/** Like {@link parseTime}, but a date means the last ms of that day in UTC. */
 export function endOfTime(text: string): number {
   const isDay = DAY.test(text.trim());
   return parseTime(text) + (isDay ? 86_400_000 - 1 : 0);
