@@ -1,4 +1,4 @@
-// Attempts, heartbeats, cancelled timers, parking: what is kept of an operation and of a run beside its history.
+// Attempts, heartbeats, cancelled timers and suspension: the state of operations and runs outside the history.
 import { describe, expect, test } from "vitest";
 import type { Command } from "../../src/model/command.ts";
 import {
@@ -78,7 +78,7 @@ describe("an attempt that begins", () => {
     };
     const { results, effects } = bench.apply(1001, placed(KEY, 1, { replicaId: 3 }));
     expect(results).toEqual([APPLIED]);
-    // The first attempt is not announced: this is the first that is heard of it.
+    // The start of the first attempt is not recorded, so this is the first record of it.
     expect(effects).toMatchObject([{ type: "attemptStarted", key: KEY, attempt: 1 }]);
     expect(replicaId(heartbeat(KEY, 1))).toBe(3);
     expect(replicaId(placed(KEY, 1, { replicaId: 2 }))).toBe(2);

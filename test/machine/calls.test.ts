@@ -1,4 +1,4 @@
-// Calls from outside: what a Signal, a Cancel and a Terminate do, how they are answered, and what a repeat is told.
+// External calls: the effects and results of Signal, Cancel and Terminate, and the result of a repeated request.
 import { describe, expect, test } from "vitest";
 import { type Command, encodeCommand } from "../../src/model/command.ts";
 import { decodeRunEvent } from "../../src/model/run-record.ts";

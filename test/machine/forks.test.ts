@@ -1,4 +1,4 @@
-/** Goal: what a fork makes of the state, event by event. Method: batches on a machine of its own. */
+/** Goal: a fork changes the state correctly, event by event. Method: batches on a standalone machine. */
 import { expect, test } from "vitest";
 import { decodeRunEvents } from "../../src/model/run-record.ts";
 import { historyOf, parseHistoryKey, type RunName } from "../../src/model/state-keys.ts";
@@ -77,7 +77,7 @@ test("a run that goes on is forked under another id, and says so after a restart
 test("a fork of a paused run goes on, and a copied cancellation stands", () => {
   const bench = new Bench();
   bench.apply(10, start(), pause(), cancel({ request: 51 }), terminateCall({ request: 52 }));
-  // Cancel has had it go on: RunStart, Pause, Resume, Cancel.
+  // Cancel has resumed it: RunStart, Pause, Resume, Cancel.
   bench.apply(11, forked({ copiedThrough: 1 }));
   expect(bench.machine.activeRun("order-1")).toMatchObject({
     pauseSeq: null,

@@ -1,4 +1,4 @@
-// An id that the sender of a signal has made is known for as long as the run is kept that has taken the signal, and no longer.
+// An id chosen by the sender of a signal is retained exactly as long as the run that accepted the signal.
 import { describe, expect, test } from "vitest";
 import { DEDUPE_WINDOW_MS, RETIRE_REQUESTS_MAX, type Retention } from "../../src/model/limits.ts";
 import { Bench, complete, id, signal, start, update, updateCompleted } from "./support/commands.ts";

@@ -1,5 +1,5 @@
-// Random commands over few ids, so that they meet. How they are cut into batches, and where the process is
-// started again, must not show; results and histories must be those of the oracle; any bytes are survived.
+// Random commands over few ids, so that they collide. Batch boundaries and restarts must make no difference, results and histories must
+// match the oracle, and the machine must survive any bytes.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError, UnknownCommandError } from "../../src/errors/index.ts";
@@ -65,7 +65,7 @@ const target = fc.record({
 });
 const attempt = fc.nat({ max: 5 });
 
-/** How far a function has come that ends its run. */
+/** How much of its history a function has consumed when it ends its run. */
 const seen = fc.constantFrom({}, { allSeen: true }, { allSeen: true, consumedThrough: 2 });
 
 const attributeValue = fc.constantFrom("packed", "", 12, -0.5, true, new Date(5), ["a", "b", "a"]);
@@ -318,7 +318,7 @@ const met: fc.Arbitrary<Command> = fc.oneof(
   { weight: 3, arbitrary: queued },
 );
 
-/** Commands of one machine time each; time mostly runs on and sometimes back. */
+/** Commands, each with a machine time. Time mostly advances and sometimes goes back. */
 const groups = fc.array(
   fc.record({
     step: fc.oneof({ weight: 9, arbitrary: fc.integer({ min: -3, max: 12 }) }, fc.constant(501)),
@@ -403,7 +403,7 @@ describe("the machine", () => {
           if (/^existing \d+ of/.test(inShort(result))) met.add("existing by its debounceKey");
           const command = commands[at];
           met.add(told);
-          // Any other answer is that to an earlier request of the same id.
+          // Any other result belongs to an earlier request with the same id.
           if (command?.type !== "RunFork" || !/^(started|notFound|alreadyRunning)/.test(told))
             continue;
           const hasCopies = command.start.forkedFrom.copiedThrough > 1;
@@ -474,7 +474,7 @@ describe("the machine", () => {
   });
 });
 
-/** Results and effects, as short as they can be said. */
+/** Results and effects in a short form. */
 const ALL_THAT_CAN_HAPPEN: readonly string[] = [
   "started",
   "existing",
@@ -590,7 +590,7 @@ function expectSameRuns({ machine, state }: Bench, oracle: NaiveMachine): void {
     expect(pending).toMatchObject(run.pending);
     expect(state.rows(operationsOf(run))).toHaveLength(run.pending.length);
     const timers = run.pending.filter(({ deadline }) => deadline !== null).length;
-    // Its record, its place by status, and among those that may be retired once it has ended.
+    // Its record, its key in the status index and, once it has ended, its key in the retention index.
     rows += (run.status === "running" ? 2 : 3) + history.length + run.pending.length + timers;
   }
   const found = state.rows({ gte: "attribute/", lt: "attribute0" }).map(({ key: name }) => name);
@@ -624,7 +624,7 @@ function keysOfAttributes(run: NaiveRun): string[] {
   );
 }
 
-/** How values stand in keys: written out, because nodes that differ in this would not find the same. */
+/** The encoding of values in keys is spelled out, because nodes that differ in it would find different runs. */
 const TEXTS: ReadonlyMap<string, string> = new Map([
   ["packed", "spacked"],
   ["", "s"],

@@ -1,4 +1,4 @@
-// The nodes of a group as state: who joins, moves, comes back empty, leaves; and that a replica id is given once.
+// Membership in the state: nodes join, change address, return empty and leave, and a replica id is assigned once.
 import { describe, expect, test } from "vitest";
 import { Bench } from "./support/commands.ts";
 

@@ -1,6 +1,6 @@
 /**
- * Goal: a run that comes again under a name that was forgotten has its history, whatever of the former run, of its end and of its
- * retirement is on disk by then. Method: a machine over an overlay over a disk in memory, saved at chosen moments.
+ * Goal: a run that reuses the name of a deleted run has its own history, however much of the former run, its end and its deletion is on
+ * disk. Method: a machine over an overlay over an in-memory disk, saved at chosen moments.
  */
 import { describe, expect, test } from "vitest";
 import { Machine } from "../../src/machine/machine.ts";
@@ -23,7 +23,7 @@ async function historyRows(state: StateReader): Promise<number> {
 const steps = (from: number, count: number, run: number): Command[] =>
   Array.from({ length: count }, (_, at) => checkpoint(`step:s#${from + at}`, { run }));
 
-/** How long the first run is there: its history is packed, or not; and whether it is on disk when it is forgotten. */
+/** The duration of the first run decides whether its history is packed. It may or may not be on disk when it is deleted. */
 const CASES = [
   { name: "of a short run, saved", lastedMs: 10, isSaved: true },
   { name: "of a short run, not saved", lastedMs: 10, isSaved: false },

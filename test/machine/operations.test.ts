@@ -1,4 +1,4 @@
-// Checkpoints, timers, attempts, ends: what each does, and what makes it do nothing.
+// Checkpoints, timers, attempts and ends: the effect of each, and when it is ignored.
 import { describe, expect, test } from "vitest";
 import { UnknownCommandError } from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";

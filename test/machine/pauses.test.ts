@@ -1,4 +1,4 @@
-/** What leaders hear of the timers of a run that was paused. */
+/** The effects that notify the leader of the timers of a run that was paused. */
 import { expect, test } from "vitest";
 import { pause, resume, start, timerSet } from "./support/commands.ts";
 import { Replica } from "./support/replica.ts";

@@ -1,4 +1,4 @@
-// Promises in the state machine: the first settlement counts, by whoever it comes, and that stays known until the run ends.
+// Promises in the state machine: the first settlement wins, whatever its source, and stays recorded until the run ends.
 import { describe, expect, test } from "vitest";
 import type { CommandResult } from "../../src/machine/effects.ts";
 import {

@@ -1,9 +1,9 @@
 /**
- * Goal: when a replica saves, what of its state is on disk at that time, and where it starts again, does not show: rows, results, effects
- * and loaded runs are those of all others. Method: one replica saves every batch of a random log at once; others take, write and tell
- * when the dice say so, and start again from what they have written.
+ * Goal: rows, results, effects and loaded runs are the same on all replicas, regardless of when a replica saves, what is on its disk, and
+ * where it restarts. Method: one replica saves every batch of a random log immediately. The others take, write and acknowledge changes at
+ * random times, and restart from what they have written.
  *
- * `SEED=… SEEDS=… npm run test:slow -- test/machine/replicas-random` tries others.
+ * `SEED=… SEEDS=… npm run test:slow -- test/machine/replicas-random` tries other seeds.
  */
 import { expect, test } from "vitest";
 import { type Dice, diceFor } from "../simulation/core/dice.ts";
@@ -59,7 +59,7 @@ async function expectSameRows(replica: Replica, { rowsAt }: CalmLog): Promise<vo
   expectSame(onDisk, rowsAt[savedIndex] ?? [], `rows on disk, of index ${savedIndex}`);
 }
 
-/** As texts: many times as fast as one by one. */
+/** Compared as strings, which is many times faster than one by one. */
 function expectSame(found: readonly string[], rows: readonly string[], what: string): void {
   expect(found.join("\n"), what).toBe(rows.join("\n"));
 }

@@ -1,4 +1,4 @@
-// Forgetting: what a Retire takes away and what it leaves, and the plan by which a leader finds what to name.
+// Retention: what a Retire deletes and what it leaves, and the plan that a leader uses to select runs.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Command } from "../../src/model/command.ts";
@@ -296,7 +296,7 @@ test("what a plan leaves is what may be kept (SEED=87)", () => {
       ({ own, closedAt, isActive }) => isActive || closedAt + (own ?? retention.ageMs) > now,
     );
     const left = kept.filter(({ name }) => bench.machine.findRun(name) !== undefined);
-    // Nobody is left whose time is over; and of the others as many as may be kept.
+    // No expired run is left, and of the others as many as the limit allows.
     expect(over.filter(({ name }) => bench.machine.findRun(name) !== undefined)).toEqual(left);
     const closed = left.filter(({ isActive }) => !isActive);
     const closedBefore = kept.filter(({ isActive }) => !isActive);

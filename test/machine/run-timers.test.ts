@@ -1,4 +1,4 @@
-// The timers of a run itself: how long it may take, and when its function is called first.
+// A run's own timers: its timeout and its start delay.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { START_KEY, TIMEOUT_KEY } from "../../src/model/command.ts";

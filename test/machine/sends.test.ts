@@ -1,4 +1,4 @@
-// Runs that reach runs, in the state: what a Send does, once; who hears of the end of a child; what a parent leaves in the outbox.
+// Calls between runs in the state machine: a Send applies once, a child's end reaches its parent, and an ended parent fills the outbox.
 import { describe, expect, test } from "vitest";
 import type { ChildPolicy, Command, RunStart, SentCall } from "../../src/model/command.ts";
 import {

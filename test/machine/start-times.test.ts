@@ -1,4 +1,4 @@
-/** Goal: a rate is kept to the millisecond. Method: a list of all starts is the oracle. */
+/** Goal: a rate limit holds to the millisecond. Method: a list of all starts is the oracle. */
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { StartTimes } from "../../src/machine/queues.ts";

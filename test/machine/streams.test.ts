@@ -1,5 +1,5 @@
-// Goal: streams have each chunk once and in order, and go with their run, row by row. Method: writes in any order that late, repeated and
-// lost messages can lead to, against lists that know the rules alone.
+// Goal: streams have each chunk once and in order, and are deleted with their run, row by row. Method: writes in any order that late,
+// repeated and lost messages can cause, compared with a model of plain lists.
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StreamWrite } from "../../src/model/command.ts";
@@ -134,7 +134,7 @@ const event = fc.oneof(
   },
 );
 
-/** A step as the rules know it. */
+/** A step in the model. */
 class NaiveStep {
   readonly #key: string;
   readonly #streams: readonly string[][];

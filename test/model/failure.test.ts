@@ -93,7 +93,7 @@ describe("an error comes back", () => {
   });
 
   test("every one of Raftwork's classes has the code that its name says", () => {
-    // The revival relies on it: by the code it tells ours from a user's class of the same name.
+    // reviveError relies on this: the code distinguishes our class from a user's class of the same name.
     const made: errors.RaftworkError[] = [
       new errors.PayloadTooLargeError({ field: "x", limitBytes: 1, actualBytes: 2 }),
       new errors.UnserializableValueError({ path: "x", reason: "y" }),

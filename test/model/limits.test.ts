@@ -1,4 +1,4 @@
-// How large a history may grow, and from when on it is said to be large.
+// History limits, and the threshold at which a history counts as large.
 import { expect, test } from "vitest";
 import { HISTORY_LIMITS, historyStanding } from "../../src/model/limits.ts";
 

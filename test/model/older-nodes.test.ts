@@ -1,4 +1,4 @@
-// Goal: a node of version 0.1.0 reads what this one writes, as it read such values before; what is new to it is hidden where it does not look.
+// Goal: a node of version 0.1.0 decodes what this version writes as it did before. New data goes where that version ignores it.
 import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// What goes in comes back equal, or is refused with its path. The oracle is Node's isDeepStrictEqual.
+// A value survives the round trip, or is rejected with its path. The oracle is Node's isDeepStrictEqual.
 import { isDeepStrictEqual } from "node:util";
 import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
@@ -32,7 +32,7 @@ function nested(depth: number, core: unknown = 1): unknown {
   return value;
 }
 
-/** One object that stands in itself twice at each of 60 levels: small in memory, 2^60 parts as a tree. */
+/** One object referenced twice at each of 60 levels: small in memory, 2^60 parts as a tree. */
 function doubled(core: unknown): unknown {
   let value = core;
   for (let level = 0; level < 60; level += 1) value = [value, value];

@@ -1,4 +1,4 @@
-// Goal: values as libraries, Node and test frameworks hand them out come back as people expect, or are refused with a way out.
+// Goal: values from libraries, Node and test frameworks are decoded as users expect, or rejected with a suggestion.
 import { readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import { runInNewContext } from "node:vm";

@@ -376,7 +376,7 @@ describe("a listing", () => {
     expect(found({ attributes: [ulm] })).toEqual([6, 6]);
     const range = { name: "total", within: { from: 100, below: 105 } };
     expect(found({ attributes: [range] })).toEqual([5, 5]);
-    // An index that has been read whole is narrow enough; else some rows of each tell which it is.
+    // An index that was read completely is narrow enough; otherwise some rows of each show which one is.
     const [count, read] = found({ attributes: [{ name: "total", anyOf: [500] }, ulm] });
     expect([count, read]).toEqual([1, 1]);
     const [running, looked] = found({ statuses: ["completed"], attributes: [ulm] });

@@ -1,4 +1,5 @@
-// Goal: what leaders and nodes tell each other of steps comes as it was sent, or is refused. Method: each kind there and back, and cut short.
+// Goal: step messages between leaders and workers are decoded as they were sent, or rejected. Method: a round trip of each kind, whole and
+// truncated.
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError } from "../../src/errors/index.ts";
 import { failureOf } from "../../src/model/failure.ts";

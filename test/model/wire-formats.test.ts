@@ -1,4 +1,4 @@
-// Commands, batches and records: what is written is read back, and everything else is refused with one error.
+// Commands, batches and records survive the round trip, and all other bytes are rejected with one error class.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError, UnknownCommandError } from "../../src/errors/index.ts";
@@ -163,7 +163,7 @@ describe("commands", () => {
     expect(found).toEqual([...COMMAND_LEVELS.keys()].toSorted((one, other) => one - other));
     const fields = [...FIELD_LEVELS.values()].flatMap((levels) => [...levels.values()]);
     const known = new Set([...COMMAND_LEVELS.values(), ...fields]);
-    // Without gaps: a level says that all below it are known too.
+    // No gaps: a level implies support for all lower ones.
     expect([...known]).toEqual(Array.from({ length: COMMAND_LEVEL }, (_, at) => at + 1));
   });
 

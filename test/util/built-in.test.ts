@@ -1,4 +1,4 @@
-/** Goal: built-in classes are known whatever a framework has made of them. */
+/** Goal: built-in classes are recognized even if a framework has replaced them. */
 import { runInNewContext } from "node:vm";
 import { expect, onTestFinished, test } from "vitest";
 import { builtInName } from "../../src/util/built-in.ts";
@@ -9,7 +9,7 @@ test("dates are dates where a framework has replaced their constructor", () => {
   onTestFinished(() => {
     Object.defineProperty(dates, "constructor", { value: constructor });
   });
-  // What Next.js does in each server, to see who asks for the time.
+  // Next.js does this in each server, to detect reads of the time.
   function Watched(): object {
     return new Date(0);
   }

@@ -1,5 +1,5 @@
-// Goal: a thread stays awake exactly while that is some use and hurts nobody. Method: time and contention are set by hand; each turn of the
-// loop takes 10 us.
+// Goal: a thread stays awake exactly while that is useful and delays no other thread. Method: the test sets time and contention; each turn
+// of the loop takes 10 us.
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { promisify } from "node:util";
@@ -16,7 +16,7 @@ class Loop {
   waitedShare = 0;
   closed = 0;
   readonly poll: BusyPoll;
-  /** What its watch was told, turns as their count. */
+  /** The calls of its watch, with turns as a count. */
   readonly watched: (string | number)[] = [];
   #waitedMs = 0;
   #asked: (() => void)[] = [];
@@ -50,7 +50,7 @@ class Loop {
     });
   }
 
-  /** Lets time pass; gives how often the loop turned. */
+  /** Lets time pass; returns how often the loop turned. */
   pass(ms: number): number {
     const end = this.now + ms;
     this.#waitedMs += ms * this.waitedShare;
@@ -66,7 +66,7 @@ class Loop {
     return turns;
   }
 
-  /** One wait, and a pause behind it; gives the turns of both. */
+  /** One wait and a pause after it; returns the turns of both. */
   wait(ms: number = 0.2, pauseMs: number = 0.1): { during: number; after: number } {
     this.poll.began();
     const during = this.pass(ms);
@@ -74,7 +74,7 @@ class Loop {
     return { during, after: this.pass(pauseMs) };
   }
 
-  /** Waits over and over for so long; gives the turns. */
+  /** Waits repeatedly for this long; returns the turns. */
   waitFor(ms: number): number {
     let turns = 0;
     for (const end = this.now + ms; this.now < end; ) {
@@ -85,7 +85,7 @@ class Loop {
   }
 }
 
-/** A loop that has seen that nobody else needs the processor. */
+/** A loop that has measured no contention. */
 function quiet(options: { lingerMs?: number } = {}): Loop {
   const loop = new Loop(options);
   loop.waitFor(60);
@@ -229,7 +229,7 @@ test("after its end nothing turns, and the run queue is closed once", () => {
 
 test("where Linux tells how long a thread waited, that is a time that only grows", () => {
   const queue = openRunQueue();
-  // Other systems do not tell.
+  // Other systems do not report it.
   expect(queue !== null).toBe(existsSync("/proc/thread-self/schedstat"));
   if (queue === null) return;
   const first = queue.waitedMs();

@@ -1,4 +1,4 @@
-// Goal: what has left a ChurnMap is gone with the next young collection. Method: the heap of a process is measured.
+// Goal: entries removed from a ChurnMap are freed by the next young collection. Method: the heap of a process is measured.
 import { execFileSync } from "node:child_process";
 import { describe, expect, test } from "vitest";
 

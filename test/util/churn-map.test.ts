@@ -1,5 +1,5 @@
-// Goal: ChurnMap, ChurnSet and SmallMap are maps and a set like any other, and nothing that has left one is kept. Method: seeded steps beside
-// the built-in ones; the heap after collections of the young generation alone.
+// Goal: ChurnMap, ChurnSet and SmallMap behave like the built-in ones, and retain nothing that was removed. Method: seeded steps compared
+// with the built-in ones; the heap after collections of only the young generation.
 import { describe, expect, test } from "vitest";
 import { ChurnMap, ChurnSet } from "../../src/util/churn-map.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -9,7 +9,7 @@ import { cases, testSeed } from "../support/suite.ts";
 const SEED = testSeed();
 const STEPS = cases(5_000);
 
-/** What is asked of all of them. */
+/** The interface that they all share. */
 interface Tried {
   readonly size: number;
   get(key: string): number | undefined;
@@ -21,7 +21,7 @@ interface Tried {
   [Symbol.iterator](): Iterator<[string, number]>;
 }
 
-/** Does the same to both, with so many keys, and compares what they say. */
+/** Applies the same steps to both, with this many keys, and compares the results. */
 function compare(tried: Tried, keys: number): void {
   const random = new SeededRandom(SEED);
   const model = new Map<string, number>();

@@ -1,4 +1,4 @@
-// Goal: what people write in files, addresses and on command lines means the same everywhere. Method: the spellings that occur.
+// Goal: text in files, URLs and command lines means the same everywhere. Method: the spellings that occur.
 import { expect, test } from "vitest";
 import { decodePart } from "../../src/server/paths.ts";
 import { fileText } from "../../src/util/file-text.ts";

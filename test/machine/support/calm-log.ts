@@ -1,4 +1,4 @@
-// A random log and what is right as of each of its indexes: a replica that saves every batch at once, so that nothing lies over its disk.
+// A random log and the expected state at each index, from a replica that saves every batch immediately, so that its overlay is empty.
 import { RandomLog } from "./random-log.ts";
 import { Replica } from "./replica.ts";
 import { allRows, shownRuns } from "./shown.ts";
@@ -8,7 +8,7 @@ export interface CalmLog {
   /** By how many batches are applied: all rows in order, and as JSON the runs in memory. */
   readonly rowsAt: readonly (readonly string[])[];
   readonly runsAt: readonly string[];
-  /** What applying each batch came to, by its number from 1 on. */
+  /** The output of each batch, by its number from 1. */
   readonly told: readonly string[];
 }
 

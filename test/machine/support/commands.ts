@@ -1,4 +1,4 @@
-// Commands in few words: runs and requests are numbers, which become their ids.
+// Short constructors of commands: runs and requests are numbers, which become their ids.
 
 import type { AppliedBatch } from "../../../src/machine/batch-changes.ts";
 import { Machine } from "../../../src/machine/machine.ts";
@@ -262,7 +262,7 @@ export function attributesSet(
   };
 }
 
-/** `next`: the run id of the run that goes on. */
+/** `next`: the run id of the next run. */
 export function continued(
   given: Run & {
     readonly next?: number;
@@ -306,7 +306,7 @@ export function terminate(given: Run & { reason?: string } = {}): Command {
   return { type: "Terminate", ...ref(given), reason: given.reason ?? "" };
 }
 
-/** Runs of the queue "mail" get their places. */
+/** Admits runs of the queue "mail". */
 export function admit(
   runs: readonly Run[],
   { queue = "mail", windowMs = 0 }: { readonly queue?: string; readonly windowMs?: number } = {},
@@ -340,7 +340,7 @@ export class Bench {
     return applied;
   }
 
-  /** The process ends and another one loads the state. */
+  /** Simulates a restart, which loads the state. */
   restart(): void {
     this.machine = loadMachine(this.state);
   }

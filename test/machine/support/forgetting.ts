@@ -1,4 +1,4 @@
-// What a leader has forgotten, on a bench.
+// Runs a leader's retention on a bench.
 import { expect } from "vitest";
 import { RetentionPlan } from "../../../src/machine/retention.ts";
 import type { Retire } from "../../../src/model/command.ts";
@@ -6,7 +6,7 @@ import { FOREVER_MS, type Retention } from "../../../src/model/limits.ts";
 import { expiresBetween } from "../../../src/model/state-keys.ts";
 import type { Bench } from "./commands.ts";
 
-/** Plans and applies until there is nothing more to forget, as a leader does. */
+/** Plans and applies Retire commands until nothing is left to delete, as a leader does. */
 export function forget(bench: Bench, machineTime: number, retention: Retention): Retire[] {
   bench.apply(machineTime);
   const commands: Retire[] = [];

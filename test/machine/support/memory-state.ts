@@ -31,7 +31,7 @@ export class MemoryState implements StateReader {
     return this.#rows.get(key);
   }
 
-  // Apply reads by key only; whoever scans in here has found a bug.
+  // Apply reads by key only, so a scan here is a bug.
   scan(): AsyncIterable<readonly StateRow[]> {
     throw new Error("the machine does not scan");
   }
@@ -77,7 +77,7 @@ function compare(one: string, other: string): number {
   return Buffer.compare(Buffer.from(one), Buffer.from(other));
 }
 
-/** What a host does when it opens, or when a snapshot was installed. */
+/** Loads a machine as a host does when it opens, or after installing a snapshot. */
 export function loadMachine(state: MemoryState): Machine {
   const machine = new Machine({ group: 1, state });
   const clock = state.get(MACHINE_KEY);

@@ -63,7 +63,7 @@ interface NaiveRequest {
   readonly time: number;
   readonly kind: string;
   answer: string;
-  /** The run that it goes with. */
+  /** The run that holds it. */
   run: NaiveRun | undefined;
   /** An UpdateCompleted has come. */
   isAnswered: boolean;
@@ -78,7 +78,7 @@ const BLANK = {
   replicaId: 0,
 };
 
-/** A promise has something in the state without a deadline once it is settled. */
+/** A settled promise has a row without a deadline. */
 function isSettled({ key, deadline }: NaiveOperation): boolean {
   return deadline === null && /(^|\/)promise:/.test(key);
 }
@@ -90,21 +90,21 @@ type OwnCommand = Exclude<
 
 export class NaiveMachine {
   time = 0;
-  /** Those that are kept, in the order of their starts. */
+  /** Retained runs, in start order. */
   runs: NaiveRun[] = [];
   requests: NaiveRequest[] = [];
-  /** What is set of queues. */
+  /** Settings of queues. */
   readonly queues = new Map<string, Pick<QueueSet, "isPaused" | "limits">>();
-  /** When runs of a queue have begun, as far back as it has to be known. */
+  /** Start times of a queue's runs, as far back as they are needed. */
   readonly queueStarts = new Map<string, number[]>();
-  /** Highest number of each workflow id of which anything is kept. */
+  /** Highest run number of each workflow id that has retained runs. */
   /** A run was started by a version that puts fences between statuses. */
   isFenced = false;
   readonly #numbers = new Map<string, number>();
   /** First run of the newest chain of runs that have continued as new, by workflow id. */
   readonly #chains = new Map<string, number>();
 
-  /** What became of the command, as short as it can be said. */
+  /** The result of the command in a short form. */
   apply(machineTime: number, command: Command): string {
     this.time = Math.max(this.time, machineTime);
     if (command.type === "Retire") return this.#retire(command);
@@ -621,7 +621,7 @@ export class NaiveMachine {
     return Math.min(this.time + waitMs + 1, from + (debounceMaxMs ?? Infinity));
   }
 
-  /** A later start that finds its run not begun; null when there is none. */
+  /** Joins a later start to a run that has not started; null if there is none. */
   #join(run: NaiveRun | undefined, command: RunStart): string | null {
     const waiting = run?.pending.find(({ key }) => key === "$start");
     const isMeant = command.debounceMs !== undefined && run?.status === "running";

@@ -1,5 +1,5 @@
-// Batches by the dice, each made for the state of a machine that has applied those before: most of their commands meet a run, few ids
-// come again and again, and a leader's plans of retention are carried out, whole or in parts.
+// Random batches, each generated for the state of a machine that has applied the previous ones. Most commands target an existing run, a
+// few ids are reused often, and retention plans are applied in whole or in part.
 import type { Machine } from "../../../src/machine/machine.ts";
 import { RetentionPlan } from "../../../src/machine/retention.ts";
 import { encodeBatch } from "../../../src/model/batch.ts";
@@ -36,10 +36,10 @@ const PLACED = [
 /** "a" twice as often; the last two are in another order in UTF-16. */
 const IDS = ["a", "a", "a/1", "b", "c\uffff", "c\u{1f600}"];
 const KEYS = ["step:x#0", "sleep#0", "promise:x#0"];
-/** Time between two batches, in ms; histories of runs that are there for more than 500 are not packed. */
+/** Time between two batches, in ms. Histories of runs that last more than 500 are not packed. */
 const STEPS = [0, 0, 1, 2, 5, 5, 5, -2, 501];
 const STEP_BEYOND_REQUESTS = 300_000;
-/** Ids of runs and requests are one byte, and are there again after so many. */
+/** Ids of runs and requests are one byte, and repeat after this many. */
 const IDS_MAX = 250;
 
 interface Target {
@@ -47,7 +47,7 @@ interface Target {
   readonly run: number;
 }
 
-/** What commands are made for. */
+/** The state that commands are generated for. */
 interface Applied {
   readonly machine: Machine;
   /** The rows of the machine. */
@@ -168,7 +168,7 @@ export class RandomLog {
     return this.#request;
   }
 
-  /** What a leader would have forgotten now, or a part of it; nothing when it would have nothing forgotten. */
+  /** The Retire that a leader would propose now, or a part of it; nothing if there is nothing to delete. */
   async #retire(): Promise<readonly Retire[]> {
     const dice = this.#dice;
     const { machine, overlay: state } = this.#applied;

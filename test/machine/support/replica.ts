@@ -1,4 +1,4 @@
-// A machine over what is not saved over a disk in memory: saved when the test says so, and loaded again from what it has saved.
+// A machine over an overlay over an in-memory disk. The test decides when it saves, and can reload it from the saved state.
 import { Machine } from "../../../src/machine/machine.ts";
 import { encodeBatch } from "../../../src/model/batch.ts";
 import { type Command, encodeCommand } from "../../../src/model/command.ts";
@@ -17,9 +17,9 @@ export class Replica {
   index = 0;
   /** The state on disk is that of this index. */
   savedIndex = 0;
-  /** What applying each index came to, by its number. */
+  /** The output of each applied index. */
   readonly told: string[] = [];
-  /** Taken, and not written yet. */
+  /** Taken for saving, but not written yet. */
   #taken: { readonly index: number; readonly changes: StateChanges }[] = [];
 
   apply(machineTime: number, ...commands: readonly Command[]): void {
@@ -37,7 +37,7 @@ export class Replica {
     this.#taken.push({ index: this.index, changes: this.overlay.take() });
   }
 
-  /** The oldest of what was taken reaches the disk. */
+  /** Writes the oldest changes that were taken. */
   write(): void {
     const next = this.#taken.shift();
     if (next === undefined) return;
@@ -45,19 +45,19 @@ export class Replica {
     this.savedIndex = next.index;
   }
 
-  /** The overlay hears of all that is on disk. */
+  /** Notifies the overlay of everything that is on disk. */
   tell(): void {
     this.overlay.saved(this.savedIndex);
   }
 
-  /** All that is applied reaches the disk, in the order in which it was taken. */
+  /** Writes everything applied to the disk, in the order in which it was taken. */
   save(): void {
     this.take();
     while (this.#taken.length > 0) this.write();
     this.tell();
   }
 
-  /** The process ends, and another one loads what is on disk. */
+  /** Simulates a restart, which loads the state on disk. */
   async restart(): Promise<void> {
     this.overlay = new Overlay(this.disk);
     this.overlay.reset(this.savedIndex);

@@ -3,7 +3,7 @@ import type { Effect } from "../../../src/machine/effects.ts";
 import type { Machine } from "../../../src/machine/machine.ts";
 import type { StateReader } from "../../../src/model/state-reader.ts";
 
-/** What is said of a step's attempts when nothing is known but that they failed: loaded again, it is not there. */
+/** The progress of a step for which only failed attempts are recorded. It is absent after a reload. */
 const NO_PROGRESS = { startedAttempt: 0, interruptions: 0, hasHeartbeat: false, replicaId: 0 };
 
 /** The runs that a machine has in memory, in the order of their ids, and which of them are troubled. */
@@ -40,7 +40,7 @@ export function shownRuns(machine: Machine): unknown {
   return { runs: shown, failed, queues: shownQueues(machine) };
 }
 
-/** Queues by name: who waits and runs, what is set, and whether a run of each key could begin under a rate at some times. */
+/** Queues by name: waiting and running runs, settings, and whether a rate limit lets a run of each key start at some times. */
 export function shownQueues({ queues }: Machine): unknown {
   const rate = { limit: 2, perMs: 10 };
   return [...queues.names()].toSorted().map((name) => {

@@ -85,11 +85,11 @@ const call = {
   follow: fc.constant(true),
   workflowName: fc.constantFrom("order", "注文"),
 };
-/** What a duration or a payload is that is there. */
+/** Values of a duration or payload that is present. */
 const some = anyNumber.filter((number) => number > 0);
 const somePayload = fc.uint8Array({ minLength: 1, maxLength: 40 });
 const key = fc.constantFrom("step:a#0", "sleep#0", "item#1/step:b%2F#12");
-/** What all calls have; the rest of what they may have is there or not. */
+/** Fields that all calls have, with the optional ones present or absent. */
 const CALL = ["type", "workflowId", "runNumber", "requestId"] as const;
 const message = {
   ...call,
@@ -250,7 +250,7 @@ const sentCall = fc.oneof(
   promiseSettled,
 );
 
-/** Every type of command, with any content that the border takes. */
+/** Every type of command, with any content that the decoder accepts. */
 export const command: fc.Arbitrary<Command> = fc.oneof(
   start,
   fc.record<Checkpoint>(
