@@ -1,4 +1,4 @@
-/** Goal: what is believed of where a node is. Method: the book by itself. */
+/** Goal: the address book picks the right address for a node. Method: the book alone. */
 import { expect, test } from "vitest";
 import { AddressBook } from "../../src/cluster/gossip.ts";
 

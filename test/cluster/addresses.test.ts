@@ -1,4 +1,5 @@
-// Goal: nodes may move whenever they start, whoever hears of it then, whatever their clocks say. Method: whole nodes on virtual time.
+// Goal: nodes may change their address at any start, regardless of which nodes are up and what their clocks show. Method: whole nodes on
+// virtual time.
 import { afterEach, describe, expect, test } from "vitest";
 import { JoinRefusedError } from "../../src/errors/index.ts";
 import { TestCluster } from "../support/cluster.ts";

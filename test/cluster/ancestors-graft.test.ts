@@ -25,7 +25,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-/** Starts all nodes at once, in an order that the dice say, and waits until each knows that all of them vote. */
+/** Starts all nodes at once, in random order, and waits until each knows that all of them vote. */
 async function startAll(at: TestCluster, dice: SeededRandom): Promise<void> {
   const order = NODES.toSorted(() => dice.next() - 0.5);
   await at.wait(Promise.all(order.map((nodeId) => at.start(nodeId))));
@@ -173,14 +173,14 @@ test("F19: who asks, subscribes and waits, however often, leaves nothing behind"
       timers: at.scheduler.waiting,
       streams: at.network.openStreams,
       listeners: getEventListeners(abortSignal, "abort").length,
-      // To count objects takes seconds.
+      // Counting objects takes seconds.
       ...(IS_SLOW ? { functions: queryObjects(RunExecutor, { format: "count" }) } : {}),
       ...(IS_SLOW ? { signals: queryObjects(AbortSignal, { format: "count" }) } : {}),
     };
   };
   const before = await left(3);
   const after = await left(15);
-  // Heartbeats are under way at any moment; three for each poll would be 45.
+  // Heartbeats are in flight at any moment; three for each poll would be 45.
   for (const [what, count] of Object.entries(after)) {
     expect(count - (before[what] ?? 0), what).toBeLessThan(10);
   }
@@ -198,7 +198,7 @@ test("F20: a node is ready when it has all that was committed, and not while it 
   expect(await at.wait(health.look())).toMatchObject({ ready: true });
   for (const nodeId of ["n2", "n3"]) at.kill(nodeId);
   await at.until(() => at.node("n1").cluster.info().leaderNodeId === null);
-  // Events tell of it a moment later.
+  // Events report it a moment later.
   await at.advance(100);
   vi.setSystemTime(Date.now() + 60_000);
   const { ready, checks } = await at.wait(health.look());

@@ -105,7 +105,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       for (let round = 0; round < 5; round += 1) expect(await countMs()).toBeLessThan(2 * wholeMs);
       await at.wait(at.begin(gone));
       await at.converge();
-      // It hears, and nobody hears it; then the other way round.
+      // It receives but cannot send; then the other way round.
       for (const isDeaf of [false, true]) {
         for (const other of NODES.filter((id) => id !== gone)) {
           at.network.cut(isDeaf ? other : gone, isDeaf ? gone : other);
@@ -177,7 +177,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       expect(at.scheduler.now() - from).toBeLessThan(200);
       expect(await at.wait(run.waitForCompletion())).toBe("done");
     }
-    // Long after it, and in another life of every node.
+    // Much later, and after a restart of every node.
     for (const nodeId of NODES) {
       at.kill(nodeId);
       await at.waitForLeader();
@@ -342,7 +342,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const nodeId of NODES) {
       const from = at.scheduler.now();
       expect(await at.wait(at.node(nodeId).runWorkflow("count", 100))).toBe(100);
-      // Two syncs of 0.2 ms and a way there and back of at most 1 ms, with room.
+      // Two syncs of 0.2 ms and a round trip of at most 1 ms, with a margin.
       expect((at.scheduler.now() - from) / 100).toBeLessThan(tickMs / 25);
     }
   });

@@ -42,7 +42,7 @@ async function allSaw(
   }
 }
 
-/** Counts to a number with a variable, and tells what it reads after each assignment. */
+/** Counts to a number with a variable, and reports the value read after each assignment. */
 function counting(nodeId: string, seen: Seen): WorkflowDefinition<number, number> {
   return defineWorkflow({ name: "counting", version: 1 }, async (ctx, count: number) => {
     seen.restart(nodeId, ctx.workflowId);
@@ -443,7 +443,7 @@ describe("leaders that go", () => {
         // The one that died has nothing to do with a run that has ended.
         const nodes = NODES.filter((nodeId) => nodeId !== leader);
         await allSaw(at, seen, { nodes, runs: { [workflowId]: expected } });
-        // Nobody starts a step whose checkpoint somebody has applied.
+        // No node starts a step whose checkpoint any node has applied.
         expect(again).toEqual([]);
       }
     },
@@ -539,7 +539,7 @@ describe("leaders that go", () => {
       at.network.isolate(stale);
       await at.until(() => finish.size === 2);
       const [owner = ""] = [...finish.keys()].filter((nodeId) => nodeId !== stale);
-      // While it still takes itself for the leader, or when it hears of the other one: as the seed says.
+      // Depending on the seed: while it still considers itself the leader, or when it learns of the new one.
       if (seed % 2 === 0) finish.get(stale)?.();
       finish.get(owner)?.();
       const others = NODES.filter((nodeId) => nodeId !== stale);

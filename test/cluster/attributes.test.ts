@@ -1,5 +1,5 @@
-// Goal: a node of version 0.1.0 is told nothing of attributes that it does not know, and what has waited for its upgrade comes to pass. Method:
-// two nodes, of which one says that it is of that version.
+// Goal: a node of version 0.1.0 receives no attribute commands that it does not know, and deferred work completes after its upgrade.
+// Method: two nodes, of which one reports that version.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";

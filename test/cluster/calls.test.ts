@@ -1,5 +1,5 @@
-// Goal: a call may enter at any node, and has one effect however often the leader changes under it. Method: whole nodes on virtual
-// time; calls are made on followers while leaders die, close, are cut off or have no room.
+// Goal: a call may enter at any node, and takes effect once however often the leader changes meanwhile. Method: whole nodes on virtual
+// time; calls are made on followers while leaders die, close, are cut off or are overloaded.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import {
@@ -102,7 +102,7 @@ describe.each(some([1, 2, 3], 1))("calls on followers (SEED=%d)", (seed) => {
     const { at, followers } = await open(seed, { limits });
     const [id = ""] = followers;
     const run = await at.wait(at.node(id).startWorkflow(gather, 1000, { workflowId: "w" }));
-    // Far more than fits, on its way at once.
+    // Far more than fits, all in flight at once.
     const calls = Array.from({ length: 40 }, () => run.signal("add", "x".repeat(30_000)));
     const settled = await at.wait(Promise.allSettled(calls));
     const refused = settled.filter((one) => one.status === "rejected");
@@ -139,7 +139,7 @@ describe("calls while leaders go", () => {
     }
     await at.wait(Promise.all(signals));
     const seen = await at.wait(run.waitForCompletion());
-    // Each once; those that were under way together may have overtaken each other.
+    // Each once; concurrent calls may have overtaken each other.
     expect(seen.toSorted((one, other) => one - other)).toEqual(
       Array.from({ length: count }, (_, n) => n),
     );

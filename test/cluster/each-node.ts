@@ -1,6 +1,6 @@
 /**
- * A cluster whose nodes have definitions of their own: so a function can tell the test on which node it is. What it was given there
- * is compared over the nodes, not only the results that the log has.
+ * A cluster in which each node has its own definitions, so that a function can report on which node it runs. The values that it receives
+ * are compared across nodes, not only the results in the log.
  */
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";

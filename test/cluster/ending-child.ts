@@ -1,4 +1,4 @@
-// Three nodes in one process, which has nothing else to do: whether it ends says whether close() leaves anything behind.
+// Three nodes in an otherwise idle process: it exits only if close() leaves nothing behind.
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -12,7 +12,7 @@ const LATE_MS = 150;
 const directory = mkdtempSync(join(tmpdir(), "raftwork-ending-"));
 const ports = await Promise.all([freePort(), freePort(), freePort()]);
 const initialNodes = ports.map((port, at) => ({ nodeId: `n${at}`, address: `127.0.0.1:${port}` }));
-// The first one dials the others in vain: they come later.
+// The first node's dials fail, because the others start later.
 const nodes = await Promise.all(
   ports.map(async (port, at) => {
     await delay(at * LATE_MS);

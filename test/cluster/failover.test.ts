@@ -1,5 +1,5 @@
-// Goal: after a broken stream voters stand for election one after the other, and nobody splits the vote. Method: whole nodes on virtual
-// time; the leader dies, again and again.
+// Goal: after a broken stream, voters campaign one after the other and do not split the vote. Method: whole nodes on virtual time; the
+// leader dies repeatedly.
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { Failover } from "../../src/cluster/failover.ts";
@@ -9,7 +9,7 @@ import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
 const KILLS = 5;
-/** One redial, two questions to all, and three disks. */
+/** One redial, two round trips, and three disk writes. */
 const REPLACED_WITHIN_MS = 50;
 
 let cluster: TestCluster | null = null;
@@ -23,7 +23,7 @@ const signalled = defineWorkflow({ name: "signalled", version: 1 }, async (ctx) 
   ctx.waitForSignal("never"),
 );
 
-/** The other voters in the order in which they stand. */
+/** The other voters, in the order in which they campaign. */
 function othersThan(at: TestCluster, leader: string): string[] {
   const { cluster: admin } = at.core(leader);
   const voters = admin?.configuration()?.voters ?? [];

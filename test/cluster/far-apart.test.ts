@@ -1,5 +1,5 @@
-// Goal: nodes whose messages take longer than an election timeout run steps, replace a dead leader, and never have two that begin steps.
-// Method: whole nodes on virtual time; each message is 200 ms on its way, from the first one on.
+// Goal: nodes whose messages take longer than an election timeout run steps, replace a dead leader, and never have two leaders that start
+// steps. Method: whole nodes on virtual time; every message takes 200 ms, from the first one on.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { TestCluster } from "../support/cluster.ts";
@@ -8,7 +8,7 @@ import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
 const WAY_MS = 200;
-/** Of a step: there and back, and what disks and timers take. */
+/** Duration of a step: a round trip, plus disks and timers. */
 const STEP_MS = 2 * WAY_MS + 100;
 const STEPS = 4;
 

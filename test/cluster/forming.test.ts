@@ -1,5 +1,5 @@
-// Goal: however nodes begin, and whatever dies meanwhile, there is one cluster and everyone votes in it. Method: whole nodes on
-// virtual time; they are started, killed and started again at moments that the seed says, over a network that loses and delays.
+// Goal: however nodes start, and whichever of them die meanwhile, they form one cluster in which all vote. Method: whole nodes on virtual
+// time; they are started, killed and restarted at seeded random times, over a network that loses and delays.
 import { afterEach, describe, expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
 import { TestCluster, type TestNodeOptions } from "../support/cluster.ts";
@@ -134,7 +134,7 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
     for (const id of nodes) begin(at, id);
     await untilAllVote(at, nodes);
     const clusterId = at.clusterId("n2");
-    // What the configuration was last is saved with the next flush.
+    // The latest configuration is saved with the next flush.
     await at.advance(200);
     for (const id of nodes) at.kill(id);
     at.wipe("n1");

@@ -1,5 +1,5 @@
-// Goal: nodes that find each other while they start found one cluster, whatever each of them sees first. Method: whole nodes on
-// virtual time; each hears of the others one after the other, in an order and at moments that the seed says.
+// Goal: nodes that discover each other while they start bootstrap one cluster, whichever nodes each sees first. Method: whole nodes on
+// virtual time; each discovers the others one by one, in a seeded random order and timing.
 import { afterEach, expect, test } from "vitest";
 import { BootstrapVote, VOTE_MS } from "../../src/cluster/bootstrap.ts";
 import { KnownCandidates } from "../../src/cluster/discovery/discoveries.ts";
@@ -19,7 +19,7 @@ function addressOf(nodeId: string): string {
   return `${nodeId}:${7000 + Number(nodeId.slice(1))}`;
 }
 
-/** Starts a node that hears of others, one at a time. */
+/** Starts a node that discovers the others one at a time. */
 function begin(
   at: TestCluster,
   nodeId: string,

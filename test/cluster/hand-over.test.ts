@@ -1,4 +1,4 @@
-// Goal: who may lead in a leader's place. Method: what a leader knows, wrong in one way each.
+// Goal: only a suitable voter is chosen to take over leadership. Method: leader statuses that each violate one condition.
 import { describe, expect, test } from "vitest";
 import { canLead, successorOf } from "../../src/cluster/transfer.ts";
 import type { ProgressStatus, Status } from "../../src/raft/status.ts";
@@ -51,7 +51,7 @@ describe("the successor", () => {
   test("is one whose host is silent only when there is no other one", () => {
     const silent = { ...GOOD, id: 3, match: 1200, hostSilent: true };
     expect(successorOf(leader([behind, silent]), () => true)).toBe(behind.id);
-    // Not to know is better than to know that it is.
+    // An unknown host state ranks above an unresponsive one.
     expect(successorOf(leader([{ ...behind, hostSilent: null }, silent]), () => true)).toBe(2);
     expect(successorOf(leader([{ ...behind, hostSilent: true }, silent]), () => true)).toBe(3);
   });

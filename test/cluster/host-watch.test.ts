@@ -1,5 +1,5 @@
-// Goal: leadership goes away from a silent host, to one that has said that it is alive, and otherwise nowhere. Method: three log hosts
-// with a watch each over a network in memory, on virtual time; when the hosts give signs of life is decided by the test.
+// Goal: leadership moves from an unresponsive host to one that has reported itself responsive, and otherwise stays. Method: three log
+// hosts with a watch each, over a network in memory, on virtual time; the test decides when the hosts respond.
 import { afterEach, describe, expect, test } from "vitest";
 import { HostWatch, type HostWatchOptions } from "../../src/cluster/host-watch.ts";
 import type { Status } from "../../src/raft/status.ts";
@@ -15,18 +15,18 @@ import { slowTest, some } from "../support/suite.ts";
 
 const IDS = [1, 2, 3];
 const TIMEOUT_MS = 2000;
-/** A watch looks so often. */
+/** Interval between the checks of a watch. */
 const CHECK_INTERVAL_MS = 250;
-/** A silence is noticed and told to the others. */
+/** An unresponsive host is detected and reported to the others. */
 const TOLD_MS = TIMEOUT_MS + 2 * CHECK_INTERVAL_MS;
-/** Leadership is elsewhere. */
+/** Leadership has moved. */
 const SOON_MS = TIMEOUT_MS + 4 * CHECK_INTERVAL_MS;
 
-/** A host that says nothing when the test wants so, and its watch. */
+/** A host that the test can make unresponsive, and its watch. */
 interface Host {
   readonly watch: HostWatch;
   readonly lines: LogLine[];
-  /** When the watch handed over. */
+  /** When the watch transferred leadership. */
   readonly handedOverAt: number[];
   readonly silent: () => void;
   readonly alive: () => void;
@@ -57,7 +57,7 @@ class Watched {
     group = watched;
     const random = new SeededRandom(seed);
     for (const id of IDS) {
-      // They look at different moments.
+      // They check at different times.
       await watched.advance(random.next() * CHECK_INTERVAL_MS);
       watched.#watch(id, options(id, watched.cluster.scheduler));
     }
@@ -102,7 +102,7 @@ class Watched {
     await this.cluster.scheduler.run({ untilMs: this.now + ms });
   }
 
-  /** Waits until something holds and says how long that took. */
+  /** Waits until a condition holds and returns how long that took. */
   async until(holds: () => boolean): Promise<number> {
     const before = this.now;
     await this.cluster.until(holds);
@@ -180,7 +180,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     const tookMs = await at.until(() => at.known(leader)[one] === true);
     expect(tookMs).toBeGreaterThan(TIMEOUT_MS);
     expect(tookMs).toBeLessThan(TOLD_MS);
-    // A follower's silence is known and changes nothing.
+    // An unresponsive follower is reported, and nothing changes.
     expect(at.leads(leader)).toBe(true);
     at.host(one).alive();
     expect(await at.until(() => at.known(leader)[one] === false)).toBeLessThan(
@@ -257,7 +257,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
       node.campaign();
     });
     await at.until(() => at.leads(one));
-    // The first look may be before the other one has answered a heartbeat of the new leader.
+    // The first check may run before the other node has answered a heartbeat of the new leader.
     expect(await at.until(() => at.leads(other))).toBeLessThan(3 * CHECK_INTERVAL_MS);
   });
 
@@ -351,7 +351,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     let [one, other] = others;
     at.cluster.network.isLost = ({ type }) => type === "timeoutNow";
     at.host(leader).silent();
-    // Somebody asks again and again, now for one and now for the other, so that there is always one.
+    // Transfers are requested repeatedly, to alternating targets, so that one is always in progress.
     for (const end = at.now + SOON_MS; at.now < end; [one, other] = [other, one]) {
       at.replica(leader).steer((node) => {
         node.transferLeader(one);
@@ -455,7 +455,7 @@ describe("the watch", () => {
     watch.start();
     watch.start();
     expect(scheduler.waiting).toBe(1);
-    // Four looks in the time after which a host is silent. It hands over, and nothing waits for that.
+    // Four checks per timeout. The watch transfers leadership without waiting for the outcome.
     await scheduler.run({ untilMs: 100 });
     expect(asked).toBe(4);
     expect(at.status(leader).leadTransferee).not.toBe(0);

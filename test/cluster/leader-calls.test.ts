@@ -1,4 +1,4 @@
-// Calls on their way to a leader that cannot take them: whether they may have happened.
+// Calls forwarded to a leader that cannot handle them: the outcome shows whether they may have taken effect.
 import { expect, test } from "vitest";
 import { forwardTo } from "../../src/cluster/leader-calls.ts";
 import { METHODS } from "../../src/cluster/messages.ts";

@@ -1,5 +1,5 @@
-// Goal: leaders come and go hundreds of times, and nothing of them stays: no timer, no stream, no listener, no object. Method: whole nodes on
-// virtual time; each leader is cut off while runs and calls are under way. What is there at rest is counted after some changes and at the end.
+// Goal: hundreds of leader changes leak no timer, stream, listener or object. Method: whole nodes on virtual time; each leader is cut off
+// while runs and calls are in progress. Resources are counted at rest, after some changes and at the end.
 import { queryObjects } from "node:v8";
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -21,7 +21,7 @@ const FIRST_CHANGES = IS_FULL ? 100 : 50;
 const SLEEPERS = 30;
 const SEED = testSeed();
 const TEST_MS = 400_000;
-/** By so much the counts may differ: who leads and who follows have different timers. One for each change would be at least 150. */
+/** Allowed difference of the counts: leaders and followers have different timers. A leak of one per change would be at least 150. */
 const DIFFERENCE_MAX = 30;
 
 /** Kinds of objects that come with leaders, their steps, and calls to them. */
@@ -37,7 +37,7 @@ const KINDS = {
   StepRun,
 };
 
-/** What is there when nothing happens, by name. */
+/** Resources at rest, by name. */
 type Rest = ReadonlyMap<string, number>;
 
 /** Waits for a moment of rest and counts. */
@@ -88,7 +88,7 @@ test(
       await cluster.wait(cluster.node("n1").startWorkflow(sleeps, undefined));
     }
 
-    /** The leader is cut off with a run in the middle of a step, and calls on their way at both sides. */
+    /** The leader is cut off with a run in the middle of a step, and calls in flight on both sides. */
     const change = async (count: number): Promise<void> => {
       const leader = await cluster.waitForLeader();
       const others = NODES.filter((nodeId) => nodeId !== leader);

@@ -1,4 +1,4 @@
-/** What a leader knows: replica 1 leads, all others have its whole log and answer. */
+/** A leader's status for tests: replica 1 leads, and all others have its whole log and respond. */
 import type { ProgressStatus, Status } from "../../src/raft/status.ts";
 import { EMPTY_CONF_STATE } from "../../src/raft/types.ts";
 

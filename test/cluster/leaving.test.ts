@@ -1,5 +1,5 @@
-// Goal: a node that leaves takes nothing with it: its steps end, another one leads, the configuration is without it, and its directory is
-// refused from then on. When it cannot leave it stays what it was. Method: whole nodes on virtual time that leave from every role.
+// Goal: a node leaves without losing work: its steps end, another node leads, it is removed from the configuration, and its directory is
+// refused from then on. A node that cannot leave is unchanged. Method: whole nodes on virtual time that leave from every role.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import {
@@ -44,7 +44,7 @@ async function followerOf(at: TestCluster): Promise<string> {
   return at.living.find((id) => id !== leader) ?? "";
 }
 
-/** Waits until the configuration of all living nodes has so many voters. */
+/** Waits until the configuration of all live nodes has the given number of voters. */
 async function untilConfigured(at: TestCluster, voters: number): Promise<void> {
   await at.until(() =>
     at.living.every((id) => at.core(id).cluster?.configuration()?.voters.length === voters),
@@ -64,7 +64,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     for (const id of at.living) expect(at.events).toContain(`${id}: ${gone} left`);
     expect(at.events.filter((event) => event.includes("fatal"))).toEqual([]);
     const next = await at.waitForLeader();
-    // Handed over, not fought for.
+    // By a transfer, not a contested election.
     expect(at.node(next).cluster.info().term).toBe(who === "the leader" ? term + 1 : term);
     expect(await at.wait(at.node(next).runWorkflow(counts, 3))).toBe(6);
   });
@@ -180,7 +180,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     const { members } = at.core(leader).group.members();
-    // It would take over, and is dead; nobody knows yet.
+    // It would take over, but is dead; no node knows that yet.
     const successor = members.find(({ nodeId }) => nodeId !== leader)?.nodeId ?? "";
     at.kill(successor);
     const { term } = at.node(leader).cluster.info();

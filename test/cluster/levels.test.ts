@@ -1,6 +1,6 @@
-// Goal: nodes of different versions get along: no command is proposed that some member does not know, and no node comes in that does
-// not know what is in use. Method: nodes pretend to be of another version: of that which has all commands but Signal and RunParked,
-// and of the next one, which has these too.
+// Goal: nodes of different versions work together: no command is proposed that some member does not know, and no node is admitted that
+// does not know the commands in use. Method: nodes pretend to be of another version: one that has all commands but Signal and RunParked,
+// and the next one, which has these too.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { JoinRefusedError, UpgradeInProgressError } from "../../src/errors/index.ts";
@@ -191,7 +191,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     const at = await halfUpgraded(seed);
     await at.leadBy("n2");
     await at.stop("n1");
-    // What n1 has on its disk says that n3 is of the old version still.
+    // The state on n1's disk still shows n3 at the old version.
     await upgrade(at, "n3");
     await at.wait(at.start("n1", { ...OPTIONS, commandLevels: OLD }));
     await at.advance(5000);

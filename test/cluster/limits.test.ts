@@ -1,5 +1,5 @@
-// Goal: members may have different limits, for good or while they are changed node by node: nobody stands still behind what another one may
-// write. Method: whole nodes on virtual time, of which one has larger limits than the others.
+// Goal: members may have different limits, permanently or during a rolling change, and no node is blocked by what another may write.
+// Method: whole nodes on virtual time, of which one has larger limits than the others.
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { PayloadTooLargeError } from "../../src/errors/index.ts";

@@ -1,5 +1,5 @@
-// Goal: who belongs to a cluster is what its users said, and nobody else. Method: whole nodes on virtual time; nodes join later,
-// are refused, are removed while they lead, live or are dead.
+// Goal: the members of a cluster are exactly those that its operators chose. Method: whole nodes on virtual time; nodes join later, are
+// refused, and are removed while they lead, follow or are dead.
 import { afterEach, describe, expect, test } from "vitest";
 import {
   JoinRefusedError,
@@ -26,7 +26,7 @@ async function open(
   return cluster;
 }
 
-/** Waits until the configuration of all living nodes has so many voters and no learner. */
+/** Waits until the configuration of all live nodes has the given number of voters and no learner. */
 async function untilConfigured(at: TestCluster, voters: number): Promise<void> {
   await at.until(() =>
     at.living.every((id) => {
@@ -80,7 +80,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
 
   test("policy strict removes members that are not listed any more", async () => {
     const at = await open(seed);
-    // What the configuration was last is saved with the next flush.
+    // The latest configuration is saved with the next flush.
     await at.advance(200);
     for (const id of NODES) at.kill(id);
     const options = { policy: "strict", initialNodes: ["n1", "n2"] } as const;
@@ -127,7 +127,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     await untilConfigured(at, 2);
     const next = await at.waitForLeader();
     expect(at.members(next).toSorted()).toEqual(NODES.filter((id) => id !== leader));
-    // Handed over, not fought for.
+    // By a transfer, not a contested election.
     expect(at.node(next).cluster.info().term).toBe(term + 1);
   });
 
@@ -219,7 +219,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     at.kill("n2");
     at.wipe("n2");
     await untilConfigured(at, 3);
-    // What the configuration was last is saved with the next flush.
+    // The latest configuration is saved with the next flush.
     await at.advance(200);
     at.kill("n3");
     await at.wait(at.start("n2"));

@@ -1,5 +1,5 @@
-// Goal: which change of the configuration a leader proposes, and when. Method: one look of the leader at a group whose state names some
-// replicas and whose core stands somewhere; the core is a record of what it is asked for.
+// Goal: a leader proposes the right configuration change at the right time. Method: one check of the leader, given the members in the
+// state and the core's status; the core only records its calls.
 import { describe, expect, test } from "vitest";
 import { Membership } from "../../src/cluster/membership.ts";
 import type { Member } from "../../src/model/members.ts";
@@ -11,10 +11,10 @@ import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { LEADER, leaderStatus, progressOf } from "./leader-status.ts";
 
-/** A look comes at least so often. */
+/** Maximum interval between checks. */
 const CHECK_INTERVAL_MS = 100;
 
-/** What a look led to. */
+/** Outcome of a check. */
 type Asked = ConfChange["changes"] | { readonly successor: number };
 
 interface Situation {
@@ -51,7 +51,7 @@ function memberOf(replicaId: number): Member {
   return { nodeId, replicaId, incarnation: 1, address: `${nodeId}:1`, commandLevel: 1 };
 }
 
-/** What the leader's first look at this asks of the core. */
+/** Returns the core calls of the leader's first check. */
 async function askedIn(situation: Situation): Promise<readonly Asked[]> {
   const asked: Asked[] = [];
   const node: Pick<RawNode, "proposeConfChange" | "transferLeader"> = {
@@ -170,7 +170,7 @@ describe("a replica that the state does not name", () => {
     ]);
     // It stays until then.
     expect(await askedIn({ ...situation, progress: { 4: { match: 1 } } })).toEqual([]);
-    // Nobody waits for one that does not answer.
+    // The leader does not wait for an unresponsive replica.
     const gone = { 4: { match: 1, recentlyActive: false } };
     expect(await askedIn({ ...situation, progress: gone })).toEqual([
       [{ type: "remove", peerId: 3 }],

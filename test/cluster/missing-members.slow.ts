@@ -1,4 +1,4 @@
-/** Goal: who cannot be reached is told of, once, with the reason. Method: whole nodes on virtual time. */
+/** Goal: an unreachable member is logged once, with the reason. Method: whole nodes on virtual time. */
 import { expect, test } from "vitest";
 import { TestCluster } from "../support/cluster.ts";
 

@@ -1,5 +1,5 @@
-// Goal: a second living node does not take the place of the one that has its id, and a node that lost its disk does take that of its former
-// life. Method: what a leader answers, with a clock and connections of the test's own.
+// Goal: a node with a duplicate id does not replace the live member, but a node that lost its disk replaces its earlier incarnation.
+// Method: the leader's answers, with a fake clock and fake connections.
 import { beforeEach, expect, test } from "vitest";
 import type { MemberGroup } from "../../src/cluster/membership.ts";
 import type { JoinAnswer } from "../../src/cluster/messages.ts";

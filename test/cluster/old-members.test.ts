@@ -1,4 +1,7 @@
-/** Goal: no run with a queue is started while some member would begin it at once. Method: three nodes, of which the last pretends to be of version 0.1. */
+/**
+ * Goal: no run with a queue is accepted while some member would start it at once. Method: three nodes, of which the last pretends to be of
+ * version 0.1.
+ */
 import { afterEach, expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
 import { COMMAND_LEVEL, COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";

@@ -1,6 +1,6 @@
 /**
- * What the steps of a cluster's runs do outside: which were started, on which node, and which outcomes a function has been given
- * somewhere. Rule: once a function on any node has a step's outcome, the step is started nowhere any more.
+ * Records the side effects of a cluster's steps: which were started, on which node, and which outcomes a function has received. Rule: once
+ * a function on any node has a step's outcome, the step is never started again.
  */
 import type { WorkflowDefinition } from "../../src/api/definition.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -44,7 +44,7 @@ export class Outside {
     this.#settled.set(key, text);
   }
 
-  /** A leader died or was cut off: whatever has begun and was not seen to end may begin once more. */
+  /** A leader died or was cut off: any step that started and was not seen to end may start once more. */
   leaderLost(): void {
     for (const [name, left] of this.#allowed) {
       const key = name.slice(0, name.lastIndexOf(" attempt "));
@@ -53,7 +53,7 @@ export class Outside {
   }
 }
 
-/** What a run is started with. */
+/** Input of a run. */
 export interface WalkInput {
   readonly seed: number;
   readonly length: number;

@@ -1,5 +1,5 @@
-// Goal: nodes find each other wherever they are, and nobody from outside can fill or break what they know of each other. Method: whole
-// nodes on virtual time that move while they are down, and a stranger on the same network who says anything.
+// Goal: nodes find each other at any address, and an outsider cannot flood or corrupt their address books. Method: whole nodes on virtual
+// time that move while they are down, and an unknown node on the same network that advertises anything.
 import { afterEach, describe, expect, test } from "vitest";
 import {
   AddressBook,
@@ -67,7 +67,7 @@ async function allLed(at: TestCluster): Promise<void> {
   );
 }
 
-/** A stranger says that it is a node. */
+/** An outsider claims to be a node. */
 async function says(
   at: TestCluster,
   said: { readonly nodeId: string; readonly address: string; readonly saidAt?: number },
@@ -153,7 +153,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     async (_how, hasFile) => {
       const at = await open(seed);
       for (const id of ["n1", "n2"]) at.kill(id);
-      // Each says where it is now and dies: without a majority that is in no log.
+      // Each advertises its new address and dies: without a majority, that reaches no log.
       for (const id of ["n1", "n2"]) {
         const dies = expect(at.start(id, { addressOf: selfMoved(id) })).rejects.toThrow();
         await at.until(() => addressAt(at, "n3", id) === moved(id));
@@ -166,7 +166,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
         { nodeId: "n2", address: moved("n2") },
       ]);
       if (!hasFile) at.disk("n3").peers = undefined;
-      // All are where nobody looks for them, with the configurations of the first day.
+      // All are at unknown addresses, with their original configurations.
       await Promise.all(NODES.map((id) => at.wait(at.start(id, { addressOf: selfMoved(id) }))));
       if (hasFile) {
         await at.waitForLeader();
@@ -274,7 +274,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   ])("a stranger who speaks for a member, at %s, is topped", async (_when, saidAt) => {
     const at = await open(seed);
     await says(at, { nodeId: "n2", address: "evil:1", saidAt: saidAt(at) });
-    // Those who are connected ask nobody where they are.
+    // Connected nodes do not ask for each other's addresses.
     await at.stop("n2");
     await at.wait(at.start("n2"));
     await at.advance(5000);
@@ -306,7 +306,7 @@ test("a node with join never founds a cluster, and says that it waits", async ()
   const warned = at.lines.filter(({ message }) => message.includes("waits for its cluster"));
   expect(warned.filter(({ fields }) => fields["nodeId"] === "n1")).toHaveLength(2);
   expect(warned[0]?.level).toBe("warn");
-  // For each address what came of it.
+  // The outcome for each address.
   const own = warned.find(({ fields }) => fields["nodeId"] === "n1");
   expect(own?.fields["answers"]).toEqual({
     "n2:7002": "it waits for its cluster, too",

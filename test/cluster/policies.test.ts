@@ -1,5 +1,5 @@
-// Goal: each policy lets in and refuses whom the guide says. Method: whole nodes on virtual time, and four that want to join: one that is
-// new, one that lost its disk, one that was given another name, and one that has a cluster of its own.
+// Goal: each policy admits and refuses the nodes that the guide describes. Method: whole nodes on virtual time, and four that try to join:
+// one that is new, one that lost its disk, one that was renamed, and one that has a cluster of its own.
 import { afterEach, expect, test } from "vitest";
 import { JoinRefusedError } from "../../src/errors/index.ts";
 import { TestCluster } from "../support/cluster.ts";
@@ -12,7 +12,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-/** Who the members are when a node has tried to join, and whether it was let in. */
+/** The members after a node has tried to join, and whether it was admitted. */
 async function tryToJoin(at: TestCluster, nodeId: string): Promise<string> {
   try {
     await at.wait(at.start(nodeId, { initialNodes: [], join: ["n1"] }));
@@ -40,7 +40,7 @@ test.each([
     at.wipe("n3");
     expect(await tryToJoin(at, "n3")).toBe("joins");
 
-    // The disk is empty and the name another one: for the others it is a stranger, and the former one is still a member.
+    // With an empty disk and another name it is an unknown node to the others, and the former one is still a member.
     at.kill("n3");
     at.wipe("n3");
     expect(await tryToJoin(at, "n5")).toBe(row.renamed);

@@ -1,4 +1,4 @@
-// What a schema says of an input comes back from the node that has it, whatever the words.
+// Validation issues come back from the node that has the schema, whatever text they contain.
 import { expect, test } from "vitest";
 import { decodePrepareAnswer, encodePrepareAnswer } from "../../src/cluster/remote-definitions.ts";
 

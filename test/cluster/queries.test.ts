@@ -26,7 +26,7 @@ const sums = defineWorkflow({ name: "sums", version: 1 }, async (ctx) => {
   return total;
 });
 
-/** Takes another path than `sums` behind the first event, so that a run of it is blocked. */
+/** Diverges from `sums` after the first event, so that a run of it is blocked. */
 const changed = defineWorkflow({ name: "sums", version: 1 }, async (ctx) => {
   ctx.onQuery("total", () => -1);
   await ctx.waitForSignal<number>("add");

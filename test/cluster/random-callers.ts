@@ -1,6 +1,6 @@
 /**
- * RandomCallers call any node at random moments, and keep what they are told. Each call bears a token of its own, which stands in a
- * history when the call has happened.
+ * RandomCallers call any node at random times, and record the outcomes. Each call carries a unique token, which appears in a history if
+ * the call took effect.
  */
 import type {
   CallBounds,
@@ -16,7 +16,7 @@ import { unreachable } from "../../src/util/assert.ts";
 import type { SeededRandom } from "../../src/util/random.ts";
 import type { TestCluster } from "../support/cluster.ts";
 
-/** What a caller was told in the end: the answer, or the code of an error. */
+/** Final outcome of a call: the answer, or an error code. */
 export type Told = { readonly token: string } & (
   | { readonly type: "start"; readonly startedRun: number | null }
   | { readonly type: "signal" | "cancel" | "terminate" }
@@ -36,7 +36,7 @@ const ALL_RUNS = {
   limit: 1000,
   cursor: null,
 };
-/** As often as they stand here. */
+/** Weighted by how often they are listed. */
 const CALL_TYPES: readonly CallType[] = [
   "start",
   "start",
@@ -52,7 +52,7 @@ const CALL_TYPES: readonly CallType[] = [
 ];
 const NOT_FOUND = "ERR_WORKFLOW_NOT_FOUND";
 const ABORTED = "ABORTED";
-/** What a wait or a read may be told while nodes die: it is made again. */
+/** Errors that a wait or a read may get while nodes die; it is then retried. */
 const PASSING = ["ERR_WAIT_TIMEOUT", "ERR_RUNTIME_CLOSED", "ERR_NO_QUORUM"];
 
 /** One of some. */
@@ -70,11 +70,11 @@ export function endingText({ status, outcome }: RunEnding): string {
 /** Callers on the nodes of one cluster. */
 export class RandomCallers {
   readonly told: Told[] = [];
-  /** What was told too late, and reads that lacked what had been acknowledged before. */
+  /** Outcomes that came too late, and reads that missed an acknowledged write. */
   readonly wrong: string[] = [];
   /** Texts of how each run ended, by target. */
   readonly endings = new Map<RunTarget, Set<string>>();
-  /** Until when a node stood still the last time; Infinity while it does. */
+  /** When a node's last pause ended; Infinity while it is paused. */
   readonly stillUntil = new Map<string, number>();
   readonly #at: TestCluster;
   readonly #dice: SeededRandom;
@@ -88,14 +88,14 @@ export class RandomCallers {
     this.#dice = dice;
   }
 
-  /** Begins to call. */
+  /** Starts calling. */
   begin(): void {
     if (!this.#isCalling) return;
     this.#call();
     this.#at.scheduler.setTimeout(() => this.begin(), this.#dice.below(30));
   }
 
-  /** Makes no further calls and waits for those under way. */
+  /** Makes no further calls and waits for those in flight. */
   async end(): Promise<void> {
     this.#isCalling = false;
     await this.#at.until(() => this.#pending === 0);
@@ -259,7 +259,7 @@ export class RandomCallers {
     });
   }
 
-  /** A process that stands still cannot keep a deadline. */
+  /** A paused process cannot meet a deadline. */
   async #timed<T>(nodeId: string, timeoutMs: number, work: () => Promise<T>): Promise<T> {
     const { scheduler } = this.#at;
     const from = scheduler.now();

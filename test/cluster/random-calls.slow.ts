@@ -1,8 +1,8 @@
 /**
- * Goal: what callers are told is true: what was acknowledged has happened once, what was refused never, anything else at most once, and
- * each is told before its deadline; who reads behind an acknowledgement finds it at any node. Method: callers on all nodes with random
- * policies, deadlines and abort signals, while nodes die, stand still and are cut off, and clocks jump; every call bears a token of its
- * own, which is looked for in the histories at the end.
+ * Goal: callers get true outcomes, before their deadlines: an acknowledged call took effect once, a refused one never, and any other at
+ * most once. A read after an acknowledgement sees it on any node. Method: callers on all nodes with random policies, deadlines and abort
+ * signals, while nodes die, pause and are cut off, and clocks jump; every call carries a unique token, which is searched for in the
+ * histories at the end.
  */
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -68,7 +68,7 @@ async function disturb(at: TestCluster, dice: SeededRandom, callers: RandomCalle
   }
 }
 
-/** The runs in whose histories each token stands, once for each time. */
+/** The runs whose histories contain each token, once per occurrence. */
 async function happened(at: TestCluster): Promise<Map<string, number[]>> {
   const found = new Map<string, number[]>();
   const node = at.node("n1");
@@ -105,7 +105,7 @@ function isTrue(told: Told, runs: readonly number[]): boolean {
   }
 }
 
-/** Every node says of every run that it has ended as callers were told. */
+/** Every node reports the same end for each run as the callers saw. */
 async function compareEndings(at: TestCluster, { endings, wrong }: RandomCallers): Promise<void> {
   for (const [target, texts] of endings) {
     const asked = NODES.map((nodeId) => {
@@ -122,7 +122,7 @@ test.each(seeds(3))(
   { timeout: 60_000 },
   async (seed) => {
     const dice = new SeededRandom(seed);
-    // Whoever was away comes back by a snapshot, or by the log.
+    // A node that was down catches up by a snapshot, or by the log.
     const options = dice.below(2) === 0 ? { trailingEntries: 8 } : {};
     cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [waits], ...options });
     const at = cluster;

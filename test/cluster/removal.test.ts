@@ -1,5 +1,5 @@
-// A removal whose outcome is out of sight for a while is told as what it was in the end: done, or of nobody. Method: a leader made by
-// hand, here or behind a transport that fails as told.
+// A removal whose outcome is unknown for a while is reported with its final outcome: done, or no such member. Method: a fake leader, local
+// or behind a transport that fails on demand.
 import { expect, test } from "vitest";
 import type { MemberGroup } from "../../src/cluster/membership.ts";
 import { encodeLeaveAnswer, type LeaveAnswer } from "../../src/cluster/messages.ts";

@@ -1,5 +1,5 @@
-// Goal: runs outlive their leaders, and no step whose outcome is known begins again (G2, G3, G4). Method: whole nodes on virtual
-// time; leaders are killed and cut off at moments that the seed says, and each call of a step's function is counted outside.
+// Goal: runs outlive their leaders, and no step whose outcome is known starts again (G2, G3, G4). Method: whole nodes on virtual time;
+// leaders are killed and cut off at seeded random times, and each call of a step's function is counted outside.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -113,7 +113,7 @@ describe("a leader that is cut off", () => {
       await at.advance(dice.next() * 60);
       at.network.isolate(old);
       const cutAt = at.scheduler.now();
-      // What it begins while it has contact, others begin again.
+      // Steps that it starts during its lease are started again by others.
       while (at.scheduler.now() < cutAt + 2 * ELECTION_MS) {
         outside.leaderLost();
         await at.advance(5);
@@ -160,7 +160,7 @@ describe("a leader that is cut off", () => {
       at.network.isolate(old);
       await at.until(() => waiting.length === 2);
       expect(waiting.map(({ nodeId }) => nodeId)).toEqual([old, expect.not.stringMatching(old)]);
-      // Half of the seeds: the old one ends first, while nobody hears it.
+      // Half of the seeds: the old one ends first, while it is cut off.
       if (seed % 2 === 0) waiting[0]?.finish("of the old leader");
       await at.advance(50);
       at.network.healAll();

@@ -33,7 +33,7 @@ function follower(at: TestCluster): string {
   return at.living.find((id) => id !== at.leader) ?? "";
 }
 
-/** Whether a node's configuration has three voters, the newest replica of a node among them, and no change is under way. */
+/** Whether a node's configuration has three voters, the newest replica of a node among them, and no change is in progress. */
 function isWhole(at: TestCluster, id: string, wanted: string): boolean {
   const conf = at.core(id).cluster?.configuration();
   const member = at

@@ -1,5 +1,5 @@
-// Goal: scenarios of SCENARIOS.md section 10 in which networks and disks are bad, and those in which a cluster grows and shrinks.
-// Method: whole nodes on virtual time; what clients were told is judged as a linearizable history.
+// Goal: scenarios of SCENARIOS.md section 10 in which networks and disks are bad, and those in which a cluster grows and shrinks. Method:
+// whole nodes on virtual time; the clients' results are checked for linearizability.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { WorkflowRun } from "../../src/api/run.ts";
@@ -59,7 +59,7 @@ function pause(ms: number): Promise<void> {
   });
 }
 
-/** Does what a client does: whatever fails and says that it may be tried again is tried again. */
+/** Retries retryable errors, as a client does. */
 async function untilAnswered<T>(call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -143,7 +143,7 @@ class ListClients {
   }
 }
 
-/** What is wrong with the order of the final list as an explanation of what clients were told; null when nothing is. */
+/** Returns why the order of the final list does not explain the clients' results; null if it does. */
 function explained(
   history: readonly HistoryOperation<ListInput, readonly number[]>[],
   final: readonly number[],
@@ -381,7 +381,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
       }
       progress.hasEnded = true;
     })();
-    // Leaders come and go by themselves: whatever has no outcome yet may begin again.
+    // Leaders change spontaneously: any step without an outcome may start again.
     while (!progress.hasEnded && at.scheduler.now() < 600_000) {
       outside.leaderLost();
       await at.advance(5);

@@ -29,7 +29,7 @@ async function* each(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Array> 
   for (const chunk of chunks) yield await Promise.resolve(chunk);
 }
 
-/** Sends, and gives what the transport was given, with all its parts. */
+/** Sends a snapshot, and returns what the transport received, with all its parts. */
 async function carried(): Promise<{ header: Uint8Array; parts: Uint8Array[] }> {
   const parts: Uint8Array[] = [];
   let header = new Uint8Array();
@@ -49,7 +49,7 @@ async function carried(): Promise<{ header: Uint8Array; parts: Uint8Array[] }> {
   return { header, parts };
 }
 
-/** Receives behind so many chunks. */
+/** Receives, skipping the given number of chunks. */
 async function received(
   incoming: { header: Uint8Array; parts: readonly Uint8Array[] },
   from: number,

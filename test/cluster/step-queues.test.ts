@@ -1,4 +1,5 @@
-// Goal: a queue bounds its steps over the whole cluster, whoever runs them. Method: whole nodes on virtual time; each call of a step is written down.
+// Goal: a queue limits its steps across the whole cluster, whichever nodes run them. Method: whole nodes on virtual time; each call of a
+// step is recorded.
 import { afterEach, expect, test } from "vitest";
 import { defineQueue, type Queue } from "../../src/api/queue.ts";
 import { checkStepOptions } from "../../src/workflow/execution/step-options.ts";

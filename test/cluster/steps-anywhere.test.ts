@@ -1,6 +1,6 @@
 /**
- * Goal: a step runs on one node, any node, where its options want it, and is there what it is on the leader. Method: whole nodes over the
- * network in memory; steps say where they run, and every call of a step's function is written down.
+ * Goal: a step runs on exactly one node, as its options specify, and behaves there as on the leader. Method: whole nodes over the network
+ * in memory; steps report where they run, and every call of a step's function is recorded.
  */
 import { afterEach, describe, expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";

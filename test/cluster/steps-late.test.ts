@@ -1,13 +1,13 @@
 /**
- * Goal: an assignment that comes late does no harm: its node begins nothing that the next leader may have committed. Method: what the old
- * leader says to one node is held back, while the others elect a new one, which has the step done.
+ * Goal: a late assignment is harmless: the worker starts nothing that the next leader may have committed. Method: the old leader's
+ * messages to one node are delayed, while the others elect a new leader, which completes the step.
  */
 import { afterEach, expect, test, vi } from "vitest";
 import { decodeStepAssignments } from "../../src/model/step-messages.ts";
 import { AssignedSteps } from "../../src/workflow/worker/assigned-steps.ts";
 import { StepsWorld } from "./steps-world.ts";
 
-/** For so long a node may count on a leader that it does not hear. */
+/** How long a node may rely on a leader from which it receives nothing. */
 const ELECTION_MS = 120;
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 
@@ -17,7 +17,7 @@ afterEach(() => {
 
 type Assigned = (this: AssignedSteps, payload: Uint8Array) => Uint8Array;
 
-/** Holds back what is said of steps to the first node that is given one; gives what delivers the first message. */
+/** Delays the step messages to the first node that is assigned a step; returns a function that delivers the first message. */
 function holdOne(): () => void {
   const assigned: Assigned = Reflect.get(AssignedSteps.prototype, "assigned");
   let held: { readonly node: AssignedSteps; readonly payload: Uint8Array } | null = null;

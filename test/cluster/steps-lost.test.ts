@@ -1,6 +1,6 @@
 /**
- * Goal: whoever dies, is stopped, cut off or closed, a step that is committed never runs again, and one that was under way does, with the
- * same key. Method: whole nodes over the network in memory; every call of a step's function is written down.
+ * Goal: whichever node dies, is stopped, cut off or closed, a committed step never runs again, and a step in flight is retried with the
+ * same key. Method: whole nodes over the network in memory; every call of a step's function is recorded.
  */
 import { afterEach, describe, expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
@@ -100,7 +100,7 @@ describe("steps that another node than the leader carries out", () => {
     await steps.run({ count: 1, ms: 1, options: OTHERS }, "warm");
     for (let round = 0; round < 5; round += 1) {
       const { ended } = await steps.start({ count: 10, ms: 5, options: OTHERS }, `lost-${round}`);
-      // What a node says comes late; what the leader says arrives.
+      // A node's messages are delayed; the leader's arrive.
       for (const id of others) cluster.network.cut(id, leader);
       await cluster.advance(60);
       cluster.network.healAll();

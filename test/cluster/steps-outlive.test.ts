@@ -1,6 +1,6 @@
 /**
- * Goal: a step that is older than a second outlives its leader: the node that carries it out goes on, and the next leader takes what
- * comes of it. Method: whole nodes over the network in memory; every call of a step's function is written down.
+ * Goal: a step that is older than a second outlives its leader: its worker continues, and the next leader accepts its result. Method:
+ * whole nodes over the network in memory; every call of a step's function is recorded.
  */
 import { afterEach, describe, expect, test } from "vitest";
 import type { StepOptions } from "../../src/api/context.ts";
@@ -18,7 +18,7 @@ afterEach(async () => {
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const OTHERS: StepOptions = { runOn: "others" };
 
-/** Eight steps that have been under way for a second, four on each of the nodes that do not lead. */
+/** Eight steps that have been running for a second, four on each follower. */
 async function longRunning(ms: number, options: StepOptions = OTHERS): Promise<StepsWorld> {
   const steps = await StepsWorld.open();
   world = steps;
@@ -28,7 +28,7 @@ async function longRunning(ms: number, options: StepOptions = OTHERS): Promise<S
   return steps;
 }
 
-/** What the steps have come to, asked at whoever leads. */
+/** Results of the steps, read from the current leader. */
 async function endOf({ cluster, many }: StepsWorld): Promise<Done[]> {
   const leader = await cluster.waitForLeader();
   return cluster.wait(cluster.node(leader).getRun(many, "w").waitForCompletion());

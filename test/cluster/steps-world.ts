@@ -1,14 +1,14 @@
-/** A cluster whose steps say where they run, and take as long as they are told; every call of a step's function is written down. */
+/** A cluster whose steps report where they run and take a configurable time. Every call of a step's function is recorded. */
 import type { StepContext, StepOptions } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";
 
 export const NODES: readonly string[] = ["n1", "n2", "n3"];
 
-/** What a run does: so many steps at the same time. */
+/** Input of a run: how many steps it runs concurrently. */
 export interface Many {
   readonly count: number;
-  /** Each takes so long. */
+  /** Duration of each step. */
   readonly ms: number;
   readonly options?: StepOptions;
 }
@@ -33,7 +33,7 @@ export class StepsWorld {
   readonly calls: Call[] = [];
   /** Reasons with which attempts were aborted, by node. */
   readonly aborted: string[] = [];
-  /** What else a step does, behind its pause. */
+  /** Further work of a step, after its pause. */
   work: (step: StepContext) => unknown = () => {};
   readonly many = defineWorkflow({ name: "many", version: 1 }, async (ctx, input: Many) => {
     const { count, ms, options = {} } = input;

@@ -1,4 +1,5 @@
-// Goal: leadership goes where somebody wants it, from any node, and costs no step an attempt. Method: three nodes on virtual time.
+// Goal: a transfer requested on any node moves leadership to its target, and costs no step an attempt. Method: three nodes on virtual
+// time.
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { MemberNotFoundError, TransferRefusedError } from "../../src/errors/index.ts";

@@ -1,6 +1,6 @@
-// Goal: nodes with different definitions run a cluster together. Runs go on wherever somebody can run them, wait visibly where nobody
-// can, and leadership does not go back and forth. Method: whole nodes on virtual time with workflows of their own; what a leader lacks
-// is decided by the test.
+// Goal: nodes with different definitions run a cluster together. Runs continue if any node can run them and wait visibly otherwise, and
+// leadership does not move back and forth. Method: whole nodes on virtual time with workflows of their own; the test decides which
+// definitions a leader is missing.
 import { afterEach, describe, expect, test } from "vitest";
 import {
   type AnyWorkflow,
@@ -48,7 +48,7 @@ async function open(
   return at;
 }
 
-/** Who has led since, in order, as `nodeId` has seen it. */
+/** The leaders since then, in order, as `nodeId` has seen them. */
 function leaders(at: TestCluster, nodeId: string): string[] {
   const line = `${nodeId}: led by `;
   const led = at.events.filter((event) => event.startsWith(line) && !event.endsWith("null"));
@@ -76,7 +76,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     const before = at.scheduler.now();
     expect(await at.wait(run.waitForCompletion())).toBe("order 1");
     expect(at.leader).toBe("n3");
-    // It may be registered in a moment, so nothing is done in a hurry; nor does it take longer than that.
+    // It may be about to be registered, so the leader waits for the grace period, but no longer.
     expect(at.scheduler.now() - before).toBeGreaterThan(4000);
     expect(at.scheduler.now() - before).toBeLessThan(8000);
   });
@@ -242,7 +242,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     await at.converge();
     expect(published("n2")).toEqual([{ name: "order", versions: [1] }]);
     expect(at.core("n1").group.members()).toEqual(before);
-    // What it says itself is taken.
+    // A member may publish for itself.
     at.node("n2").registerWorkflow(OTHER);
     await at.until(() => JSON.stringify(published("n2")).includes("other"));
   });

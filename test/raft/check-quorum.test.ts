@@ -16,7 +16,7 @@ import {
 
 const BOTH: PeerInit = { checkQuorum: true, preVote: true };
 
-/** Lets a peer's election timeout pass without an election: as if it had heard nobody for long. */
+/** Lets a peer's election timeout pass without an election, as if it had received nothing for a long time. */
 function expireLease(network: Network, id: number): void {
   network.peer(id).electionElapsed = network.peer(id).config.electionTicks;
 }

@@ -1,6 +1,6 @@
 /**
- * Goal: configuration changes take effect one at a time, when they are applied, and never leave a
- * group without a way on. Method: single leaders, and networks whose peers apply what they commit.
+ * Goal: configuration changes take effect one at a time, when they are applied, and never leave a group stuck. Method: single leaders, and
+ * networks whose peers apply what they commit.
  */
 import { describe, expect, test } from "vitest";
 import {
@@ -188,7 +188,7 @@ describe("applying a change", () => {
     expect(peer.tracker.confState()).toMatchObject({ voters: [1, 3], learners: [2] });
     applyConfChange(peer, changeOf([remove(2)]));
     expect(peer.tracker.get(2)).toBeUndefined();
-    // Twice is as good as once, and so are a change for nobody and an update.
+    // A repeated change has no further effect, nor does a change for peer 0 or an update.
     applyConfChange(peer, changeOf([remove(2)]));
     applyConfChange(peer, changeOf([add(0)]));
     applyConfChange(peer, changeOf([{ type: "update", peerId: 3 }]));
@@ -360,7 +360,7 @@ describe("bug 32: campaigns and changes", () => {
 });
 
 describe("bug 33: refusals of votes tell what is committed, when that is switched on", () => {
-  /** Has the change that makes it the only voter, but not the news that it is committed. */
+  /** Has the change that makes it the only voter, but does not know that it is committed. */
   function candidate(): Peer {
     const peer = readyLeader([1, 2], { commitInVotes: true });
     proposeChange(peer, changeOf([remove(2)]));

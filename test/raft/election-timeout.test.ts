@@ -1,6 +1,6 @@
 /**
- * Goal: silences of living peers make peers patient, those of dead ones do not, and a leader may count on what was said to it.
- * Method: one peer fed by hand; ticks until it stands for election are counted.
+ * Goal: silences of live peers raise the election timeout, those of dead ones do not, and a leader can rely on the timeout promised to it.
+ * Method: one peer fed by hand; the ticks until it campaigns are counted.
  */
 import { describe, expect, test } from "vitest";
 import type { Peer } from "../../src/raft/peer.ts";
@@ -10,13 +10,13 @@ import { bytes, feed, makeLeader, makePeer, takeMessages, ticks } from "./suppor
 const options = { electionTicks: 8, electionTicksMax: 128, checkQuorum: true, preVote: true };
 const WINDOW_TICKS = 2000;
 
-/** A heartbeat of a leader; gives its answer. */
+/** Sends a leader's heartbeat and returns the response. */
 function hear(peer: Peer, { from = 2, term = 1, waitTicks = 0 } = {}): Message | undefined {
   feed(peer, { type: "heartbeat", from, term, waitTicks });
   return takeMessages(peer).at(-1);
 }
 
-/** Ticks until it stands for election; the draw is made the least. */
+/** Ticks until it campaigns, with the random part at its minimum. */
 function patienceOf(peer: Peer): number {
   peer.randomizedElectionTicks = options.electionTicks;
   let count = 0;
@@ -89,7 +89,7 @@ describe("a follower", () => {
     }
     expect(hear(peer)).toMatchObject({ waitTicks: 29 });
     ticks(peer, 5);
-    // Forgotten, but for what was said five ticks ago.
+    // Forgotten, except for the promise of five ticks ago.
     expect(hear(peer)).toMatchObject({ waitTicks: 24 });
     ticks(peer, 1);
     hear(peer);

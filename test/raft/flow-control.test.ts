@@ -116,7 +116,7 @@ describe("flow control", () => {
       expect(appends(peer).map(({ entries }) => entries.length)).toEqual([0]);
       expect(maybeSendAppend(peer, 2, { sendIfEmpty: true })).toBe(false);
     }
-    // It is refused, since what it stands on was lost; everything goes again.
+    // It is rejected, because the entries before it were lost; everything is resent.
     feed(peer, {
       type: "appendResponse",
       from: 2,

@@ -1,6 +1,6 @@
 /**
- * Goal: a leader knows which peers' hosts are silent, by their newest word and none but theirs, and no rule goes by it. Method: peers
- * fed by hand; the same story told by networks of silent and of living hosts must be the same but for that word.
+ * Goal: a leader knows which peers' hosts are unresponsive, from each peer's own newest report, and no rule depends on it. Method: peers
+ * fed by hand; the same scenario with unresponsive and with responsive hosts must differ only in that flag.
  */
 import { describe, expect, test } from "vitest";
 import type { Peer } from "../../src/raft/peer.ts";
@@ -91,7 +91,8 @@ describe("a leader", () => {
     says(peer, 3, false);
     says(peer, 3, true);
     expect(known(peer)).toEqual({ 1: false, 2: false, 3: true });
-    // A round of check-quorum begins, messages to one of them are lost: what was said stands, recentlyActive tells how old it may be.
+    // A check-quorum round starts, and messages to one of them are lost: the last report stays, and recentlyActive shows how old it may
+    // be.
     ticks(peer, 10);
     feed(peer, { type: "unreachable", from: 3 });
     expect(known(peer)).toEqual({ 1: false, 2: false, 3: true });
@@ -118,7 +119,7 @@ describe("a leader", () => {
     peer.becomeCandidate();
     peer.becomeLeader();
     expect(known(peer)).toEqual({ 1: false, 2: null, 3: null });
-    // What was still on its way when the term began is of the earlier one.
+    // A message that was still in flight when the term started belongs to the earlier term.
     feed(peer, { type: "heartbeatResponse", from: 3, term: 1, hostSilent: true });
     expect(known(peer)).toEqual({ 1: false, 2: null, 3: null });
   });
@@ -130,7 +131,7 @@ describe("a leader", () => {
   });
 });
 
-/** An election, entries, heartbeats, a read, a hand-over, a leader that is cut off: all messages, and how it ends. */
+/** An election, entries, heartbeats, a read, a transfer, a leader that is cut off: all messages, and the final state. */
 function story(hostSilent: boolean): { messages: Message[]; ends: object[] } {
   const network = Network.of(3, { checkQuorum: true, preVote: true });
   const messages: Message[] = [];

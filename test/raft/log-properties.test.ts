@@ -43,7 +43,7 @@ class LogWorld {
     for (const entry of entries) this.model[entry.index] = entry.term;
   }
 
-  /** A message of a new leader whose log leaves this one's somewhere behind the commit index. */
+  /** A message of a new leader whose log diverges from this one's after the commit index. */
   overwrite(fraction: number, count: number): void {
     const at = this.committed + Math.floor(fraction * (this.last - this.committed + 1));
     this.term += 1;
@@ -130,7 +130,7 @@ class LogWorld {
     );
   }
 
-  /** The place that is looked for when a follower refuses entries, found one by one. */
+  /** The conflict hint for a rejection, found by linear search. */
   checkConflict(index: number, term: number): void {
     const from = Math.min(index, this.last);
     let expected = from;

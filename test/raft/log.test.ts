@@ -234,7 +234,7 @@ describe("handing out to apply", () => {
     log.commitTo(3);
     expect(log.nextCommittedEntries(true)).toHaveLength(2);
     log.acceptApplying(2, 2 * size, true);
-    // There would be room for a byte, but not for an entry: a full batch is worth waiting for.
+    // There is capacity for a byte, but not for an entry: a full batch is worth waiting for.
     expect(log.hasNextCommittedEntries(true)).toBe(false);
     log.appliedTo(2, 2 * size);
     expect(log.nextCommittedEntries(true).map((entry) => entry.index)).toEqual([3]);
@@ -274,7 +274,7 @@ describe("the unstable end", () => {
   test.each([
     { list: [1, 1], started: 0, id: [5, 1], offset: 6, left: 1, inProgress: 6 },
     { list: [1, 1], started: 2, id: [5, 1], offset: 6, left: 1, inProgress: 7 },
-    // Bug 11: an entry of another term was written; the one here is still on its way.
+    // Bug 11: an entry of another term was written; the one here is not durable yet.
     { list: [2, 2], started: 2, id: [5, 1], offset: 5, left: 2, inProgress: 7 },
     // Older than what is here, or newer.
     { list: [1, 1], started: 2, id: [4, 1], offset: 5, left: 2, inProgress: 7 },

@@ -1,6 +1,6 @@
 /**
- * Goal: a peer that needs entries which are gone gets a snapshot, once, and goes on from there,
- * whatever becomes of it on the way. Method: single peers fed by hand, and a network with compaction.
+ * Goal: a peer that needs compacted entries gets a snapshot, once, and continues from there, whatever happens to the transfer. Method:
+ * single peers fed by hand, and a network with compaction.
  */
 import { describe, expect, test } from "vitest";
 import type { Peer } from "../../src/raft/peer.ts";
@@ -36,7 +36,7 @@ function view(peer: Peer, id: PeerId): Progress {
   return progress;
 }
 
-/** A leader of two whose log starts behind a snapshot at index 11. */
+/** A leader of two whose log starts after a snapshot at index 11. */
 function leaderBehindSnapshot(): TestPeer {
   const made = makePeer({ voters: [1, 2] });
   const snapshot = snapshotOf({ voters: [1, 2] });
@@ -212,7 +212,7 @@ describe("sending a snapshot", () => {
     view(peer, 2).becomeSnapshot(12);
     feed(peer, { type: "appendResponse", from: 2, term: peer.term, index: 10 });
     expect(view(peer, 2)).toMatchObject({ state: "snapshot", match: 10 });
-    // No second one either: the first is still on its way.
+    // No second one either: the first is still in flight.
     expect(takeMessages(peer)).toEqual([]);
     expect(storage.firstIndex()).toBe(12);
     feed(peer, { type: "appendResponse", from: 2, term: peer.term, index: 11 });

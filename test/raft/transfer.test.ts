@@ -1,6 +1,6 @@
 /**
- * Goal: a leadership is handed over when everything is there, soon, and otherwise not at all. Method:
- * networks of three; a transfer that cannot succeed must leave the leader as it was.
+ * Goal: leadership is transferred promptly once the target has the whole log, and otherwise not at all. Method: networks of three; a
+ * transfer that cannot succeed must leave the leader as it was.
  */
 import { describe, expect, test } from "vitest";
 import { applyConfChange } from "../../src/raft/membership.ts";

@@ -1,6 +1,6 @@
-// Goal: whatever is acknowledged survives, and nothing is half applied, wherever a process dies. Method: the same
-// workload is run once to count the crash points of the disk (before a batch, in flight and lost, in flight and
-// kept, durable but nobody told; the same for the witness), and then once for each of them, dying there.
+// Goal: whatever is acknowledged survives, and nothing is half applied, wherever a process dies. Method: the same workload is run once to
+// count the crash points of the disk (before a batch, in flight and lost, in flight and kept, durable but not acknowledged; the same for
+// the watermark file), and then once for each of them, dying there.
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
@@ -84,7 +84,7 @@ async function checkAfterCrash(life: Life): Promise<void> {
   const all = [...before, ...node.sink.seen.map(({ text }) => text)];
   expect(all.slice(0, acknowledged.length)).toEqual(acknowledged);
   expect(new Set(all).size).toBe(all.length);
-  // And it goes on.
+  // And it continues.
   node.propose("afterwards");
   await scheduler.run({ until: () => node.sink.seen.at(-1)?.text === "afterwards" });
   await finish(scheduler, node.host.close());

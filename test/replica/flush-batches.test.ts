@@ -1,8 +1,8 @@
-/** Goal: many runs make two crowds that take turns, unless threads wait for processors: then they make one. Method: time and contention by hand. */
+/** Goal: many runs form two alternating batches, or one batch if threads wait for processors. Method: time and contention are set by hand. */
 import { describe, expect, test } from "vitest";
 import { FlushBatches } from "../../src/replica/flush-batches.ts";
 
-/** Crowds on a machine whose contention is said. */
+/** Flush batches on a machine whose contention the test sets. */
 class Machine {
   now = 0;
   waitedMs = 0;
@@ -26,7 +26,7 @@ class Machine {
     });
   }
 
-  /** Flushes of so many commands each for so long, with a part of the time spent waiting. */
+  /** Flushes of a given size for a given time, with a share of the time spent waiting. */
   flush(commands: number, { forMs = 0, waitedShare = 0 } = {}): void {
     this.flushBatches.flushed(commands);
     const end = this.now + forMs;

@@ -1,5 +1,6 @@
-// Goal: after a stall what has come in meanwhile is heard before time goes on: Node runs timers first, then sockets. Method: one host, whose
-// two peers are played by the test; while its scheduler stands still their messages wait, and they come right after the timers.
+// Goal: after a stall, messages that arrived meanwhile are processed before time advances, although Node runs timers before sockets.
+// Method: one host, whose two peers are played by the test; while its scheduler is paused their messages wait, and they arrive right after
+// the timers.
 import { expect, test } from "vitest";
 import { type Message, type MessageInit, makeMessage } from "../../src/raft/types.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
@@ -11,7 +12,7 @@ const SEED = 41;
 const TICK_MS = 15;
 const ELECTION_TICKS = 8;
 
-/** What a peer answers that has everything and grants everything. */
+/** The response of a peer that has everything and grants everything. */
 function answerTo({ type, from, to, term, index, entries, context }: Message): Message | null {
   const back = { from: to, to: from, term };
   switch (type) {

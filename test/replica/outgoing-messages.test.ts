@@ -1,5 +1,5 @@
-// Goal: what leaves a node says all that was to be said, in fewer messages. Method: mail over virtual time, and three log hosts whose
-// messages are counted.
+// Goal: a node sends the same information in fewer messages. Method: OutgoingMessages on virtual time, and three log hosts whose messages
+// are counted.
 import { describe, expect, test } from "vitest";
 import { type Message, makeEntry, makeMessage, NO_ENTRIES } from "../../src/raft/types.ts";
 import { OutgoingMessages, worthSending } from "../../src/replica/outgoing-messages.ts";

@@ -112,7 +112,7 @@ export class SnapshotCluster {
     }
   }
 
-  /** Proposes something every few ms until the end that is returned is called. */
+  /** Proposes something every few ms until the returned function is called. */
   load(): () => void {
     const { scheduler } = this;
     let isOn = true;
@@ -161,7 +161,7 @@ export class SnapshotCluster {
     }
   }
 
-  /** Crashes whoever leads until this node does. */
+  /** Crashes each leader until this node leads. */
   async makeLead(id: number): Promise<void> {
     for (let tries = 0; tries < 40; tries += 1) {
       const leader = await this.leader();

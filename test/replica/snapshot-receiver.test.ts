@@ -1,4 +1,4 @@
-// The receiver of snapshots alone: whatever comes between two of its turns.
+// The snapshot receiver alone, with events between any two of its turns.
 import { expect, test } from "vitest";
 import type { Message } from "../../src/raft/types.ts";
 import { SnapshotReceiver } from "../../src/replica/snapshots.ts";

@@ -24,7 +24,7 @@ interface Offer {
   readonly id?: number;
   /** Chunks of one row each. */
   readonly chunks?: number;
-  /** Stops for ever before this chunk. */
+  /** Hangs permanently before this chunk. */
   readonly hangsAt?: number;
   /** Breaks before this chunk. */
   readonly breaksAt?: number;
@@ -216,7 +216,7 @@ describe("a follower", () => {
     expect(sink.appliedIndex).toBe(4);
     const flushed = log.flushed();
     expect(await finish(follower.scheduler, follower.offer({ index: 50 }))).toBe("taken");
-    // Answers to what came before, while the switch is on its way and after it.
+    // Responses to earlier messages, during the switch and after it.
     log.applied({ appliedIndex: 4, generation: 1 });
     log.save({
       appliedIndex: 4,

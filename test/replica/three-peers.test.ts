@@ -217,7 +217,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     await cluster.scheduler.run({
       until: () => old.sink.appliedIndex === next.sink.appliedIndex,
     });
-    // The log is shorter now than it was: it may be long before anything stands where these stood.
+    // The log is shorter now, so it may be long before these indexes are used again.
     expect(old.log.inFlightBytes).toBe(0);
     next.host.replica(GROUP).steer((node) => {
       node.transferLeader(oldId);
@@ -260,7 +260,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     const knowsLeader = (): boolean =>
       cluster.nodes.get(id)?.host.replica(GROUP).status()?.leader === cluster.idOf(leader);
     await cluster.scheduler.run({ until: knowsLeader });
-    // The leader takes the question, and nobody confirms yet that it leads.
+    // The leader accepts the read, but no peer has confirmed its leadership yet.
     cluster.isLost = ({ type }) => type === "heartbeatResponse";
     cluster.nodes
       .get(id)

@@ -1,5 +1,5 @@
-// Goal: nodes of one network find each other by multicast, those of another cluster's name do not, and who leaves is forgotten. Method:
-// real packets on the loopback interface, on a port that the system chose.
+// Goal: nodes of one network find each other by multicast, nodes with another cluster name do not, and a node that leaves is forgotten.
+// Method: real packets on the loopback interface, on a port that the system chose.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { afterEach, expect, test, vi } from "vitest";

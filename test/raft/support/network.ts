@@ -47,7 +47,7 @@ export class Network {
     this.deliver([makeMessage(init)]);
   }
 
-  /** Stands for election and delivers all that follows. */
+  /** Campaigns and delivers all resulting messages. */
   campaign(id: PeerId): void {
     this.send({ type: "hup", from: id, to: id });
   }

@@ -1,4 +1,4 @@
-/** The directives that drive a group of raw nodes. One instance per transcript: state goes on. */
+/** The directives that drive a group of raw nodes. One instance per transcript: state carries over between directives. */
 import type {
   ConfChangeSingle,
   ConfChangeTransition,

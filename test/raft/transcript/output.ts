@@ -44,7 +44,7 @@ export class Output {
     }
   }
 
-  /** Returns what was written and begins anew. */
+  /** Returns the output and clears it. */
   take(): string {
     const text = this.#text;
     this.#text = "";
