@@ -27,7 +27,6 @@ export type {
   TransferOptions,
 } from "./api/cluster.ts";
 /** Workflow and step contexts. */
-/** Calls of a context that reach other runs, or are reached from outside. */
 export type {
   FencingToken,
   LaterContext,

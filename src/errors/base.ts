@@ -3,7 +3,7 @@
 /** A stable error code: `ERR_` and capitals. */
 export type ErrorCode = `ERR_${string}`;
 
-/** Options that every Raftwork error accepts beside its message. */
+/** Options that every Raftwork error accepts in addition to its message. */
 export interface RaftworkErrorOptions {
   /** The error that led to this one. */
   readonly cause?: unknown;
@@ -13,7 +13,7 @@ export interface RaftworkErrorOptions {
 export abstract class RaftworkError extends Error {
   /** Stable code. It stays the same in all later releases. */
   abstract readonly code: ErrorCode;
-  /** True when the same call may succeed later, unchanged. */
+  /** True if retrying the same call may succeed. */
   abstract readonly retryable: boolean;
 
   constructor(message: string, options: RaftworkErrorOptions = {}) {
@@ -22,25 +22,22 @@ export abstract class RaftworkError extends Error {
   }
 }
 
-/**
- * Returns the message of a thrown value, ready to be added to another message; "" when it has none
- * or cannot be read.
- */
+/** Returns the message of a thrown value as a suffix for another message; "" if it has none or cannot be read. */
 export function textOf(cause: unknown): string {
   try {
     return cause instanceof Error ? `: ${cause.message}` : "";
   } catch {
-    // The value is a proxy, or has a getter, that throws.
+    // The value is a proxy or has a getter that throws.
     return "";
   }
 }
 
-/** Names for a message, `none` when there are none. */
+/** Formats names for a message; `none` for an empty list. */
 export function namesOf(names: readonly string[]): string {
   return names.length === 0 ? "none" : names.map((name) => JSON.stringify(name)).join(", ");
 }
 
-/** Says what is wrong with a value that a caller gave. */
+/** Describes an invalid value that a caller passed. */
 export interface InvalidValue {
   /**
    * Name of the option, argument or field as the caller spells it: `step.retry.maximumAttempts`.

@@ -1,6 +1,6 @@
 /**
- * Errors that reject a call: on the runtime, on the handle of a run, or when a definition is
- * registered.
+ * Errors that reject a call on the runtime or on a handle, including registration, forks, durable promises, schedules and broadcast
+ * commands.
  */
 import {
   type InvalidValue,
@@ -10,7 +10,7 @@ import {
   textOf,
 } from "./base.ts";
 
-/** An argument, option or name is outside of what the call accepts. */
+/** An argument, option or name is invalid. */
 export class InvalidArgumentError extends RaftworkError {
   readonly code = "ERR_INVALID_ARGUMENT";
   readonly retryable = false;
@@ -22,15 +22,15 @@ export class InvalidArgumentError extends RaftworkError {
   }
 }
 
-/** One thing that a schema found wrong with a value. */
+/** One issue that a schema found in a value. */
 export interface ValidationIssue {
   /** Message of the schema. */
   readonly message: string;
-  /** Place in the value, such as `items[3].price`; "" for the value itself. */
+  /** Path within the value, such as `items[3].price`; "" for the value itself. */
   readonly path: string;
 }
 
-/** A value does not fit the schema that its workflow declares. Nothing was written. */
+/** A value does not match the schema that its workflow declares. Nothing was written. */
 export class ValidationError extends RaftworkError {
   readonly code = "ERR_VALIDATION_FAILED";
   readonly retryable = false;
@@ -50,7 +50,7 @@ export class ValidationError extends RaftworkError {
   }
 }
 
-/** The call is part of the API, but this version cannot do it yet. */
+/** The call is part of the API, but this version does not implement it. */
 export class NotAvailableError extends RaftworkError {
   readonly code = "ERR_NOT_AVAILABLE";
   readonly retryable = false;
@@ -81,11 +81,11 @@ export class PayloadTooLargeError extends RaftworkError {
   }
 }
 
-/** A value cannot be stored so that it comes back equal. `path` says which part of it. */
+/** A value cannot be stored so that it decodes to an equal value. `path` names the offending part. */
 export class UnserializableValueError extends RaftworkError {
   readonly code = "ERR_UNSERIALIZABLE_VALUE";
   readonly retryable = false;
-  /** Place in the value, such as `result.items[3].when`. */
+  /** Path within the value, such as `result.items[3].when`. */
   readonly path: string;
 
   constructor({ path, reason, cause }: { path: string; reason: string; cause?: unknown }) {
@@ -94,7 +94,7 @@ export class UnserializableValueError extends RaftworkError {
   }
 }
 
-/** The call needs the leader of the group, and this node does not lead. */
+/** The call needs the leader of the group, and this node is not the leader. */
 export class NotLeaderError extends RaftworkError {
   readonly code = "ERR_NOT_LEADER";
   readonly retryable = true;
@@ -104,14 +104,12 @@ export class NotLeaderError extends RaftworkError {
   }
 }
 
-/**
- * The group has no leader that a majority follows, or the leader did not do in time what was asked.
- */
+/** The group has no leader with a quorum, or the leader did not complete the request in time. */
 export class NoQuorumError extends RaftworkError {
   readonly code = "ERR_NO_QUORUM";
   readonly retryable = true;
 
-  /** `found` says what the group did not do in time, if that is known. */
+  /** `found` describes what the group failed to do in time, if known. */
   constructor({
     group,
     found = "has no leader that this node can reach",
@@ -120,7 +118,7 @@ export class NoQuorumError extends RaftworkError {
   }
 }
 
-/** The node has as much work in progress as it accepts. Try again after a pause. */
+/** The node has reached its limit of work in flight. Retry after a delay. */
 export class OverloadedError extends RaftworkError {
   readonly code = "ERR_OVERLOADED";
   readonly retryable = true;
@@ -133,8 +131,8 @@ export class OverloadedError extends RaftworkError {
 }
 
 /**
- * The time for the call is over, and it is not known whether the call took effect. It is safe to
- * repeat a start with the same workflow id, and a signal with the same `signalId`.
+ * The call timed out, and it is unknown whether it took effect. It is safe to retry a start with the same workflow id, and a signal with
+ * the same `signalId`.
  */
 export class OutcomeUnknownError extends RaftworkError {
   readonly code = "ERR_OUTCOME_UNKNOWN";
@@ -291,12 +289,12 @@ export class RunEndedError extends RaftworkError {
   }
 }
 
-/** The time for waiting is over, but the run goes on. */
+/** The wait timed out. The run continues. */
 export class WaitTimeoutError extends RaftworkError {
   readonly code = "ERR_WAIT_TIMEOUT";
   readonly retryable = true;
 
-  /** `standstill`: why the run cannot go on here; null when it can. It becomes the `cause`. */
+  /** `standstill` is the error that blocks the run on this node, or null. It becomes the `cause`. */
   constructor(given: { workflowId: string; timeoutMs: number; standstill?: Error | null }) {
     const { workflowId, timeoutMs, standstill = null } = given;
     const how = standstill === null ? "it goes on" : `it stands still here${textOf(standstill)}`;
@@ -305,7 +303,7 @@ export class WaitTimeoutError extends RaftworkError {
   }
 }
 
-/** A test awaits something of a test runtime, but nothing more can happen by itself. */
+/** A test is waiting on a test runtime that cannot make any more progress on its own. */
 export class TestStalledError extends RaftworkError {
   readonly code = "ERR_TEST_STALLED";
   readonly retryable = false;
@@ -315,10 +313,7 @@ export class TestStalledError extends RaftworkError {
   }
 }
 
-/**
- * The cluster is being upgraded. The call needs a command that some member does not know yet. The
- * call changed nothing.
- */
+/** The cluster is being upgraded, and the call needs a command that some member does not support yet. The call changed nothing. */
 export class UpgradeInProgressError extends RaftworkError {
   readonly code = "ERR_UPGRADE_IN_PROGRESS";
   readonly retryable = true;
@@ -331,22 +326,22 @@ export class UpgradeInProgressError extends RaftworkError {
   }
 }
 
-const KEEP_OUT =
+const BUNDLER_HINT =
   "If a bundler has made the program, keep raftwork out of the bundle: `--external:raftwork` for esbuild, " +
   '`externals: { raftwork: "commonjs raftwork" }` for webpack, `serverExternalPackages: ["raftwork"]` for Next.js. ' +
   "If not, install the packages again on this machine";
-const TRANSFORM =
+const JEST_HINT =
   "Jest has to transform it, because it is an ES module: " +
   '`transformIgnorePatterns: ["/node_modules/(?!(superjson|copy-anything|is-what)/)"]`, and a `transform` for .js files';
 
-/** What may be missing, and what helps. */
+/** For each part that may be missing: its description and the remedy. */
 const PARTS = {
-  thread: ["the file of the Raft host's thread", KEEP_OUT],
-  level: ["the native part of classic-level for this kind of machine", KEEP_OUT],
-  superjson: ["the package superjson, for a value that is more than JSON", TRANSFORM],
+  thread: ["the file of the Raft host's thread", BUNDLER_HINT],
+  level: ["the native part of classic-level for this kind of machine", BUNDLER_HINT],
+  superjson: ["the package superjson, for a value that is more than JSON", JEST_HINT],
 } as const;
 
-/** A file that a node needs beside its program is not there, or cannot be loaded. */
+/** A file that a node needs at run time is missing or cannot be loaded. */
 export class PackageIncompleteError extends RaftworkError {
   readonly code = "ERR_PACKAGE_INCOMPLETE";
   readonly retryable = false;
@@ -357,14 +352,12 @@ export class PackageIncompleteError extends RaftworkError {
   }
 }
 
-// Errors of those who fork a run.
-
-/** Children that an error names. */
-const NAMED_MAX = 10;
+/** Maximum number of children listed in a message. */
+const CHILDREN_LISTED_MAX = 10;
 
 /**
- * A run cannot be forked from this place: it is still running and a child of it is open, or there
- * are more events to copy than one fork takes. Another place may do.
+ * A run cannot be forked from this point: it is still running and one of its children is open, or there are too many events to copy.
+ * Another point may work.
  */
 export class ForkRefusedError extends RaftworkError {
   readonly code = "ERR_FORK_REFUSED";
@@ -379,14 +372,16 @@ export class ForkRefusedError extends RaftworkError {
     ...why
   }: {
     workflowId: string;
-    /** Of the first event that would not be copied. */
+    /** Index of the first event that would not be copied. */
     index: number;
   } & ({ openChildren: readonly string[] } | { events: number; eventsMax: number })) {
     const from = `a fork of ${JSON.stringify(workflowId)} from event ${index}`;
     const openChildren = "openChildren" in why ? why.openChildren : [];
-    const named = openChildren.slice(0, NAMED_MAX).join(", ");
+    const named = openChildren.slice(0, CHILDREN_LISTED_MAX).join(", ");
     const more =
-      openChildren.length > NAMED_MAX ? ` and ${openChildren.length - NAMED_MAX} more` : "";
+      openChildren.length > CHILDREN_LISTED_MAX
+        ? ` and ${openChildren.length - CHILDREN_LISTED_MAX} more`
+        : "";
     super(
       "events" in why
         ? `Expected ${from} to copy at most ${why.eventsMax} events, found ${why.events}`
@@ -397,12 +392,9 @@ export class ForkRefusedError extends RaftworkError {
   }
 }
 
-// Errors of those who settle a durable promise.
+// Errors of durable promises.
 
-/**
- * The promise is settled already, or its time is over: somebody else was first. The call changed
- * nothing.
- */
+/** The promise is already settled or has timed out. The call changed nothing. */
 export class PromiseSettledError extends RaftworkError {
   readonly code = "ERR_PROMISE_SETTLED";
   readonly retryable = false;
@@ -419,7 +411,7 @@ export class PromiseSettledError extends RaftworkError {
   }
 }
 
-/** No run that is kept has made a promise with this id. */
+/** No retained run has created a promise with this id. */
 export class PromiseNotFoundError extends RaftworkError {
   readonly code = "ERR_PROMISE_NOT_FOUND";
   readonly retryable = false;
@@ -443,7 +435,7 @@ export class ScheduleNotFoundError extends RaftworkError {
   }
 }
 
-// Errors of commands that are sent to all nodes.
+// Errors of broadcast commands.
 
 /** A node has no handler for a command: its program did not call `registerCommandHandler` for it. */
 export class CommandNotHandledError extends RaftworkError {
@@ -468,10 +460,7 @@ export class CommandNotHandledError extends RaftworkError {
   }
 }
 
-/**
- * A node has not carried out a command within its `timeout`: it is down, busy, or still at it. Its
- * handler was told to stop.
- */
+/** A node did not complete a command within its `timeout`: it is down, busy, or still executing it. Its handler was aborted. */
 export class CommandTimeoutError extends RaftworkError {
   readonly code = "ERR_COMMAND_TIMEOUT";
   readonly retryable = true;

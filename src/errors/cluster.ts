@@ -1,7 +1,7 @@
 /** Errors between nodes: joining, leaving and the network. */
 import { type InvalidValue, RaftworkError, type RaftworkErrorOptions } from "./base.ts";
 
-/** The cluster refuses to take this node in. */
+/** The cluster refused to let this node join. */
 export class JoinRefusedError extends RaftworkError {
   readonly code = "ERR_JOIN_REFUSED";
   readonly retryable = false;
@@ -13,7 +13,7 @@ export class JoinRefusedError extends RaftworkError {
   }
 }
 
-/** The node is the only member, and a cluster cannot be without members. */
+/** The node is the only member, and a cluster needs at least one. */
 export class LastMemberError extends RaftworkError {
   readonly code = "ERR_LAST_MEMBER";
   readonly retryable = false;
@@ -39,11 +39,11 @@ export class MemberNotFoundError extends RaftworkError {
   }
 }
 
-/** Leadership was not moved: the node cannot lead now, or no other one can. `reason` says why. */
+/** Leadership was not transferred: the requested node cannot lead now, or no other node can. `reason` has the details. */
 export class TransferRefusedError extends RaftworkError {
   readonly code = "ERR_TRANSFER_REFUSED";
   readonly retryable = true;
-  /** The node that was to lead; null when any would have done. */
+  /** The requested leader; null if the caller named none. */
   readonly nodeId: string | null;
   readonly reason: string;
 
@@ -61,7 +61,7 @@ export class PeerUnreachableError extends RaftworkError {
   readonly retryable = true;
   /** Node id or address of the other node. */
   readonly peer: string;
-  /** False when the other node cannot have received the call; true when that is not known. */
+  /** False if the other node cannot have received the call; true if it may have. */
   readonly maybeDelivered: boolean;
 
   constructor(
@@ -74,7 +74,7 @@ export class PeerUnreachableError extends RaftworkError {
   }
 }
 
-/** Another node did not answer a call in time. It is not known whether it carried the call out. */
+/** Another node did not respond to a call in time. It is unknown whether it executed the call. */
 export class CallTimeoutError extends RaftworkError {
   readonly code = "ERR_CALL_TIMEOUT";
   readonly retryable = true;
@@ -86,18 +86,12 @@ export class CallTimeoutError extends RaftworkError {
   }
 }
 
-/**
- * The node at an address is not the expected one. It is of another cluster, has another id, or was
- * wiped meanwhile.
- */
+/** The node at an address is not the expected one: it belongs to another cluster, has another id, or has been wiped. */
 export class PeerMismatchError extends RaftworkError {
   readonly code = "ERR_PEER_MISMATCH";
   readonly retryable = false;
   readonly peer: string;
-  /**
-   * Field that differs: clusterId, nodeId or incarnation. It begins with `from.` when the identity
-   * of the caller is wrong.
-   */
+  /** The field that differs: clusterId, nodeId or incarnation. It starts with `from.` if the caller's identity is wrong. */
   readonly field: string;
 
   constructor({ peer, field, expected, found }: InvalidValue & { peer: string }) {
@@ -123,15 +117,14 @@ export class FrameTooLargeError extends RaftworkError {
   }
 }
 
-/** The other node received the call but could not answer it. */
+/** The other node received the call but could not handle it. */
 export class RemoteCallError extends RaftworkError {
   readonly code = "ERR_REMOTE_CALL";
   readonly retryable: boolean;
   readonly peer: string;
   /**
-   * Reason of the other node. `failed`: its handler threw. `unknownMethod`: it runs an older
-   * version. `overloaded`: it has too many calls, or is still starting. `malformed`: it could not
-   * read the call.
+   * The other node's reason. `failed`: its handler threw. `unknownMethod`: it runs an older version. `overloaded`: it has too many calls,
+   * or is still starting. `malformed`: it could not decode the call.
    */
   readonly reason: "failed" | "unknownMethod" | "overloaded" | "malformed";
 
@@ -150,10 +143,7 @@ export class RemoteCallError extends RaftworkError {
   }
 }
 
-/**
- * The node cannot listen at its address: another process does, or the address is not one of this
- * machine.
- */
+/** The node cannot listen on its address: another process uses it, or it is not an address of this machine. */
 export class ListenFailedError extends RaftworkError {
   readonly code = "ERR_LISTEN_FAILED";
   readonly retryable = true;

@@ -1,9 +1,7 @@
 /** Errors of the data directory, of snapshots and of stored bytes. */
 import { type InvalidValue, RaftworkError, type RaftworkErrorOptions } from "./base.ts";
 
-/**
- * Bytes from a disk, another node or a client are not in the expected format. `field` says where.
- */
+/** Bytes from a disk, another node or a client are not in the expected format. `field` names the malformed part. */
 export class MalformedBytesError extends RaftworkError {
   readonly code = "ERR_MALFORMED_BYTES";
   readonly retryable = false;
@@ -28,7 +26,7 @@ export class UnknownCommandError extends RaftworkError {
   }
 }
 
-/** The data directory is damaged: data that had been acknowledged is missing or changed. */
+/** The data directory is corrupted: acknowledged data is missing or changed. */
 export class StorageCorruptedError extends RaftworkError {
   readonly code = "ERR_STORAGE_CORRUPTED";
   readonly retryable = false;
@@ -45,10 +43,7 @@ export class StorageCorruptedError extends RaftworkError {
   }
 }
 
-/**
- * A write or a sync of the disk failed. The node stops, because it is not known which data reached
- * the disk.
- */
+/** A disk write or sync failed. The node stops, because it is unknown which data reached the disk. */
 export class StorageFailedError extends RaftworkError {
   readonly code = "ERR_STORAGE_FAILED";
   readonly retryable = false;
@@ -58,10 +53,7 @@ export class StorageFailedError extends RaftworkError {
   }
 }
 
-/**
- * A snapshot of a group was not sent or not accepted. The leader of the group tries again by
- * itself.
- */
+/** A snapshot of a group was not sent or not accepted. The leader retries automatically. */
 export class SnapshotFailedError extends RaftworkError {
   readonly code = "ERR_SNAPSHOT_FAILED";
   readonly retryable = true;
@@ -93,7 +85,7 @@ export class DataDirMismatchError extends RaftworkError {
   }
 }
 
-/** A snapshot did not arrive whole. Nothing of it may be used, but the next one may be. */
+/** A snapshot transfer did not complete. The partial snapshot must not be used, but the next transfer may succeed. */
 export class SnapshotTransferError extends RaftworkError {
   readonly code = "ERR_SNAPSHOT_TRANSFER";
   readonly retryable = true;

@@ -1,7 +1,7 @@
-/** Errors that a workflow function or one of its steps can meet. */
+/** Errors of workflow execution: steps, scopes, replay, queries, updates, sagas and graphs. */
 import { namesOf, RaftworkError, textOf } from "./base.ts";
 
-/** The history of a run would grow beyond its limit. */
+/** The history of a run would exceed its limit. */
 export class HistoryLimitError extends RaftworkError {
   readonly code = "ERR_HISTORY_LIMIT";
   readonly retryable = false;
@@ -23,7 +23,7 @@ export class HistoryLimitError extends RaftworkError {
   }
 }
 
-/** What the steps of a run have written to its streams has come to the most that one run may keep. */
+/** The streams of a run have reached the size limit for one run. */
 export class StreamLimitError extends RaftworkError {
   readonly code = "ERR_STREAM_LIMIT";
   readonly retryable = false;
@@ -39,10 +39,7 @@ export class StreamLimitError extends RaftworkError {
   }
 }
 
-/**
- * A step has used up its attempts, or its error is one that is not retried. `cause` is the last
- * error.
- */
+/** A step has exhausted its attempts, or threw an error that is not retried. `cause` is the last error. */
 export class StepFailedError extends RaftworkError {
   readonly code = "ERR_STEP_FAILED";
   readonly retryable = false;
@@ -62,9 +59,8 @@ export class StepFailedError extends RaftworkError {
 }
 
 /**
- * An attempt of a step took longer than its `timeout`; it counts as failed and is retried. Or the
- * whole step took longer than its `totalTimeout`; then this error is the cause of its
- * StepFailedError.
+ * An attempt of a step exceeded its `timeout`; it counts as failed and is retried. If the whole step exceeded its `totalTimeout`, this
+ * error is the cause of its StepFailedError.
  */
 export class StepTimeoutError extends RaftworkError {
   readonly code = "ERR_STEP_TIMEOUT";
@@ -80,7 +76,7 @@ export class StepTimeoutError extends RaftworkError {
     stepName: string;
     timeoutMs: number;
     isTotal?: boolean;
-    /** What has kept it from being begun, or begun again. */
+    /** The thing that the step was waiting for before its first or next attempt. */
     waitsFor?: string | null;
   }) {
     const what = isTotal ? "Step" : "An attempt of step";
@@ -105,7 +101,7 @@ export class HeartbeatTimeoutError extends RaftworkError {
   }
 }
 
-/** A step had begun when its process died, and it is not known whether it was carried out. */
+/** The process died after a step had started, and it is unknown whether the step took effect. */
 export class StepInterruptedError extends RaftworkError {
   readonly code = "ERR_STEP_INTERRUPTED";
   readonly retryable = false;
@@ -120,11 +116,11 @@ export class StepInterruptedError extends RaftworkError {
   }
 }
 
-/** The run is cancelled, or the scope to which the call belongs. */
+/** The run, or the scope to which the call belongs, was cancelled. */
 export class CancelledError extends RaftworkError {
   readonly code = "ERR_CANCELLED";
   readonly retryable = false;
-  /** Reason that was given with the cancellation; "" for none. */
+  /** The reason passed with the cancellation; "" if there is none. */
   readonly reason: string;
 
   constructor({ what, reason }: { what: string; reason: string }) {
@@ -134,8 +130,8 @@ export class CancelledError extends RaftworkError {
 }
 
 /**
- * A scope took longer than its `timeout`, and what it had under way was cancelled. The run is not:
- * `matchesError(error, CancelledError)` is false.
+ * A scope exceeded its `timeout`, and its pending operations were cancelled. The run is not cancelled: `matchesError(error,
+ * CancelledError)` is false.
  */
 export class ScopeTimeoutError extends RaftworkError {
   readonly code = "ERR_SCOPE_TIMEOUT";
@@ -162,10 +158,7 @@ export class VariableExistsError extends RaftworkError {
   }
 }
 
-/**
- * A context call was made where it cannot be durable: inside of a step, or after the end of the
- * run.
- */
+/** A context call was made where it cannot be durable: inside a step, or after the run has ended. */
 export class ContextMisuseError extends RaftworkError {
   readonly code = "ERR_CONTEXT_MISUSE";
   readonly retryable = false;
@@ -175,10 +168,7 @@ export class ContextMisuseError extends RaftworkError {
   }
 }
 
-/**
- * The function took another path than its history. The run is blocked on this node; it has not
- * failed.
- */
+/** The workflow function diverged from its history. The run is blocked on this node; it has not failed. */
 export class NonDeterminismError extends RaftworkError {
   readonly code = "ERR_NON_DETERMINISM";
   readonly retryable = false;
@@ -193,7 +183,7 @@ export class NonDeterminismError extends RaftworkError {
     createdKeys: readonly string[];
     historyIndex: number;
     definition: string;
-    /** File, line and column of the last call on the context; null when they are not known. */
+    /** File, line and column of the last context call; null if unknown. */
     lastCall?: string | null;
   }) {
     super(
@@ -206,10 +196,7 @@ export class NonDeterminismError extends RaftworkError {
   }
 }
 
-/**
- * The function awaits something that no node could replay. The run is blocked on this node; it has
- * not failed.
- */
+/** The workflow function awaits something that cannot be replayed. The run is blocked on this node; it has not failed. */
 export class NonDurableAwaitError extends RaftworkError {
   readonly code = "ERR_NON_DURABLE_AWAIT";
   readonly retryable = false;
@@ -227,16 +214,15 @@ export class NonDurableAwaitError extends RaftworkError {
 }
 
 /**
- * The run took this node down earlier: one of its turns did not return, or the process ended while
- * the function was brought back. The run is blocked on this node until somebody calls `retry()` on
- * its handle; it has not failed.
+ * The run took this node down earlier: one of its turns did not return, or the process died while replaying it. The run is blocked on this
+ * node until `retry()` is called on its handle; it has not failed.
  */
 export class WorkflowStuckError extends RaftworkError {
   readonly code = "ERR_WORKFLOW_STUCK";
   readonly retryable = false;
   readonly workflowId: string;
 
-  /** `suspicion` says what happened then. */
+  /** `suspicion` describes what happened. */
   constructor({ workflowId, suspicion }: { workflowId: string; suspicion: string }) {
     super(
       `Workflow ${JSON.stringify(workflowId)} is not executed on this node: ${suspicion}. ` +
@@ -246,7 +232,7 @@ export class WorkflowStuckError extends RaftworkError {
   }
 }
 
-/** The run has ended. What it called or still had in progress has no effect any more. */
+/** The run has ended. Its further calls and pending operations have no effect. */
 export class RunClosedError extends RaftworkError {
   readonly code = "ERR_RUN_CLOSED";
   readonly retryable = false;
@@ -262,15 +248,12 @@ function lastCallOf(lastCall: string | null | undefined): string {
   return typeof lastCall === "string" ? `; its last call on the context is at ${lastCall}` : "";
 }
 
-/**
- * Nothing in the run answers to this name: no `ctx.onQuery` or `ctx.onUpdate` was called for it, or
- * the run has not begun.
- */
+/** The run has no handler with this name: it has not called `ctx.onQuery` or `ctx.onUpdate` for it, or has not started executing. */
 export class HandlerNotFoundError extends RaftworkError {
   readonly code = "ERR_HANDLER_NOT_FOUND";
   readonly retryable = false;
   readonly workflowId: string;
-  /** Names that the run answers to, in alphabetical order. */
+  /** Names for which the run has handlers, in alphabetical order. */
   readonly known: readonly string[];
 
   constructor({
@@ -287,9 +270,8 @@ export class HandlerNotFoundError extends RaftworkError {
 }
 
 /**
- * A query got no answer: its handler threw, or answered with something that cannot be sent, or the
- * run is blocked, or the nodes with its workflow did not answer. `cause` says which. The run is as it
- * was.
+ * A query failed: its handler threw or returned a value that cannot be sent, the run is blocked, or the nodes with its workflow did not
+ * respond. `cause` has the details. The run is unchanged.
  */
 export class QueryFailedError extends RaftworkError {
   readonly code = "ERR_QUERY_FAILED";
@@ -311,7 +293,7 @@ export class QueryFailedError extends RaftworkError {
   }
 }
 
-/** The validator of an update threw, or could not be asked; `cause` says why. Nothing was written. */
+/** The validator of an update threw or could not be run; `cause` has the details. Nothing was written. */
 export class UpdateRefusedError extends RaftworkError {
   readonly code = "ERR_UPDATE_REFUSED";
   readonly retryable = false;
@@ -332,7 +314,7 @@ export class UpdateRefusedError extends RaftworkError {
   }
 }
 
-/** The handler of an update threw; `cause` is its error. The run goes on. */
+/** The handler of an update threw; `cause` is its error. The run continues. */
 export class UpdateFailedError extends RaftworkError {
   readonly code = "ERR_UPDATE_FAILED";
   readonly retryable = false;
@@ -353,7 +335,7 @@ export class UpdateFailedError extends RaftworkError {
   }
 }
 
-/** Nobody has sent the workflow an update with this id, or its run is not kept any more. */
+/** The workflow has received no update with this id, or its run is no longer retained. */
 export class UpdateNotFoundError extends RaftworkError {
   readonly code = "ERR_UPDATE_NOT_FOUND";
   readonly retryable = false;
@@ -370,9 +352,8 @@ export class UpdateNotFoundError extends RaftworkError {
 }
 
 /**
- * The run continues as new: it has ended, and another run with its workflow id goes on. Inside the
- * function this is what `ctx.continueAsNew` throws; let it pass. Outside it is what a wait for one
- * run alone comes to.
+ * The run has continued as new: it has ended, and a new run with the same workflow id takes over. In the workflow function,
+ * `ctx.continueAsNew` throws this error; let it propagate. A client gets it from a wait that does not follow continue-as-new.
  */
 export class WorkflowContinuedError extends RaftworkError {
   readonly code = "ERR_WORKFLOW_CONTINUED";
@@ -388,11 +369,9 @@ export class WorkflowContinuedError extends RaftworkError {
   }
 }
 
-// The error of a saga whose compensations have failed.
-
 /**
- * A saga has failed, and so have some of its compensations: what they were to undo is still there.
- * `cause` is why the saga failed, `errors` has what each failed compensation threw.
+ * A saga failed, and so did some of its compensations, so their steps are not undone. `cause` is the saga's error, and `errors` has the
+ * error of each failed compensation.
  */
 export class SagaFailedError extends RaftworkError {
   readonly code = "ERR_SAGA_FAILED";
@@ -409,17 +388,14 @@ export class SagaFailedError extends RaftworkError {
     const texts = errors.map(({ message }) => message).join("; ");
     super(`Saga ${JSON.stringify(sagaName)} failed and is not undone: ${texts}`, { cause });
     this.sagaName = sagaName;
-    // As AggregateError has it: a log line shows it once.
+    // Not enumerable, as in AggregateError, so that a log line shows it only once.
     Object.defineProperty(this, "errors", { value: errors, enumerable: false });
   }
 }
 
 // Errors of graph workflows.
 
-/**
- * A start or a graph node named a next node that there is not. Nothing of what that node returned was
- * committed.
- */
+/** A start or a graph node named a next node that does not exist. The result of that graph node was not committed. */
 export class UnknownGraphNodeError extends RaftworkError {
   readonly code = "ERR_UNKNOWN_GRAPH_NODE";
   readonly retryable = false;
@@ -435,10 +411,10 @@ export class UnknownGraphNodeError extends RaftworkError {
   }
 }
 
-/** Names in a message. */
+/** Maximum number of names listed in a message. */
 const NAMES_MAX = 20;
 
-/** A graph run has executed as many nodes as it may. Most often a loop of nodes never ends. */
+/** A graph run has reached `executionsMax`, most often because of an endless loop of nodes. */
 export class GraphLimitError extends RaftworkError {
   readonly code = "ERR_GRAPH_LIMIT";
   readonly retryable = false;
