@@ -1,4 +1,7 @@
-/** Reads a file of options: YAML, JSON, or a module. Files come as people save them: with a byte-order mark, as UTF-16, with comments. */
+/**
+ * Reads a configuration file: YAML, JSON, or a module. Accepts files as editors save them: with a byte-order mark, as UTF-16, with
+ * comments.
+ */
 import { readFile } from "node:fs/promises";
 import { basename, extname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -19,7 +22,7 @@ import { plainName } from "../util/plain-name.ts";
 import { type FoundOptions, type OptionSource, unknownOption } from "./found-options.ts";
 import { OPTION_KINDS } from "./option-kinds.ts";
 
-/** Names that are looked for when no file is named. */
+/** File names to try if no file is specified. */
 export const CONFIG_FILES = [
   "raftwork.yaml",
   "raftwork.yml",
@@ -29,10 +32,10 @@ export const CONFIG_FILES = [
 ] as const;
 
 const MODULES: ReadonlySet<string> = new Set([".js", ".mjs", ".cjs", ".ts", ".mts"]);
-/** A file of options has a few hundred bytes; one that is larger than this is another file. */
+/** A configuration file has a few hundred bytes, so a file above this size is the wrong file. */
 const FILE_BYTES_MAX = 1024 * 1024;
 
-/** Adds what a file says. @throws {InvalidArgumentError} naming the file, the line and the cause. */
+/** Adds the options from a file. @throws {InvalidArgumentError} naming the file, the line and the cause. */
 export async function readConfigFile(path: string, options: FoundOptions): Promise<void> {
   if (MODULES.has(extname(path).toLowerCase())) return readModule(path, options);
   const bytes = await readFile(path).catch((cause: unknown) =>
@@ -61,7 +64,7 @@ async function readModule(path: string, options: FoundOptions): Promise<void> {
   });
 }
 
-/** JSON with blanks in place of comments, so that lines and columns stay. */
+/** Replaces comments in JSON with spaces, which preserves line and column numbers. */
 function withoutComments(text: string): string {
   return text.replaceAll(/"(?:\\.|[^"\\])*"|\/\/[^\n]*|\/\*.*?\*\//gs, (found) =>
     found.startsWith('"') ? found : found.replaceAll(/[^\n]/g, " "),
@@ -88,7 +91,7 @@ function readText(text: string, name: string, options: FoundOptions): void {
   const aliases = new Set<string | undefined>();
   const typed = valuesOf(document, name);
   visit(document, {
-    // The kind of an option says how its text is read, not YAML: a node may be called 007, and 100.000 is ambiguous.
+    // The option's kind decides how its text is parsed, not YAML: a node may be called 007, and 100.000 is ambiguous.
     Scalar(_key, node) {
       if (["number", "boolean"].includes(typeof node.value)) node.value = node.source;
     },
@@ -117,9 +120,9 @@ function valuesOf(document: Document, name: string): Record<string, unknown> {
 interface Target {
   readonly options: FoundOptions;
   readonly source: OptionSource;
-  /** Keys of the file that lead to the level, as they are spelt. */
+  /** Keys that lead to this level, as they are spelt in the file. */
   readonly keys?: readonly string[];
-  /** File and line of a key. */
+  /** Returns the file and line of a key. */
   readonly lineOf: (path: readonly string[]) => string;
   /** The same level with YAML's own numbers and booleans, for options of kind `data`. */
   readonly typed?: Record<string, unknown> | undefined;
@@ -127,7 +130,7 @@ interface Target {
   readonly isTemplate?: (key: string) => boolean;
 }
 
-/** Adds the options of one level; `prefix` is the path of the option that has it. */
+/** Adds the options of one level. `prefix` is the path of the enclosing option. */
 function addObject(given: Record<string, unknown>, prefix: string, target: Target): void {
   const { keys = [] } = target;
   const paths = [...OPTION_KINDS.keys()].filter((path) => path.startsWith(prefix));

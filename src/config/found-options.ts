@@ -1,4 +1,4 @@
-/** FoundOptions collects options from several sources; the first one that has an option decides. It remembers where each came from. */
+/** FoundOptions collects options from several sources and records where each came from. The first source that sets an option wins. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { InvalidArgumentError } from "../errors/index.ts";
@@ -14,7 +14,7 @@ import { nearestName } from "../util/plain-name.ts";
 import { OPTION_KINDS } from "./option-kinds.ts";
 import { checkUnambiguous, mapTexts, optionValue, unitWarning } from "./option-values.ts";
 
-/** One option, and the place that gave it: `raftwork.yaml:4`, `RAFTWORK_DATA_DIR`. */
+/** The value of an option and its origin, such as `raftwork.yaml:4` or `RAFTWORK_DATA_DIR`. */
 export interface FoundOption {
   readonly value: unknown;
   readonly from: string;
@@ -47,7 +47,7 @@ export class FoundOptions {
     this.#environment = environment;
   }
 
-  /** Adds a value unless the option has one; `null` and `undefined` count as not given. @throws {InvalidArgumentError} */
+  /** Sets an option unless it already has a value. `null` and `undefined` count as not set. @throws {InvalidArgumentError} */
   add(path: string, given: unknown, from: string, source: OptionSource): void {
     if (this.found.has(path) || given === undefined || given === null) return;
     const kind = OPTION_KINDS.get(path) ?? "data";
@@ -97,9 +97,9 @@ export class FoundOptions {
     for (const [path, { value }] of this.found) {
       const names = path.split(".");
       const last = names.pop() ?? "";
-      let place = options;
-      for (const name of names) place = (place[name] ??= {}) as Record<string, unknown>;
-      place[last] = value;
+      let parent = options;
+      for (const name of names) parent = (parent[name] ??= {}) as Record<string, unknown>;
+      parent[last] = value;
     }
     const { server = {}, ...own } = options;
     return { options: own, server: server as object };
@@ -116,7 +116,7 @@ export class FoundOptions {
   }
 }
 
-/** Refuses an unknown option, and suggests the nearest name. */
+/** Throws for an unknown option and suggests the closest name. */
 export function unknownOption(name: string, from: string, names: Iterable<string>): never {
   const nearest = nearestName(name, names);
   const expected = nearest === null ? "the name of an option" : `an option, perhaps ${nearest}`;

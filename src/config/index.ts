@@ -17,15 +17,18 @@ import { CONFIG_FILES, readConfigFile } from "./config-file.ts";
 import { type FoundOption, FoundOptions, unknownOption } from "./found-options.ts";
 import { flagOf, OPTION_KINDS, variableOf } from "./option-kinds.ts";
 
-/** Where options are looked for. */
+/** Sources of options. */
 export interface ConfigSources {
-  /** A YAML or JSON file, or a module. @defaultValue RAFTWORK_CONFIG, else `raftwork.yaml`, `.yml`, `.json` or `raftwork.config.js` here */
+  /**
+   * A YAML or JSON file, or a module. @defaultValue RAFTWORK_CONFIG; otherwise `raftwork.yaml`, `.yml`, `.json` or `raftwork.config.js` in
+   * `directory`
+   */
   file?: string | undefined;
-  /** @defaultValue `process.env` */
+  /** Environment variables to read. @defaultValue `process.env` */
   environment?: Readonly<Record<string, string | undefined>> | undefined;
-  /** Directory in which a file is looked for. @defaultValue the working directory */
+  /** Directory in which to look for the file. @defaultValue the working directory */
   directory?: string | undefined;
-  /** Options that come before all others, by path (`listen.port`), as text: those of a command line. */
+  /** Command-line options, as strings by path (`listen.port`). They take precedence over all other sources. */
   flags?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -55,23 +58,22 @@ export interface LoadedConfig {
   readonly warnings: readonly string[];
 }
 
-/** Variables with this prefix that are no options. */
+/** Variables with the RAFTWORK_ prefix that are not options. */
 const OTHER_VARIABLES: ReadonlySet<string> = new Set([
   "RAFTWORK_CONFIG",
-  // Of the commands that ask a server.
+  // Used by the CLI commands that call a server.
   "RAFTWORK_URL",
   "RAFTWORK_CONTEXT",
   "RAFTWORK_TOKEN",
 ]);
-/** What Kubernetes sets in every pod for a service whose name begins with "raftwork". */
+/** Variables that Kubernetes sets in every pod for a service whose name starts with "raftwork". */
 const SERVICE_LINK =
   /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?$/;
 
 /**
- * Options from the environment (`RAFTWORK_LISTEN_PORT` for `listen.port`) and from a file; the environment comes first. What code gives
- * beside them has the last word: `{ ...(await loadConfig()), dataDir }`. Implausible values become process warnings.
- *
- * @throws {InvalidArgumentError} for an unknown name, with the nearest one, and for what cannot be read, with its line.
+ * Loads options from the environment (`RAFTWORK_LISTEN_PORT` for `listen.port`) and from a file. The environment takes precedence. To
+ * override both in code, write `{ ...(await loadConfig()), dataDir }`. Implausible values become process warnings.
+ * @throws {InvalidArgumentError} for an unknown name, with the closest valid one, and for a value that cannot be parsed, with its line.
  */
 export async function loadConfig(sources: ConfigSources = {}): Promise<RuntimeOptions> {
   const { options, warnings } = await readConfig(sources);
@@ -79,7 +81,7 @@ export async function loadConfig(sources: ConfigSources = {}): Promise<RuntimeOp
   return options;
 }
 
-/** As {@link loadConfig}, with the place that each option came from. Warnings are returned, not emitted. */
+/** Like {@link loadConfig}, but also returns the origin of each option. Warnings are returned, not emitted. */
 export async function readConfig(sources: ConfigSources = {}): Promise<LoadedConfig> {
   const { environment = process.env, directory = process.cwd() } = sources;
   const options = new FoundOptions(environment);
@@ -95,7 +97,7 @@ export async function readConfig(sources: ConfigSources = {}): Promise<LoadedCon
   return { ...options.finish(), found: options.found, warnings: options.warnings };
 }
 
-/** Gives its argument back; for editors that complete the options of a configuration module. */
+/** Returns its argument, so that editors can complete the options in a configuration module. */
 export function defineConfig(options: RuntimeOptions): RuntimeOptions {
   return options;
 }
@@ -106,10 +108,10 @@ function readEnvironment(
 ): void {
   const paths = new Map([...OPTION_KINDS.keys()].map((path) => [variableOf(path), path]));
   for (const [name, value] of Object.entries(environment)) {
-    // An empty variable is how shells and compose files say "not given".
+    // Shells and compose files use an empty variable to mean "not set".
     if (!name.startsWith("RAFTWORK_") || value === undefined || value === "") continue;
     const path = paths.get(name);
-    // A service that is called raftwork-server would give RAFTWORK_SERVER_PORT such a value.
+    // For a service called raftwork-server, Kubernetes sets RAFTWORK_SERVER_PORT to such a value.
     if (path !== undefined && !/^(tcp|udp|sctp):\/\//.test(value)) {
       options.add(path, value, name, "shell");
     } else if (!OTHER_VARIABLES.has(name) && !SERVICE_LINK.test(name)) {

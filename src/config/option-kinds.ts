@@ -1,8 +1,11 @@
-/** The options that a file or the environment may give, and how each is read from text. What each means stands at RuntimeOptions, and at ServeOptions for those of the server. */
+/**
+ * The options that a file or the environment can set, and how each is parsed. RuntimeOptions documents their meaning, and ServeOptions
+ * that of the server's.
+ */
 
 /**
- * How the text of an option becomes its value. `choice` and `signals` ignore case; `nodes` is a list of `nodeId=host:port`; `data` is a value of its own, written as
- * JSON or YAML.
+ * How the text of an option is parsed. `choice` and `signals` ignore case; `nodes` is a list of `nodeId=host:port`; `data` is a structured
+ * value in JSON or YAML.
  */
 export type OptionKind =
   | "text"
@@ -17,7 +20,7 @@ export type OptionKind =
   | "nodes"
   | "data";
 
-/** Kinds by the path of the option, as `listen.port`. */
+/** Kinds by option path, such as `listen.port`. */
 export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, OptionKind>([
   ["nodeId", "text"],
   ["dataDir", "path"],
@@ -77,13 +80,13 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
 /** Options whose values are never shown. */
 export const SECRET_OPTIONS: ReadonlySet<string> = new Set(["cluster.tls.key"]);
 
-/** The variable of an option: `RAFTWORK_LISTEN_PORT` for `listen.port`. */
+/** Returns the environment variable for an option: `RAFTWORK_LISTEN_PORT` for `listen.port`. */
 export function variableOf(path: string): string {
   const words = path.replaceAll(/([a-z])([A-Z])/g, "$1_$2").replaceAll(".", "_");
   return `RAFTWORK_${words.toUpperCase()}`;
 }
 
-/** The flag of an option on the command line: `--listen-port` for `listen.port`. */
+/** Returns the command-line flag for an option: `--listen-port` for `listen.port`. */
 export function flagOf(path: string): string {
   return `--${path
     .replaceAll(/([a-z])([A-Z])/g, "$1-$2")

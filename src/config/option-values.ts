@@ -7,7 +7,7 @@ import { plainName } from "../util/plain-name.ts";
 import { parseSwitch } from "../util/switch-text.ts";
 import { OPTION_KINDS, type OptionKind } from "./option-kinds.ts";
 
-/** Choices that are not simply their lower case, by plain name. */
+/** Choices whose value is not the lower-cased text, by normalised name. */
 const CHOICES: ReadonlyMap<string, string> = new Map([
   ["oneviction", "onEviction"],
   ["terminatedelsewhere", "terminatedElsewhere"],
@@ -18,7 +18,7 @@ const SIZE = /^([\d._,]+)\s*(?:b|([kmg])(i|ib|b))$/i;
 /** Deeper than any option: `cluster.discovery` is a list of objects with lists. */
 const DEPTH_MAX = 4;
 
-/** The value of an option. @throws {InvalidArgumentError} */
+/** Converts an option's raw value according to its kind. @throws {InvalidArgumentError} */
 export function optionValue(given: unknown, kind: OptionKind, field: string): unknown {
   if (typeof given === "string") return fromText(given, kind, field);
   if (kind === "data") return discoveryOf(given, field);
@@ -26,7 +26,7 @@ export function optionValue(given: unknown, kind: OptionKind, field: string): un
     return mapTexts(given, (name) => name.toUpperCase());
   }
   if (kind !== "nodes" || typeof given !== "object" || given === null) return given;
-  // Nodes may be a list of texts, or a map from id to address.
+  // Nodes may be a list of strings, or a map from id to address.
   if (!Array.isArray(given)) {
     return Object.entries(given).map(([nodeId, address]) => ({ nodeId, address }));
   }
@@ -112,7 +112,7 @@ function listOf(text: string): string[] {
   return parts.filter((part) => part !== "");
 }
 
-/** Applies `map` to each text and key in a value. Objects with methods, which a module may give, are left as they are. */
+/** Applies `map` to each string and key in a value. Objects with methods, which a module may export, are left unchanged. */
 export function mapTexts(value: unknown, map: (text: string) => string, depth = 0): unknown {
   if (typeof value === "string") return map(value);
   if (depth === DEPTH_MAX) return value;
@@ -137,7 +137,7 @@ export function checkUnambiguous(written: unknown, value: unknown, field: string
   throw new InvalidArgumentError({ field, expected: "an unambiguous number", found });
 }
 
-/** A warning for a number that is too small to be meant as milliseconds or bytes; otherwise null. */
+/** Returns a warning for a number that is too small to be meant as milliseconds or bytes; otherwise null. */
 export function unitWarning(path: string, value: unknown, field: string): string | null {
   if (path === "cluster.discovery") {
     const sources: unknown[] = [value].flat();
