@@ -1,6 +1,6 @@
 /**
- * NodeCore puts the parts of one node together: Raft host, workflows, events. It takes its clock, dice and disk from
- * outside, so that tests and simulators run the very same node on virtual time over a disk in memory.
+ * NodeCore assembles one node: Raft host, workflows and events. Its clock, random numbers and disk are injected, so tests and simulators
+ * run the same node on virtual time with an in-memory disk.
  */
 import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../api/cluster.ts";
 import type { RuntimeEvents } from "../api/events.ts";
@@ -27,53 +27,53 @@ import type { OpenRaftHost, RaftHost } from "./host/raft-host.ts";
 import { EVENT_NAMES, EventHub, nodeListener } from "./node-events.ts";
 import { RunClient } from "./run-client.ts";
 
-/** How runs are executed; the options of a runtime, checked. */
+/** The validated runtime options that control how runs are executed. */
 export interface ExecutionOptions {
   readonly nonDurableAwait: "error" | "warn";
   readonly verifyDeterminism: "always" | "sampled" | "off";
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
   readonly maxResidentRuns: number;
-  /** Of the histories of runs in memory. @defaultValue no bound */
+  /** Maximum total history size of cached runs. @defaultValue no limit */
   readonly maxResidentBytes?: number | undefined;
-  /** Steps that this node carries out at a time. @defaultValue no bound */
+  /** Maximum number of steps that this node runs at a time. @defaultValue no limit */
   readonly stepConcurrency?: number | undefined;
-  /** What steps can ask for. @defaultValue nothing */
+  /** Labels that steps can request with `runOn`. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
-  /** Where steps run that may run anywhere: tests send all of them away. @defaultValue "any" */
+  /** Placement of steps that may run on any node. Tests use "others" to run them all remotely. @defaultValue "any" */
   readonly placeSteps?: "any" | "others" | undefined;
   readonly historyLimits: HistoryLimits;
-  /** Stands between the leader and the functions of steps: test runtimes count and replace them. */
+  /** Intercepts the leader's calls of step functions, so that test runtimes can count and replace them. */
   readonly interceptStep?: StepInterceptor | undefined;
 }
 
-/** What a node is made of, its Raft host among it. */
+/** Options of a node, including those of its Raft host. */
 export interface NodeCoreOptions extends NodeHostOptions {
   readonly registry: Registry;
-  /** Takes what workflows and steps write. @defaultValue `logger` */
+  /** Logger for workflows and steps. @defaultValue `logger` */
   readonly userLogger?: Logger | undefined;
-  /** Where it tells what happens. @defaultValue one of its own */
+  /** Hub to which the node emits its events. @defaultValue a new one */
   readonly events?: EventHub<RuntimeEvents> | undefined;
-  /** For ticks, flushes and sweeps, which a test need not wait for. @defaultValue `scheduler` */
+  /** Scheduler for ticks, flushes and sweeps, which a test need not wait for. @defaultValue `scheduler` */
   readonly housekeeping?: Scheduler | undefined;
-  /** The longest that state waits to be saved, in ms. @defaultValue 100 */
+  /** Maximum delay before state is saved, in ms. @defaultValue 100 */
   readonly saveWaitMs?: number | undefined;
   readonly ids: IdSource;
-  /** For the size of it. @defaultValue there is none */
+  /** Data directory, used to report its size. @defaultValue none */
   readonly dataDir?: string | undefined;
-  /** Of calls that steps make, in ms. @defaultValue 10 s */
+  /** Timeout of client calls from steps, in ms. @defaultValue 10 s */
   readonly callTimeoutMs?: number | undefined;
-  /** What it does when a command comes for all nodes. @defaultValue nothing yet */
+  /** Handlers for broadcast commands. @defaultValue none */
   readonly commands?: CommandHandlers | undefined;
   readonly execution: ExecutionOptions;
   readonly retention: Retention;
-  /** Belongs to the node from now on, as the backend does. @defaultValue none */
+  /** The node takes ownership of it, as of the backend. @defaultValue none */
   readonly guard?: CloseableGuard | undefined;
-  /** Called once the Raft host has stopped. @defaultValue nothing is */
+  /** Called once the Raft host has stopped. @defaultValue none */
   readonly onStopped?: (() => Promise<void>) | undefined;
 }
 
-/** What a node is made of beside its Raft host. */
+/** Options of a node without those that only its Raft host needs. */
 export type WorkflowSideOptions = Omit<
   NodeCoreOptions,
   | "backend"
@@ -88,20 +88,20 @@ export type WorkflowSideOptions = Omit<
   | "openRunQueue"
 >;
 
-/** A guard that is told when the node ends in order. */
+/** A guard that is closed when the node shuts down cleanly. */
 interface CloseableGuard extends RunGuard {
   close(): Promise<void>;
 }
 
-/** Time that turns of runs get in one iteration of the event loop, in ms. */
+/** Time budget for turns of runs in one iteration of the event loop, in ms. */
 const TURN_BUDGET_MS = 5;
 /** How long a checkpoint waits for its operation with `nonDurableAwait: "warn"`, in ms. */
 const FOREIGN_AWAIT_MS = 10_000;
-/** Of calls that steps make, in ms. */
+/** Default timeout of client calls from steps, in ms. */
 const CALL_TIMEOUT_MS = 10_000;
-/** A new cluster names its members soon; they are looked for this often, in ms. */
-const MEMBERS_MS = 10;
-/** Histories that are read at the same time. */
+/** Polling interval while a new cluster has no members yet, in ms. */
+const MEMBERS_POLL_MS = 10;
+/** Maximum number of histories that are read concurrently. */
 const HYDRATIONS_MAX = 16;
 
 /** One node. */
@@ -111,10 +111,10 @@ export class NodeCore {
   readonly registry: Registry;
   readonly events: EventHub<RuntimeEvents>;
   readonly payloadBytesMax: number;
-  /** Undefined when it keeps nothing in files. */
+  /** Undefined if the node stores nothing in files. */
   readonly dataDir: string | undefined;
   readonly logger: Logger;
-  /** What it does when a command comes for all nodes. */
+  /** Handlers for broadcast commands. */
   readonly commands: CommandHandlers;
   readonly #host: RaftHost;
   readonly #guard: CloseableGuard | undefined;
@@ -123,7 +123,7 @@ export class NodeCore {
   #client: RunClient | null = null;
   #failure: Error | null = null;
   #closing: Promise<void> | null = null;
-  /** Nothing is served any more. */
+  /** True once the node serves no more calls. */
   #isStopped = false;
 
   private constructor(
@@ -136,7 +136,7 @@ export class NodeCore {
     this.registry = options.registry;
     this.dataDir = options.dataDir;
     this.events = options.events ?? new EventHub<RuntimeEvents>(EVENT_NAMES, logger);
-    // Nobody can listen to a hub of its own before the node is open.
+    // The caller cannot subscribe to a new hub until the node is open, so buffer events until then.
     if (options.events === undefined) this.events.hold();
     this.logger = logger;
     this.commands = commands;
@@ -148,12 +148,11 @@ export class NodeCore {
 
   /**
    * Opens a node on its Raft host.
-   *
-   * @throws {StorageCorruptedError} or {DataDirMismatchError} when the data cannot be used.
+   * @throws {StorageCorruptedError} or {DataDirMismatchError} if the data cannot be used.
    */
   static async open(options: WorkflowSideOptions, openHost: OpenRaftHost): Promise<NodeCore> {
     const { registry, limits, guard, commands = new CommandHandlers() } = options;
-    // A schedule goes on at every node, also where nobody makes one.
+    // Every node must be able to run schedules, even if it creates none.
     if (registry.newest(scheduleWorkflow.name) === undefined) registry.add(scheduleWorkflow);
     if (registry.newest(COMMAND_NAME) === undefined) registry.add(commandWorkflow(commands));
     const { payloadBytesMax } = checkLimits(limits);
@@ -172,7 +171,7 @@ export class NodeCore {
       if (failure !== null) core.#fail(failure);
       await core.#openGroup(options);
       const { events } = core;
-      // Whoever has waited for the node listens by then.
+      // By then, the caller that awaited `open` has added its listeners.
       core.scheduler.setImmediate(() => events.release());
       return core;
     } catch (error) {
@@ -183,51 +182,50 @@ export class NodeCore {
   }
 
   /**
-   * The workflows of this node. While it closes they take calls as long as steps are under way: the calls may be theirs.
-   *
-   * @throws {RuntimeClosedError} when it has closed, or has nothing to do but that.
+   * The workflows of this node. During shutdown they accept calls while steps are in flight, because the calls may come from those steps.
+   * @throws {RuntimeClosedError} if the node has closed, or is closing and has no steps in flight.
    */
   get group(): WorkflowGroup {
     const group = this.#group;
-    if (group === null || this.#isStopped) throw this.#closed();
-    if (this.#closing !== null && !group.isAtWork) throw this.#closed();
+    if (group === null || this.#isStopped) throw this.#closedError();
+    if (this.#closing !== null && !group.isAtWork) throw this.#closedError();
     return group;
   }
 
-  /** Whether it takes calls, is about to close, or has failed. */
+  /** Lifecycle status of the node. */
   get standing(): "open" | "closing" | "failed" {
     if (this.#failure !== null) return "failed";
     return this.#closing === null ? "open" : "closing";
   }
 
-  /** What its Raft host has counted. */
+  /** Returns the counters of the Raft host. */
   hostFigures(): Promise<HostFigures> {
     return this.#host.figures();
   }
 
-  /** The node of a replica; null when it is not known. */
+  /** Returns the node id of a replica; null if it is unknown. */
   nodeIdOf(replicaId: number): string | null {
     return this.#host.nodeIdOf(replicaId);
   }
 
-  /** This node's part in its cluster; null when it is alone, or in another thread. */
+  /** This node's cluster component; null if the node is standalone or its Raft host runs in another thread. */
   get cluster(): ClusterNode | null {
     return "cluster" in this.#host ? (this.#host as NodeHost).cluster : null;
   }
 
-  /** What other nodes have registered; null when there are no others. */
+  /** Workflows registered on other nodes; null for a standalone node. */
   get elsewhere(): RemoteDefinitions | null {
     return this.#host.elsewhere;
   }
 
-  /** What can be seen of the cluster, and done. */
+  /** Cluster status and membership calls. */
   get clusterAdmin(): ClusterAdmin {
     const { admin } = this.#host;
     const info = (): ClusterInfo => {
       try {
         return admin.info();
       } catch (error) {
-        throw this.#failure === null ? error : this.#closed();
+        throw this.#failure === null ? error : this.#closedError();
       }
     };
     return {
@@ -236,40 +234,40 @@ export class NodeCore {
       remove: (nodeId, options) => this.#unlessFailed(() => admin.remove(nodeId, options)),
       transfer: (options) => this.#unlessFailed(() => admin.transfer(options)),
       leave: async (options) => {
-        if (this.#closing !== null) throw this.#closed();
+        if (this.#closing !== null) throw this.#closedError();
         await this.#unlessFailed(() => admin.leave(options));
         await this.close({ drainMs: 0 });
       },
     };
   }
 
-  /** Ids of the members, as soon as there are any. @throws {RuntimeClosedError} */
+  /** Resolves with the ids of the members, once there are any. @throws {RuntimeClosedError} */
   async memberIds(): Promise<readonly string[]> {
     for (;;) {
       const { members } = this.clusterAdmin.info();
       if (members.length > 0) return members.map(({ nodeId }) => nodeId);
       await new Promise<void>((resolve) => {
-        this.scheduler.setTimeout(resolve, MEMBERS_MS);
+        this.scheduler.setTimeout(resolve, MEMBERS_POLL_MS);
       });
     }
   }
 
-  /** Others are told from now on what this node has registered: until now there was more to come. */
+  /** Starts advertising this node's workflows to other nodes. Called once the initial registrations are done. */
   publish(): void {
     this.#host.publish();
-    // Of a cluster its leader tells what nobody has.
-    if (this.elsewhere === null) this.#tellLacking();
+    // In a cluster, the leader reports workflows that no node has.
+    if (this.elsewhere === null) this.#warnOfMissingWorkflows();
   }
 
-  /** Drains, stops, writes what is to be written, gives the data back. Idempotent. */
+  /** Drains, stops, flushes pending writes and releases the data directory. Idempotent. */
   close({ drainMs }: { drainMs: number }): Promise<void> {
     this.#closing ??= this.#close(drainMs);
     return this.#closing;
   }
 
   /**
-   * Takes the process for dead: calls reject, steps are aborted, nothing is written any more. For test runtimes and simulators,
-   * whose disk has died.
+   * Simulates the death of the process: calls reject, steps are aborted, and nothing more is written. For test runtimes and simulators
+   * whose disk has crashed.
    */
   abandon(): void {
     this.#closing ??= Promise.resolve();
@@ -280,8 +278,8 @@ export class NodeCore {
     this.#host.abandon();
   }
 
-  /** Says which workflows are missing for runs that are there. */
-  #tellLacking(): void {
+  /** Logs a warning for each workflow that has runs but is not registered. */
+  #warnOfMissingWorkflows(): void {
     for (const { name, version, runs } of this.#group?.workflowsInUse() ?? []) {
       if (this.registry.get(name, version) !== undefined) continue;
       this.logger.warn(
@@ -325,7 +323,7 @@ export class NodeCore {
     await host.start(this.#group);
   }
 
-  /** For steps: they can do what the runtime can, but close it. */
+  /** Creates the client for steps. It has the runtime's calls on runs, but cannot close the runtime. */
   #stepClient({ ids, callTimeoutMs = CALL_TIMEOUT_MS }: WorkflowSideOptions): RunClient {
     return new RunClient({
       service: () => this.group.calls,
@@ -338,22 +336,22 @@ export class NodeCore {
     });
   }
 
-  /** Why there is no node any more. */
-  #closed(): RuntimeClosedError {
+  /** Returns the error for calls on a closed node, with the node's failure as its cause, if any. */
+  #closedError(): RuntimeClosedError {
     return new RuntimeClosedError(this.#failure === null ? {} : { cause: this.#failure });
   }
 
-  /** Work of the host's. What stops it when the node fails is that failure. */
+  /** Runs a call on the host. If the node has failed, rejects with that failure as the cause. */
   async #unlessFailed<T>(work: () => Promise<T>): Promise<T> {
-    if (this.#failure !== null) throw this.#closed();
+    if (this.#failure !== null) throw this.#closedError();
     try {
       return await work();
     } catch (error) {
-      throw this.#failure === null ? error : this.#closed();
+      throw this.#failure === null ? error : this.#closedError();
     }
   }
 
-  /** The log host has stopped: nothing is acknowledged any more. The rest of the node follows. */
+  /** Called when the log host has stopped and acknowledges nothing more. Closes the rest of the node. */
   #fail(error: unknown): void {
     if (this.#failure !== null) return;
     const failure = error instanceof Error ? error : new Error(String(error));
@@ -379,35 +377,33 @@ export class NodeCore {
       if (drainMs > 0 && this.#failure === null) await group.drain(drainMs);
       if (this.#failure === null) await host.transferToVoter();
       this.#isStopped = true;
-      await group.stop(this.#closed());
+      await group.stop(this.#closedError());
     }
     await host.stop();
     await this.#onStopped?.();
-    // Before the directory is given back: the next life in it is another process's.
+    // Close the guard before releasing the directory, which another process may then open.
     await this.#guard?.close();
     await host.end();
   }
 }
 
-// The cluster with what each member says of itself.
+/** Time that a member gets to respond, in ms. */
+const STATS_TIMEOUT_MS = 1000;
 
-/** Time that a member gets to answer, in ms. */
-const ANSWER_MS = 1000;
-
-/** Asks all members at the same time. */
+/** Fetches the statistics of all members concurrently. */
 async function clusterStats(
   info: ClusterInfo,
   asks: Pick<QueryCalls, "statsOf">,
 ): Promise<ClusterStats> {
-  const told = await Promise.all(
+  const reports = await Promise.all(
     info.members.map(async (member) => {
-      // Who is not connected would only take the time.
-      const stats = member.isConnected ? await asks.statsOf(member.nodeId, ANSWER_MS) : null;
+      // Skip disconnected members, which would only time out.
+      const stats = member.isConnected ? await asks.statsOf(member.nodeId, STATS_TIMEOUT_MS) : null;
       return { member, stats };
     }),
   );
-  const newest = Math.max(...told.map(({ stats }) => stats?.appliedIndex ?? 0));
-  const members = told.map(({ member, stats }): MemberStats => {
+  const newest = Math.max(...reports.map(({ stats }) => stats?.appliedIndex ?? 0));
+  const members = reports.map(({ member, stats }): MemberStats => {
     const { version = null, appliedIndex = null, commitIndex = null } = stats ?? {};
     const { diskBytes = null, memoryBytes = null, openedAt = null } = stats ?? {};
     const behind = appliedIndex === null ? null : newest - appliedIndex;

@@ -1,4 +1,7 @@
-/** What a node tells its listeners of what was applied: each event after the change that it speaks of, on every node. */
+/**
+ * Runtime events: turns applied changes into events, and delivers them to listeners. Every node emits each event after the change that it
+ * reports.
+ */
 
 import { EventEmitter } from "eventemitter3";
 import type { EventSource, RuntimeEvents } from "../api/events.ts";
@@ -43,15 +46,15 @@ const END_EVENTS = [
   "workflowTimedOut",
 ] as const;
 
-/** Whom to tell: the listeners, and the host for what it has to know first. */
+/** Receivers of a group's changes: the event hub, and the host, which learns of member and leader changes first. */
 interface NodeListenerOptions {
   readonly events: EventHub<RuntimeEvents>;
   readonly host: Pick<RaftHost, "membersChanged" | "leaderChanged">;
 }
 
-/** The listener of a node's group. What costs something to make is made for somebody who listens. */
+/** Returns the listener for a node's group. Expensive events are built only if they have a listener. */
 export function nodeListener({ events, host }: NodeListenerOptions): GroupListener {
-  const tellMembers = memberEvents(events);
+  const emitMemberChanges = memberEvents(events);
   const hasListener = (name: keyof RuntimeEvents): boolean => events.has(name);
   let leader: string | null = null;
   return {
@@ -67,7 +70,7 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
       events.emit("stepFailed", { workflowId, runNumber, workflowName, key, error, retryDelayMs });
     },
     runEnded: (ended, reader) => {
-      if (END_EVENTS.some(hasListener)) tellEnd(events, ended, reader.waitMsAtEnd(ended));
+      if (END_EVENTS.some(hasListener)) emitRunEnd(events, ended, reader.waitMsAtEnd(ended));
     },
     runBlocked: ({ workflowId, runNumber }, error) => {
       events.emit("runBlocked", { workflowId, runNumber, error });
@@ -83,7 +86,7 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
     },
     membersChanged: (members) => {
       host.membersChanged(members);
-      tellMembers(members);
+      emitMemberChanges(members);
     },
     leaderChanged: ({ leaderReplicaId, leaderNodeId, term }) => {
       host.leaderChanged({ leaderReplicaId, term }, () => {
@@ -103,7 +106,7 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
   };
 }
 
-function tellEnd(
+function emitRunEnd(
   events: EventHub<RuntimeEvents>,
   { run, status, event }: RunEndedEffect,
   waitMs: number,
@@ -127,7 +130,7 @@ function tellEnd(
   events.emit("workflowFailed", { ...ended, error });
 }
 
-/** Tells who joined and who left since it was last called. */
+/** Returns a function that emits `nodeJoined` and `nodeLeft` for the changes since its last call. */
 function memberEvents(events: EventHub<RuntimeEvents>): (members: Members) => void {
   let known: ReadonlyMap<string, string> = new Map();
   return ({ members }) => {
@@ -142,21 +145,21 @@ function memberEvents(events: EventHub<RuntimeEvents>): (members: Members) => vo
   };
 }
 
-// EventHub is the EventSource of a runtime over eventemitter3, which stops at the first listener that throws: here
-// each listener runs in its own try/catch.
+// EventHub is the EventSource of a runtime. It wraps eventemitter3, which stops at the first listener that throws, so each listener runs
+// in its own try/catch.
 
-/** Events that are held at most; with more of them, all go to whoever listens already. */
-const HELD_MAX = 10_000;
+/** Maximum number of buffered events. At this limit, all are delivered to the current listeners. */
+const BUFFERED_MAX = 10_000;
 
-/** Emits events and keeps listeners apart. */
+/** Emits events and isolates listeners from each other's errors. */
 export class EventHub<E extends object> implements EventSource<E> {
   readonly #emitter = new EventEmitter<string>();
   readonly #names: ReadonlySet<string>;
   readonly #logger: Logger;
-  /** Events that wait for those who will listen; null when none do. */
-  #held: (() => void)[] | null = null;
+  /** Events buffered until `release`; null when not buffering. */
+  #buffered: (() => void)[] | null = null;
 
-  /** `names` are the events that there are; listening to another one is an error. */
+  /** `names` lists the valid events; listening to any other is an error. */
   constructor(names: readonly (keyof E & string)[], logger: Logger) {
     this.#names = new Set(names);
     this.#logger = logger;
@@ -208,31 +211,31 @@ export class EventHub<E extends object> implements EventSource<E> {
     });
   }
 
-  /** True when somebody listens: an event that costs something to make need not be made otherwise. */
+  /** Returns true if the event has a listener or events are buffered. Otherwise the caller can skip building it. */
   has(event: keyof E & string): boolean {
-    return this.#held !== null || this.#emitter.listenerCount(event) > 0;
+    return this.#buffered !== null || this.#emitter.listenerCount(event) > 0;
   }
 
-  /** Tells all listeners. */
+  /** Calls all listeners, or buffers the event. */
   emit<K extends keyof E & string>(event: K, payload: E[K]): void {
-    if (this.#held === null) {
+    if (this.#buffered === null) {
       this.#emitter.emit(event, payload);
       return;
     }
-    this.#held.push(() => this.#emitter.emit(event, payload));
-    if (this.#held.length >= HELD_MAX) this.release();
+    this.#buffered.push(() => this.#emitter.emit(event, payload));
+    if (this.#buffered.length >= BUFFERED_MAX) this.release();
   }
 
-  /** Tells nobody until {@link release}: those who care cannot listen yet. */
+  /** Buffers events until {@link release}, because listeners cannot subscribe yet. */
   hold(): void {
-    this.#held ??= [];
+    this.#buffered ??= [];
   }
 
-  /** Tells what was held, in order, and all that comes from now on. Idempotent. */
+  /** Delivers the buffered events in order and stops buffering. Idempotent. */
   release(): void {
-    const held = this.#held ?? [];
-    this.#held = null;
-    for (const emit of held) emit();
+    const buffered = this.#buffered ?? [];
+    this.#buffered = null;
+    for (const emit of buffered) emit();
   }
 
   #name(event: keyof E): string {

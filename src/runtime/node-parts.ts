@@ -1,4 +1,4 @@
-/** What a runtime takes from its process: the data directory, the guard of its turns, the network. */
+/** Opens the process resources of a runtime: the data directory, the crash-loop guard and the network. */
 import type { Discoveries } from "../cluster/discovery/discoveries.ts";
 import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
@@ -10,14 +10,13 @@ import type { CheckedOptions } from "./options.ts";
 import { ThreadHost } from "./thread/thread-host.ts";
 import { NodeGuard } from "./watch/crash-loop-guard.ts";
 
-/** What a node needs beside its options. */
+/** Validated options plus the node's other dependencies. */
 export type OwnParts = CheckedOptions &
   Omit<WorkflowSideOptions, keyof CheckedOptions | "events" | "guard">;
 
 /**
- * Opens a node in this process, or nothing: its Raft host in a thread of its own or here.
- *
- * @throws {DataDirLockedError} @throws {StorageCorruptedError} @throws {InvalidArgumentError} for TLS files that are not fit.
+ * Opens a node in this process, with its Raft host inline or in its own thread. On failure, nothing stays open.
+ * @throws {DataDirLockedError} @throws {StorageCorruptedError} @throws {InvalidArgumentError} for unusable TLS files.
  */
 export async function openCore(options: OwnParts): Promise<NodeCore> {
   const discoveries = await openDiscoveries(options);
@@ -30,10 +29,10 @@ export async function openCore(options: OwnParts): Promise<NodeCore> {
   }
 }
 
-/** A node's parts with its sources of candidates. */
+/** A node's parts with its discovery sources. */
 type DiscoveringParts = OwnParts & { readonly discoveries: Discoveries | undefined };
 
-/** A number that differs with every life. */
+/** Returns a random 32-bit seed. */
 export function randomSeed(): number {
   return crypto.getRandomValues(new Uint32Array(1))[0] ?? 0;
 }
@@ -46,7 +45,7 @@ async function openInline(options: DiscoveringParts): Promise<NodeCore> {
   return openInlineCore({ ...options, ...parts, cluster, openRunQueue });
 }
 
-/** What a node whose Raft host is inline takes from its process. @throws as {@link openCore} does. */
+/** Opens the storage, guard and transport for an inline Raft host. @throws as {@link openCore} does. */
 export async function openNodeParts(
   options: CheckedOptions,
 ): Promise<Required<Pick<NodeCoreOptions, "backend" | "guard" | "cluster">>> {

@@ -1,4 +1,4 @@
-/** Options of a runtime: what users give, and what it means after it has been checked. */
+/** Options of a runtime: the public form, and its validation. */
 import { getHeapStatistics } from "node:v8";
 import type { AnyWorkflow } from "../api/definition.ts";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
@@ -35,163 +35,159 @@ import {
 } from "./host/written-options.ts";
 import type { ExecutionOptions } from "./node-core.ts";
 
-/** How long ended runs are kept: until the first of these bounds. */
+/** How long ended runs are retained. A run is deleted when either limit is reached. */
 export interface RetentionOptions {
-  /** After the end of a run whose workflow has no `retention` of its own. @defaultValue 7 d */
+  /** Time after a run ends, unless its workflow has its own `retention`. @defaultValue 7 d */
   age?: Duration | undefined;
-  /** Ended runs of all workflows; when there are more, the oldest go first. @defaultValue 100,000 */
+  /** Maximum number of ended runs across all workflows. The oldest are deleted first. @defaultValue 100,000 */
   runs?: number | undefined;
 }
 
-/** How a runtime is opened. */
+/** Options of `WorkflowRuntime.open`. */
 export interface RuntimeOptions {
-  /** Names this node; the data directory belongs to it. @defaultValue "node-1" */
+  /** Id of this node. The data directory is bound to it. @defaultValue "node-1" */
   nodeId?: string | undefined;
-  /** Where everything is stored; created if it is missing. A leading `~` is the home directory. @defaultValue the environment variable RAFTWORK_DATA_DIR */
+  /**
+   * Directory for all of the node's data; created if it is missing. A leading `~` is the home directory. @defaultValue the environment
+   * variable RAFTWORK_DATA_DIR
+   */
   dataDir?: string | undefined;
-  /** What this node can run. More can be registered later. */
+  /** Workflows that this node can run. More can be registered later. */
   workflows?: readonly AnyWorkflow[] | undefined;
   /** Receives the log lines of the node: an object with the methods of pino. @defaultValue lines to stderr, see `logFormat` */
   logger?: Logger | undefined;
   /**
-   * The least important lines that the default logger writes; refused beside `logger`. Who has changed what over HTTP is written at every
-   * level but "silent".
-   *
-   * @defaultValue from "warn" on; what workflows and steps log from "info" on, unless NODE_ENV is "production"
+   * Minimum level of the default logger; cannot be combined with `logger`. Audit lines for changes made over HTTP are written at every
+   * level except "silent".
+   * @defaultValue from "warn" on; for workflows and steps from "info" on, unless NODE_ENV is "production"
    */
   logLevel?: LogLevel | undefined;
   /**
-   * How the default logger writes: readable lines, or one JSON object per line. Refused beside `logger`.
-   *
-   * @defaultValue the environment variable RAFTWORK_LOG_FORMAT; without it "text" if stderr is a terminal and NODE_ENV is not "production", otherwise "json"
+   * Format of the default logger: readable lines, or one JSON object per line. Cannot be combined with `logger`.
+   * @defaultValue the environment variable RAFTWORK_LOG_FORMAT; without it "text" if stderr is a terminal and NODE_ENV is not
+   * "production", otherwise "json"
    */
   logFormat?: "text" | "json" | undefined;
   /**
-   * When a run's function is called again and fed its history: `onEviction`, when it had left memory; `always`, after every event,
-   * which finds code that is not deterministic, in tests.
-   *
+   * When a run is replayed from its history: `onEviction`, after it was evicted from memory; `always`, after every event, which finds
+   * non-deterministic code in tests.
    * @defaultValue "onEviction"
    */
   replay?: "onEviction" | "always" | undefined;
   /**
-   * What to do when a workflow's function awaits something that is no call of its context: block the run on this node, or warn.
-   *
+   * What to do when a workflow function awaits something other than a context call: block the run on this node, or log a warning.
    * @defaultValue "error", and "warn" when NODE_ENV is "production"
    */
   nonDurableAwait?: "error" | "warn" | undefined;
   /**
-   * Whether values of variables and results that come out otherwise than before are told (`determinismMismatch`); `sampled` looks at
-   * one run in 16. With `always` errors about a run's code also name the line of its last context call.
-   *
+   * Whether to report variables and results that differ from their committed values (`determinismMismatch`). `sampled` checks one run in
+   * 16. With `always`, errors about a run's code also name the line of its last context call.
    * @defaultValue "always", and "sampled" when NODE_ENV is "production"
    */
   verifyDeterminism?: "always" | "sampled" | "off" | undefined;
   /**
-   * A workflow's function that computes for longer without awaiting is taken for an endless loop: it is told on stderr, and its run is
-   * blocked from the next start on, until somebody calls `run.retry()`. 10 ms at least.
-   *
+   * A workflow function that computes for longer than this without awaiting counts as an endless loop. It is reported on stderr, and after
+   * a restart its run is blocked until `run.retry()` is called. At least 10 ms.
    * @defaultValue 10 s
    */
   turnTimeout?: Duration | undefined;
   /**
-   * What to do then: only tell it, or end the process too, by SIGKILL (exit code 137). Where the package is bundled and `raftHost` is "inline", its
-   * file turn-watch-worker.mjs has to lie beside the bundle: without it endless loops are not noticed, which a warning says.
-   *
+   * What to do when `turnTimeout` is exceeded: only report it, or also kill the process with SIGKILL (exit code 137). If the package is
+   * bundled and `raftHost` is "inline", its file turn-watch-worker.mjs must be next to the bundle; otherwise endless loops are not
+   * detected, and a warning is logged.
    * @defaultValue "report"
    */
   onStuckTurn?: "report" | "exit" | undefined;
-  /** A run that only waits leaves memory after this time. Its next event brings it back. @defaultValue 1 min */
+  /** Time after which a waiting run is evicted from memory. Its next event loads it again. @defaultValue 1 min */
   idleEviction?: Duration | undefined;
-  /** Above so many runs in memory those that only wait leave it at once. @defaultValue 10,000 */
+  /** Maximum number of runs cached in memory. Above it, waiting runs are evicted immediately. @defaultValue 10,000 */
   maxResidentRuns?: number | undefined;
   /**
-   * The same of the bytes of their histories, which is about what functions hold. Large runs leave first; one that comes back is fed its
-   * history again.
-   *
-   * @defaultValue a quarter of what the heap may take (`node --max-old-space-size`)
+   * Maximum total history size of the cached runs, which approximates the memory that their functions hold. Large runs are evicted first,
+   * and are replayed when needed again.
+   * @defaultValue a quarter of the heap limit (`node --max-old-space-size`)
    */
   maxResidentBytes?: number | undefined;
-  /** Steps that this node carries out at a time; others wait, or run elsewhere. @defaultValue no bound */
+  /** Maximum number of steps that this node runs at a time. Other steps wait or run on other nodes. @defaultValue no limit */
   stepConcurrency?: number | undefined;
-  /** What this node can do, for steps that ask for it with `runOn: { label }`. Each node also has the label `node:` with its id. @defaultValue none */
+  /**
+   * Labels of this node, which steps can request with `runOn: { label }`. Each node also has the label `node:` followed by its id.
+   * @defaultValue none
+   */
   labels?: readonly string[] | undefined;
-  /** How long ended runs are kept. Until then their workflow ids are taken, and after it they are free. */
+  /** How long ended runs are retained. Their workflow ids stay taken until they are deleted. */
   retention?: RetentionOptions | undefined;
-  /** Most bytes that one value may take when it is written, 1 KiB to 64 MiB. @defaultValue 1 MiB */
+  /** Maximum encoded size of one value, 1 KiB to 64 MiB. @defaultValue 1 MiB */
   payloadBytesMax?: number | undefined;
-  /** Most events of one run's history; 0 for no limit. A run that needs more fails. @defaultValue 50,000 */
+  /** Maximum number of events in one run's history; 0 for no limit. A run that needs more fails. @defaultValue 50,000 */
   historyEventsMax?: number | undefined;
-  /** Most bytes of one run's history; 0 for no limit. @defaultValue 50 MiB */
+  /** Maximum size of one run's history in bytes; 0 for no limit. @defaultValue 50 MiB */
   historyBytesMax?: number | undefined;
-  /** Most bytes of calls and results on their way to the log; further calls are refused (`ERR_OVERLOADED`). @defaultValue 64 MiB */
+  /** Maximum bytes of calls and results in flight to the log. Further calls are rejected (`ERR_OVERLOADED`). @defaultValue 64 MiB */
   inFlightBytesMax?: number | undefined;
   /** How long a call may wait for a leader and a commit, at most 5 min. @defaultValue 10 s */
   callTimeout?: Duration | undefined;
-  /** How long to wait for a data directory that another process still has. @defaultValue 5 s */
+  /** How long to wait for a data directory that another process still has locked. @defaultValue 5 s */
   lockTimeout?: Duration | undefined;
   /**
-   * Signals of the process that close the runtime. Once it is closed the process ends, a second later at most, unless your program handles
-   * the signal too: then ending the process is for that handler. A second signal ends it at once.
-   *
+   * Process signals that close the runtime. The process exits at most a second after the runtime has closed, unless your program also
+   * handles the signal; then your handler must end the process. A second signal ends it immediately.
    * @defaultValue none
    */
   closeOn?: ReadonlyArray<"SIGTERM" | "SIGINT"> | undefined;
   /**
-   * Where log, storage and network run: in a thread of their own, so that a function which keeps the main thread busy costs no election; or
-   * `inline`, in the main thread, which makes more steps a second and needs no file of the thread beside a bundle.
-   *
+   * Where the log, storage and network run. `thread`: in their own thread, so that a function that blocks the main thread causes no
+   * election. `inline`: in the main thread, which runs more steps per second and needs no thread file next to a bundle.
    * @defaultValue the environment variable RAFTWORK_RAFT_HOST, and "thread" without it
    */
   raftHost?: "thread" | "inline" | undefined;
   /**
-   * A node whose main thread a function keeps busy for longer does not lead: another node does. At least 500 ms; refused beside
-   * `raftHost: "inline"`, where nobody could notice.
-   *
+   * If the main thread is blocked for longer than this, the node gives up leadership to another node. At least 500 ms. Cannot be combined
+   * with `raftHost: "inline"`, which has no other thread to detect it.
    * @defaultValue 15 s
    */
   watchdog?: Duration | undefined;
   /**
-   * Whether a node stays awake while its disk writes: a step takes about a third less time, and processor time is used meanwhile. Only on
-   * Linux, on two processors at least, with a disk that takes less than 1 ms, and while nobody else needs the processor. Switch it off where
-   * you scale by processor use.
-   *
+   * Whether the node busy-polls during disk writes, which makes a step about a third faster but uses CPU time. Applies only on Linux, with
+   * at least two processors and a disk that takes less than 1 ms, and while nothing else needs the processor. Turn it off if you scale by
+   * CPU usage.
    * @defaultValue the environment variable RAFTWORK_BUSY_POLL ("on" or "off"), and true without it
    */
   busyPoll?: boolean | undefined;
-  /** Where other nodes reach this one. @defaultValue nowhere: the node is alone */
+  /** Address on which this node listens for other nodes. @defaultValue none: the node is standalone */
   listen?: NodeListenOptions | undefined;
-  /** The cluster that this node is part of; needs `listen` and `nodeId`. @defaultValue one of its own */
+  /** The cluster that this node belongs to; requires `listen` and `nodeId`. @defaultValue a cluster of its own */
   cluster?: NodeClusterOptions | undefined;
 }
 
-/** {@link RuntimeOptions} checked and with all defaults. */
+/** {@link RuntimeOptions}, validated and with defaults filled in. */
 export interface CheckedOptions extends HostChoice {
   readonly nodeId: string;
   readonly dataDir: string;
   readonly workflows: readonly AnyWorkflow[];
   readonly logger: Logger;
-  /** Takes what workflows and steps write. */
+  /** Logger for workflows and steps. */
   readonly userLogger: Logger;
-  /** Takes the lines that say who has changed what from outside. */
+  /** Logger for audit lines, which record who changed what over HTTP. */
   readonly auditLogger: Logger;
   readonly execution: ExecutionOptions;
   readonly retention: Retention;
   readonly limits: ReplicaLimits;
   readonly turnTimeoutMs: number;
   readonly onStuckTurn: "report" | "exit";
-  /** Nothing is told, not even on stderr. */
+  /** If true, nothing is logged, not even to stderr. */
   readonly isSilent: boolean;
   readonly callTimeoutMs: number;
   readonly lockTimeoutMs: number;
   readonly closeOn: ReadonlyArray<"SIGTERM" | "SIGINT">;
-  /** Least important level of lines that are written; null when the user's logger decides. */
+  /** Minimum log level; null if the user's logger decides. */
   readonly logLevel: LogLevel | null;
   readonly logFormat: LogFormat;
-  /** Problems of the options that do not prevent the start. */
+  /** Problems with the options that do not prevent startup. */
   readonly warnings: readonly string[];
-  /** Null: the node is alone. */
+  /** Null for a standalone node. */
   readonly cluster: CheckedCluster | null;
-  /** Sources of nodes that may be there. */
+  /** Discovery sources for finding other nodes. */
   readonly discovery: readonly OpenDiscovery[];
 }
 
@@ -228,15 +224,14 @@ const KEYS = {
     "cluster",
   ],
 };
-/** Bytes of a frame between nodes, unless a payload may be larger. */
+/** Maximum size of a frame between nodes, unless `payloadBytesMax` needs more. */
 const FRAME_BYTES_MAX = 4 * 1024 * 1024;
 const TURN_TIMEOUT_MIN_MS = 10;
 const LOG_METHODS = ["debug", "info", "warn", "error", "child"] as const;
 
 /**
- * Checks options and fills in the defaults.
- *
- * @throws {InvalidArgumentError} naming the option, what is accepted and what was given.
+ * Validates options and fills in the defaults.
+ * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
  */
 export function checkOptions(
   options: RuntimeOptions | undefined,
@@ -278,9 +273,8 @@ export function checkOptions(
 }
 
 /**
- * How runs are executed.
- *
- * @throws {InvalidArgumentError} naming the option, what is accepted and what was given.
+ * Validates the options that control how runs are executed.
+ * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
  */
 export function checkExecution(given: RuntimeOptions, isProduction: boolean): ExecutionOptions {
   const { historyEventsMax, historyBytesMax } = HISTORY_LIMITS;
@@ -298,7 +292,11 @@ export function checkExecution(given: RuntimeOptions, isProduction: boolean): Ex
     replay: oneOf("replay", given.replay, ["onEviction", "always"]),
     idleEvictionMs: parseDuration(given.idleEviction ?? "1m", "idleEviction"),
     maxResidentRuns: checkCount("maxResidentRuns", given.maxResidentRuns ?? 10_000, 1),
-    maxResidentBytes: checkCount("maxResidentBytes", given.maxResidentBytes ?? heapPart(), 1),
+    maxResidentBytes: checkCount(
+      "maxResidentBytes",
+      given.maxResidentBytes ?? defaultResidentBytes(),
+      1,
+    ),
     stepConcurrency:
       given.stepConcurrency === undefined
         ? Infinity
@@ -311,12 +309,12 @@ export function checkExecution(given: RuntimeOptions, isProduction: boolean): Ex
   };
 }
 
-/** What is held can take several times the bytes of its history, and the program needs memory, too. */
-function heapPart(): number {
+/** A cached run can take several times the size of its history, and the program needs memory too. */
+function defaultResidentBytes(): number {
   return Math.floor(getHeapStatistics().heap_size_limit / 4);
 }
 
-/** Frames are as large as the largest entry needs. */
+/** Validates the size limits, and makes frames large enough for the largest entry. */
 function checkSizes({ payloadBytesMax, inFlightBytesMax }: RuntimeOptions): ReplicaLimits {
   if (inFlightBytesMax !== undefined) checkCount("inFlightBytesMax", inFlightBytesMax);
   if (payloadBytesMax === undefined) return withinRanges({ inFlightBytesMax });
@@ -325,7 +323,7 @@ function checkSizes({ payloadBytesMax, inFlightBytesMax }: RuntimeOptions): Repl
   return withinRanges({ payloadBytesMax, inFlightBytesMax, frameBytesMax });
 }
 
-/** The replica checks them again; here it is before there is a directory. */
+/** The replica checks the limits again; checking here fails before the data directory is created. */
 function withinRanges(limits: ReplicaLimits): ReplicaLimits {
   checkLimits(limits);
   return limits;
@@ -401,14 +399,14 @@ function withStoredNodeId(
 
 function checkArray<T>(field: string, value: readonly T[] | undefined): readonly T[] {
   if (value === undefined) return [];
-  // A copy has undefined where the array has holes, which forEach would pass over.
+  // Array.from turns holes into undefined; forEach would skip them.
   if (Array.isArray(value)) return Array.from(value as readonly T[]);
   throw new InvalidArgumentError({ field, expected: "an array", found: describeValue(value) });
 }
 
 /**
- * What a program says itself is shown from `info` on while it is being written, and nobody has said otherwise. Who has changed what is
- * written at every level: a log without it would say that nobody has.
+ * Outside production, and unless a logger or level is set, workflows and steps log from `info` on. Audit lines are written at every level
+ * except "silent", because a log without them would suggest that nothing was changed.
  */
 function checkLoggers(
   { logger: given, logLevel }: RuntimeOptions,
@@ -425,7 +423,7 @@ function checkLoggers(
   };
 }
 
-/** Beside a logger of the user's it is "json": the report of a stuck turn goes to stderr then, too. */
+/** With a user's logger the format is "json". It still applies to the report of a stuck turn, which goes to stderr. */
 function checkLogFormat(
   { logger, logFormat }: RuntimeOptions,
   environment: Environment,

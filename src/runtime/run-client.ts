@@ -1,5 +1,6 @@
 /**
- * RunClient is the calls on runs over one node: what `WorkflowRuntime` and test runtimes have in common, and extend.
+ * RunClient implements WorkflowClient on one node, including workflow lookup, update-with-start and broadcast commands. `WorkflowRuntime`
+ * and the test runtimes extend it.
  */
 import {
   type BulkResult,
@@ -74,25 +75,24 @@ import type { IdSource } from "../util/ids.ts";
 import { reasonOf } from "../workflow/calls/bounded-call.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
 
-/** What a client stands on. */
 export interface RunClientOptions {
-  /** @throws {RuntimeClosedError} when there is none any more. */
+  /** @throws {RuntimeClosedError} if the node has closed. */
   readonly service: () => WorkflowService;
   readonly registry: Pick<Registry, "get" | "newest">;
   readonly ids: IdSource;
   readonly callTimeoutMs: number;
   readonly payloadBytesMax: number;
-  /** What other nodes have registered. @defaultValue null: there are none */
+  /** Workflows registered on other nodes. @defaultValue null: there are no other nodes */
   readonly elsewhere?: (() => RemoteDefinitions | null) | undefined;
-  /** Ids of the members, as soon as there are any. */
+  /** Resolves with the ids of the members, once there are any. */
   readonly nodeIds: () => Promise<readonly string[]>;
 }
 
-/** The calls on runs. */
+/** Starts, finds and manages runs through one node. */
 export class RunClient implements WorkflowClient {
   readonly #options: RunClientOptions;
-  /** The service that was asked last, and the same as handles ask it. */
-  #called: { readonly inner: WorkflowService; readonly outer: WorkflowService } | null = null;
+  /** The most recent service, and its wrapper that adds the caller's stack to errors. */
+  #wrapped: { readonly inner: WorkflowService; readonly outer: WorkflowService } | null = null;
 
   /** @internal */
   constructor(options: RunClientOptions) {
@@ -112,12 +112,12 @@ export class RunClient implements WorkflowClient {
     const bounds = callBounds("startWorkflow", options, callTimeoutMs);
     const found = startable(workflow, options.version, this.#options);
     const choices = startChoices(options, payloadBytesMax);
-    const frame = this.#frame();
+    const frame = this.#handleDependencies();
     const signal = options.signal && this.#firstSignal(options.signal, found.workflow, frame);
     const prepared =
       found.type === "here"
         ? { workflow: found.workflow, input, bounds }
-        : await preparedRemotely(found, input, { bounds, payloadBytesMax });
+        : await prepareRemotely(found, input, { bounds, payloadBytesMax });
     const request = await startRequest(prepared.workflow, prepared.input, {
       choices,
       signal,
@@ -126,7 +126,7 @@ export class RunClient implements WorkflowClient {
     });
     const answer = await frame.service.start(request, prepared.bounds);
     const handle: unknown = new RunHandle(frame, {
-      // What a definition declares is known by itself, also where it is not registered.
+      // Keep the definition itself, so that its declared signals are known even if it is not registered here.
       workflow: typeof workflow === "string" ? found.workflow : workflow,
       follow: true,
       ...answer,
@@ -162,7 +162,7 @@ export class RunClient implements WorkflowClient {
     const { input: startInput, ...options } = start;
     const args = [startInput, { ifClosed: "startNew", ...options }];
     const { callTimeout, abortSignal } = options;
-    const taken = await updateStarted({
+    const accepted = await startAndUpdate({
       start: async () => {
         const run: unknown = await this.startWorkflow(workflow, ...(args as never));
         return run as RunHandle;
@@ -170,7 +170,7 @@ export class RunClient implements WorkflowClient {
       name,
       options: { input: input[0], callTimeout, abortSignal },
     });
-    return (await taken.result({ abortSignal })) as AnswerOfFn<FnNamed<UpdatesOf<W>, K>>;
+    return (await accepted.result({ abortSignal })) as AnswerOfFn<FnNamed<UpdatesOf<W>, K>>;
   }
 
   getRun(workflowId: string, options?: { runNumber?: number | undefined }): WorkflowRun;
@@ -198,7 +198,7 @@ export class RunClient implements WorkflowClient {
         found: describeValue(runNumber),
       });
     }
-    return new RunHandle(this.#frame(), {
+    return new RunHandle(this.#handleDependencies(), {
       workflowId: workflowId as string,
       runNumber,
       started: false,
@@ -233,13 +233,13 @@ export class RunClient implements WorkflowClient {
     return this.#options.service().now();
   }
 
-  /** @internal Finds a workflow by its name, and has the input checked. */
+  /** @internal Finds the newest version of a workflow by name. If it is on another node, validates the input there. */
   async newestOf(name: string, input: unknown): Promise<NewestWorkflow> {
     const found = startable(name, undefined, this.#options);
     if (found.type === "here") return { workflow: found.workflow, input };
     const { callTimeoutMs: timeoutMs, payloadBytesMax } = this.#options;
     const bounds = { timeoutMs, abortSignal: undefined };
-    return preparedRemotely(found, input, { bounds, payloadBytesMax });
+    return prepareRemotely(found, input, { bounds, payloadBytesMax });
   }
 
   async listRuns(filter?: RunFilter, page?: PageOptions): Promise<RunPage> {
@@ -253,7 +253,7 @@ export class RunClient implements WorkflowClient {
     options?: ForEachRunOptions,
   ): Promise<BulkResult> {
     const list = (query: RunQuery): Promise<ListAnswer> => this.#list(query);
-    return forEachRun({ list, frame: this.#frame() }, { filter, action }, options);
+    return forEachRun({ list, frame: this.#handleDependencies() }, { filter, action }, options);
   }
 
   countRuns(filter?: RunFilter): Promise<number>;
@@ -261,16 +261,16 @@ export class RunClient implements WorkflowClient {
   async countRuns(filter?: RunFilter, options?: CountOptions): Promise<number | RunCounts> {
     const wanted = runConditions("countRuns", filter);
     const by = countBy(options);
-    const counts = await this.#service().count({ wanted, by }, this.#usualBounds);
+    const counts = await this.#service().count({ wanted, by }, this.#defaultBounds);
     return by === null ? (counts.get(ALL_RUNS) ?? 0) : shownCounts(counts);
   }
 
   async countNeedsLook(): Promise<LookCounts> {
-    return this.#service().countNeedsLook(this.#usualBounds);
+    return this.#service().countNeedsLook(this.#defaultBounds);
   }
 
   getQueue(name: string): WorkflowQueue {
-    return new QueueHandle(this.#frame(), name);
+    return new QueueHandle(this.#handleDependencies(), name);
   }
 
   async resolvePromise(promiseId: string, value?: unknown, options?: CallOptions): Promise<void> {
@@ -312,7 +312,7 @@ export class RunClient implements WorkflowClient {
     return this.#service().settlePromise(id, outcome, bounds);
   }
 
-  /** Read at once, unless its schema is asynchronous. */
+  /** Builds the signal request of a start. The payload is read synchronously, unless its schema is asynchronous. */
   #firstSignal(
     given: GivenSignal,
     workflow: WorkflowVersion,
@@ -324,22 +324,22 @@ export class RunClient implements WorkflowClient {
       definition: frame.definition(workflow),
       limitBytes: this.#options.payloadBytesMax,
     });
-    // Something else may be wrong with the start, and be told first.
+    // The start may fail for another reason before this is awaited; avoid an unhandled rejection.
     if (request instanceof Promise) request.catch(() => {});
     return request;
   }
 
-  get #usualBounds(): CallBounds {
+  get #defaultBounds(): CallBounds {
     return { timeoutMs: this.#options.callTimeoutMs, abortSignal: undefined };
   }
 
   #service(): WorkflowService {
     const inner = this.#options.service();
-    if (this.#called?.inner !== inner) this.#called = { inner, outer: calledService(inner) };
-    return this.#called.outer;
+    if (this.#wrapped?.inner !== inner) this.#wrapped = { inner, outer: calledService(inner) };
+    return this.#wrapped.outer;
   }
 
-  #frame(): HandleDependencies {
+  #handleDependencies(): HandleDependencies {
     const { registry, callTimeoutMs, payloadBytesMax } = this.#options;
     return {
       service: this.#service(),
@@ -347,22 +347,23 @@ export class RunClient implements WorkflowClient {
       payloadBytesMax,
       definition: (workflow) =>
         registry.get(workflow.name, workflow.version) ?? definitionDetails(workflow),
-      again: (workflow, input, bounds) => inputAgain(workflow, { input, bounds }, this.#options),
+      again: (workflow, input, bounds) =>
+        encodeForkInput(workflow, { input, bounds }, this.#options),
     };
   }
 }
 
-// What runs are started of: definitions that are here, and versions of workflows that only other nodes have.
+// Workflow lookup for starts: local definitions, and versions that only other nodes have.
 
-/** Where workflows are looked for. */
+/** The registries in which workflows are looked up. */
 interface StartableSource {
   readonly registry: Pick<Registry, "get" | "newest">;
   readonly payloadBytesMax: number;
-  /** What other nodes have registered. @defaultValue null: there are none */
+  /** Workflows registered on other nodes. @defaultValue null: there are no other nodes */
   readonly elsewhere?: (() => RemoteDefinitions | null) | undefined;
 }
 
-/** What a run is started of. */
+/** A local definition, or a version that is registered on another node. */
 type Startable =
   | { readonly type: "here"; readonly workflow: StartableWorkflow }
   | {
@@ -372,8 +373,7 @@ type Startable =
     };
 
 /**
- * Finds what a start names: by a name the highest version that any node has, if not another one is asked for.
- *
+ * Looks up the workflow of a start. A name without a version means the highest version that any node has.
  * @throws {WorkflowNotRegisteredError} @throws {InvalidArgumentError}
  */
 function startable(
@@ -381,7 +381,7 @@ function startable(
   version: number | undefined,
   source: StartableSource,
 ): Startable {
-  if (typeof workflow === "string") return named(workflow, version, source);
+  if (typeof workflow === "string") return findByName(workflow, version, source);
   if (typeof workflow !== "object" || workflow === null) {
     throw new InvalidArgumentError({
       field: "startWorkflow: the workflow",
@@ -399,7 +399,7 @@ function startable(
   const { name, version: defined } = workflow;
   const registered = source.registry.get(name, defined);
   if (registered !== undefined) return { type: "here", workflow: registered };
-  // Its schema is here, whoever is going to run it.
+  // The definition's schema is available here, even though another node will run it.
   const details = definitionDetails(workflow);
   const versions = source.elsewhere?.()?.versionsOf(name);
   if (details !== undefined && versions?.includes(defined) === true) {
@@ -408,8 +408,8 @@ function startable(
   throw new WorkflowNotRegisteredError({ name, version: defined });
 }
 
-/** The input as the schema has it that is registered elsewhere. */
-async function preparedRemotely(
+/** Has a node with the definition validate the input, and returns the schema's output. */
+async function prepareRemotely(
   { workflow, at }: Startable & { type: "elsewhere" },
   input: unknown,
   { bounds, payloadBytesMax: limitBytes }: { bounds: CallBounds; payloadBytesMax: number },
@@ -430,29 +430,28 @@ async function preparedRemotely(
 }
 
 /**
- * Encodes the input of a run that begins again, as its schema makes it; null for undefined.
- *
- * @throws {WorkflowNotRegisteredError} when no node has the workflow. @throws {ValidationError}
+ * Validates and encodes the input of a fork; returns null for undefined.
+ * @throws {WorkflowNotRegisteredError} if no node has the workflow. @throws {ValidationError}
  */
-async function inputAgain(
+async function encodeForkInput(
   { name, version }: WorkflowVersion,
   { input: given, bounds }: { readonly input: unknown; readonly bounds: CallBounds },
   source: StartableSource,
 ): Promise<Uint8Array | null> {
-  const found = named(name, version, source);
+  const found = findByName(name, version, source);
   if (given === undefined) return null;
   const { payloadBytesMax: limitBytes } = source;
   const { workflow, input } =
     found.type === "here"
       ? { workflow: found.workflow, input: given }
-      : await preparedRemotely(found, given, { bounds, payloadBytesMax: limitBytes });
+      : await prepareRemotely(found, given, { bounds, payloadBytesMax: limitBytes });
   const field = "fork.input";
   return withValidated({ schema: workflow.input, field }, input, (value) => {
     return encodeChecked(value, { field, limitBytes }).payload;
   });
 }
 
-function named(
+function findByName(
   name: string,
   version: number | undefined,
   { registry, elsewhere }: StartableSource,
@@ -469,23 +468,23 @@ function named(
   throw new WorkflowNotRegisteredError({ name, version: version ?? null });
 }
 
-// Sends an update to a run that is started for it if need be, and again when that run has ended in between.
+// Update-with-start: sends an update to a run that is started if needed, and retries if the run ends in between.
 
-/** A workflow that ends before it takes the update does so every time. */
+/** Bounds the retries: a workflow that ends before it accepts the update may do so every time. */
 const STARTS_MAX = 10;
-/** A run that takes nothing any more ends when its handlers have. */
-const ENDING_MS = 10_000;
+/** How long to wait for a closing run, which accepts no updates but ends only when its handlers have finished. */
+const END_WAIT_MS = 10_000;
 
-/** What is sent, and to whom. */
-interface UpdateOfStarted {
-  /** Gives the run that there is, or a new one. */
+/** An update and the way to get its target run. */
+interface UpdateWithStart {
+  /** Returns the existing run or starts a new one. */
   readonly start: () => Promise<RunHandle>;
   readonly name: string;
   readonly options: StartUpdateOptions;
 }
 
-/** Resolves when a run has taken the update. @throws {RunEndedError} when each of `STARTS_MAX` runs has ended before. */
-async function updateStarted(update: UpdateOfStarted): Promise<UpdateHandle> {
+/** Resolves when a run has accepted the update. @throws {RunEndedError} if `STARTS_MAX` runs in a row ended first. */
+async function startAndUpdate(update: UpdateWithStart): Promise<UpdateHandle> {
   const { start, name, options } = update;
   for (let left = STARTS_MAX - 1; ; left -= 1) {
     const run = await start();
@@ -493,29 +492,28 @@ async function updateStarted(update: UpdateOfStarted): Promise<UpdateHandle> {
       return await run.startUpdate(name, options);
     } catch (error) {
       if (!(error instanceof RunEndedError) || left === 0) throw error;
-      await ended(run, options.abortSignal);
+      await waitForEnd(run, options.abortSignal);
     }
   }
 }
 
-/** Resolves when the run has ended, however it has. */
-async function ended(run: RunHandle, abortSignal: AbortSignal | undefined): Promise<void> {
+/** Resolves when the run has ended, with any status. */
+async function waitForEnd(run: RunHandle, abortSignal: AbortSignal | undefined): Promise<void> {
   try {
-    await run.waitForCompletion({ timeout: ENDING_MS, abortSignal });
+    await run.waitForCompletion({ timeout: END_WAIT_MS, abortSignal });
   } catch (error) {
     if (error instanceof WaitTimeoutError) throw error;
     abortSignal?.throwIfAborted();
   }
 }
 
-// Sends a command to all nodes: checks it, finds or starts the run that carries it, and gives what the nodes have answered.
+// Broadcast commands: validates a command, sends it to the built-in command workflow, and returns each node's outcome.
 
-/** What a broadcast needs of the client. */
 interface BroadcastParts {
   readonly callTimeoutMs: number;
-  /** Ids of the members, as of everything that was acknowledged here. */
+  /** Ids of the members, reflecting everything that was acknowledged on this node. */
   readonly nodeIds: () => Promise<readonly string[]>;
-  /** Starts the run that carries commands, or finds the one there is. */
+  /** Starts the run of the command workflow, or returns the existing one. */
   readonly start: (options: StartOptions & CallOptions) => Promise<RunHandle>;
 }
 
@@ -553,10 +551,10 @@ async function broadcast(
     timeoutMs,
     nodeIds: [] as readonly string[],
   } satisfies Broadcast;
-  const taken = await updateStarted({
+  const accepted = await startAndUpdate({
     start: async () => {
       const run = await start({ workflowId: COMMAND_NAME, ifClosed: "startNew", ...options });
-      // By then this node knows every member that was there when it was asked.
+      // After the start, this node knows every member that existed at the time of the call.
       input.nodeIds = await nodeIds();
       return run;
     },
@@ -565,10 +563,10 @@ async function broadcast(
   });
   try {
     const timeLeft = timeoutMs + bounds.timeoutMs;
-    const replies = (await taken.result({ timeout: timeLeft, abortSignal })) as CommandReply[];
+    const replies = (await accepted.result({ timeout: timeLeft, abortSignal })) as CommandReply[];
     return replies.map(outcomeOf);
   } catch (error) {
-    // The run that carries commands is none of the caller's.
+    // Unwrap the error: the command workflow and its update are internal.
     throw error instanceof UpdateFailedError ? error.cause : error;
   }
 }

@@ -1,9 +1,7 @@
 /**
- * WorkflowRuntime is a node of a cluster inside of the user's process. Everything starts with this
- * object.
+ * WorkflowRuntime is a cluster node inside the user's process, and the entry point of the API.
  *
- * Invariants: it keeps the process alive until `close` has ended. Closing is idempotent, and gives
- * the data directory back whatever happened before.
+ * Invariants: it keeps the process alive until `close` has finished. Closing is idempotent and always releases the data directory.
  */
 import { resolve } from "node:path";
 import type { ClusterAdmin } from "../api/cluster.ts";
@@ -29,9 +27,9 @@ import { openCore, randomSeed } from "./node-parts.ts";
 import { checkOptions, type RuntimeOptions } from "./options.ts";
 import { RunClient, type RunClientOptions } from "./run-client.ts";
 
-/** Time that running steps get when the runtime closes. */
+/** Time that running steps get to finish when the runtime closes. */
 const DRAIN_DEFAULT: Duration = "10s";
-/** Period of the timer that keeps the process alive, in ms. Nothing happens when it fires. */
+/** Period of the no-op timer that keeps the process alive, in ms. */
 const KEEP_ALIVE_MS = 2 ** 30;
 
 interface RuntimeParts {
@@ -42,25 +40,25 @@ interface RuntimeParts {
 let construct: (parts: RuntimeParts) => WorkflowRuntime;
 let inside: (runtime: WorkflowRuntime) => RuntimeInside;
 
-/** What a server needs of a runtime that nobody else does. */
+/** Internals of a runtime that only the HTTP server needs. */
 export interface RuntimeInside {
   readonly core: NodeCore;
-  /** File with the authorities of the cluster's nodes; null when they have no certificates. */
+  /** CA file for the certificates of the cluster's nodes; null without TLS. */
   readonly clusterCa: string | null;
-  /** Its data directory; null for a node that has none on a disk. */
+  /** The data directory; null for a node without one on disk. */
   readonly dataDir: string | null;
-  /** Takes the lines that say who has changed what from outside. */
+  /** Logger for audit lines, which record who changed what over HTTP. */
   readonly auditLogger: Logger;
-  /** Calls `fn` when the runtime has closed, or cannot go on. */
+  /** Calls `fn` when the runtime has closed or failed. */
   whenReleased(fn: () => void): void;
 }
 
-/** The inside of a runtime; undefined for anything else. */
+/** Returns the internals of a runtime; undefined for any other value. */
 export function insideOf(runtime: unknown): RuntimeInside | undefined {
   return runtime instanceof WorkflowRuntime ? inside(runtime) : undefined;
 }
 
-/** A runtime on a node that is open. It does not keep the process alive, and listens to no signals. */
+/** Creates a runtime on an open node. It does not keep the process alive or handle process signals. */
 export function runtimeOn(
   core: NodeCore,
   options: Pick<RunClientOptions, "ids" | "callTimeoutMs" | "registry">,
@@ -90,8 +88,8 @@ function partsOf(
   };
 }
 
-/** Programs without types can call the constructor. */
-function opened(parts: Partial<RuntimeParts> | undefined): RuntimeParts {
+/** Rejects a direct constructor call, which untyped programs can make. */
+function checkParts(parts: Partial<RuntimeParts> | undefined): RuntimeParts {
   const { core, calls } = parts ?? {};
   if (core instanceof NodeCore && calls !== undefined) return { core, calls };
   throw new InvalidArgumentError({
@@ -119,10 +117,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   #clusterCa: string | null = null;
   #dataDir: string | null = null;
   #auditLogger: Logger | null = null;
-  /**
-   * Called when the runtime has closed. They remove the timer that keeps the process alive and the
-   * handlers of signals.
-   */
+  /** Callbacks to run when the runtime has closed. They remove the keep-alive timer and the signal handlers. */
   #onClosed: (() => void)[] = [];
 
   static {
@@ -137,13 +132,13 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   }
 
   private constructor(parts?: RuntimeParts) {
-    const { core, calls } = opened(parts);
+    const { core, calls } = checkParts(parts);
     super(calls);
     this.#core = core;
     core.events.on("fatal", () => {
       this.#release();
     });
-    // The caller who opens the runtime may register workflows in the same turn.
+    // Deferred, because the caller of `open` may register more workflows in the same turn.
     core.scheduler.setImmediate(() => {
       core.publish();
     });
@@ -151,13 +146,13 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
 
   /**
    * Opens a node on a data directory, and keeps the process alive until `close`.
-   *
    * @throws {InvalidArgumentError} for an unknown option or a value out of range.
-   * @throws {DataDirLockedError} when the directory is in use for longer than `lockTimeout`.
-   * @throws {DataDirMismatchError} when the directory belongs to another node or version.
-   * @throws {StorageCorruptedError} when acknowledged data is missing or changed.
-   * @throws {ListenFailedError} when the address in `listen` is in use.
-   * @throws {JoinRefusedError} when the cluster refuses this node.
+   * @throws {DataDirLockedError} if the directory is in use for longer than `lockTimeout`.
+   * @throws {DataDirMismatchError} if the directory belongs to another node or version.
+   * @throws {StorageCorruptedError} if acknowledged data is missing or changed.
+   * @throws {ListenFailedError} if the address in `listen` is in use.
+   * @throws {JoinRefusedError} if the cluster refuses this node.
+   *
    * @example
    * ```ts
    * const workflows = [processOrder];
@@ -198,10 +193,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     };
   }
 
-  /**
-   * Graph nodes that are registered one by one, and runs of them. A graph as a whole is a workflow:
-   * `defineGraph`.
-   */
+  /** Registers individual graph nodes and starts runs of them. To define a whole graph as a workflow, use `defineGraph`. */
   get graph(): GraphRegistry {
     const { elsewhere, registry } = this.#core;
     this.#graph ??= new GraphNodeRegistry({
@@ -222,11 +214,10 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   }
 
   /**
-   * Registers a workflow on this node. Runs that wait for it go on.
+   * Registers a workflow on this node. Runs that were waiting for it resume.
+   * @throws {WorkflowAlreadyRegisteredError} if this name and version are already registered.
+   * @throws {InvalidArgumentError} if the function is not a native async function, or the name or version is invalid.
    *
-   * @throws {WorkflowAlreadyRegisteredError} when name and version are already registered.
-   * @throws {InvalidArgumentError} when the function is not a native async function, or the name or
-   * version is invalid.
    * @example
    * ```ts
    * runtime.registerWorkflow(processOrder);
@@ -234,8 +225,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    */
   registerWorkflow<W extends AnyWorkflow>(definition: W): W;
   /**
-   * Defines and registers a workflow without messages and schema. Short for
-   * `registerWorkflow(defineWorkflow({ name, version }, fn))`.
+   * Defines and registers a workflow without messages or a schema. Short for `registerWorkflow(defineWorkflow({ name, version }, fn))`.
    *
    * @example
    * ```ts
@@ -267,11 +257,10 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   }
 
   /**
-   * Says what this node does when a command with this name comes; `broadcastCommand` sends one to all
-   * nodes. Returns the function that takes the handler away. Register it when the node has opened: a
-   * command that comes earlier waits for it, for 5 s.
+   * Registers this node's handler for a command that `broadcastCommand` sends to all nodes. Returns a function that removes the handler.
+   * Register it right after opening the node: a command that arrives earlier waits 5 s for it.
+   * @throws {InvalidArgumentError} if the command already has a handler on this node.
    *
-   * @throws {InvalidArgumentError} when the command has a handler on this node.
    * @example
    * ```ts
    * runtime.registerCommandHandler("reload-prices", async (_params, { nodeId }) => `${nodeId}: 12`);
@@ -285,12 +274,9 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   }
 
   /**
-   * Closes the node: it starts no more steps, gives those in flight `drain` to end, aborts the others,
-   * writes what is left to write and gives the data directory back. Idempotent. Runs go on when the
-   * node is opened again.
-   *
-   * Steps in flight can still call the runtime; once they have ended, calls reject with
-   * {@link RuntimeClosedError}.
+   * Closes the node: stops starting steps, gives steps in flight `drain` to finish, aborts the rest, flushes pending writes and releases
+   * the data directory. Idempotent. Runs resume when the node is opened again.
+   * Steps in flight can still call the runtime; once they have ended, calls reject with {@link RuntimeClosedError}.
    *
    * @example
    * ```ts
@@ -299,7 +285,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    */
   async close(options?: { drain?: Duration | undefined }): Promise<void> {
     const { drain = DRAIN_DEFAULT } = optionsObject("close", options, { known: ["drain"] });
-    // The option is checked first: a call that is refused has closed nothing.
+    // Validate first, so that an invalid call closes nothing.
     const drainMs = parseTimeLeft(drain, "close.drain");
     try {
       await this.#core.close({ drainMs });

@@ -1,43 +1,42 @@
 /**
- * Signals that close the runtimes of a process (`closeOn`). A handler of ours takes the signal's own effect away, which is the end of the
- * process. So the process ends here once all is closed, unless somebody else handles the signal too: then that is for him.
+ * Process signals that close runtimes (`closeOn`). Installing a handler disables the signal's default action of ending the process. This
+ * module therefore ends the process once all runtimes have closed, unless the program has its own handler for the signal.
  */
 import { constants } from "node:os";
 import { RuntimeClosedError } from "../../errors/index.ts";
 
-/** Signals that may be named. */
+/** Signals that `closeOn` accepts. */
 export type ClosingSignal = "SIGTERM" | "SIGINT";
 
-/** Time for what follows when a runtime has closed: those who wait for it are told, and may have work of their own to end. In ms. */
-const FOLLOWS_MS = 1000;
-/** Exit codes of processes that a signal has ended begin here. */
-const BY_SIGNAL = 128;
+/** Grace period after the runtime has closed, in ms, so that code waiting for it can finish its own work. */
+const EXIT_GRACE_MS = 1000;
+/** A process that a signal ended exits with this code plus the signal's number. */
+const SIGNAL_EXIT_BASE = 128;
 /** Process 1 of a container cannot be ended by a signal that it does not handle. */
-const FIRST_PROCESS = 1;
+const INIT_PID = 1;
 
-/** On `globalThis`, so that two copies of the package see each other. */
+/** Stored on `globalThis`, so that two copies of the package see each other's handlers. */
 const HANDLERS_KEY: unique symbol = Symbol.for("raftwork.closingSignals");
 
-/** Handlers of ours, with those that are closing their runtime. */
+/** The package's signal handlers, and whether each is listening or already closing its runtime. */
 type Handlers = Map<unknown, "listens" | "closes">;
 
 /**
- * Closes a runtime when the signal comes. A second signal finds no handler of ours and ends the process, whatever it is doing.
- *
- * `close` resolves also when closing fails. Gives what undoes it.
+ * Calls `close` when the signal arrives. The handler runs once, so a second signal ends the process immediately.
+ * `close` must resolve even if closing fails. Returns a function that removes the handler.
  */
 export function closeOnSignal(signal: ClosingSignal, close: () => Promise<void>): () => void {
-  const handlers = handlersHere();
+  const handlers = sharedHandlers();
   const onSignal = (): void => {
-    // Before those run who listen once, and are not seen any more then.
+    // This handler is prepended, so the program's `once` listeners have not been removed yet.
     const isOurs = process.listeners(signal).every((one) => handlers.has(one));
     handlers.set(onSignal, "closes");
-    if (isOurs && process.pid === FIRST_PROCESS) endOnSecond(signal);
-    if (isOurs) process.on("uncaughtException", excuseClosed);
+    if (isOurs && process.pid === INIT_PID) exitOnSecondSignal(signal);
+    if (isOurs) process.on("uncaughtException", ignoreClosedError);
     void close().then(() => {
       handlers.delete(onSignal);
       const isLast = ![...handlers.values()].includes("closes");
-      if (isOurs && isLast) endSoon();
+      if (isOurs && isLast) exitSoon();
     });
   };
   handlers.set(onSignal, "listens");
@@ -48,30 +47,30 @@ export function closeOnSignal(signal: ClosingSignal, close: () => Promise<void>)
   };
 }
 
-function handlersHere(): Handlers {
+function sharedHandlers(): Handlers {
   const holder = globalThis as { [HANDLERS_KEY]?: Handlers };
   holder[HANDLERS_KEY] ??= new Map();
   return holder[HANDLERS_KEY];
 }
 
-/** It ends by itself, when nothing keeps it; a web server does. */
-function endSoon(): void {
-  setTimeout(() => process.exit(), FOLLOWS_MS).unref();
+/** The process exits on its own unless something, such as a web server, keeps it alive. */
+function exitSoon(): void {
+  setTimeout(() => process.exit(), EXIT_GRACE_MS).unref();
 }
 
 /**
- * The main program often awaits a run, and gets a RuntimeClosedError when a signal closes the runtime. That is how it ends, and no failure:
- * without this, Node would end the process in the middle of closing, with a stack and exit code 1.
+ * The main program often awaits a run, and gets a RuntimeClosedError when a signal closes the runtime. That is a normal shutdown. Without
+ * this handler, Node would exit in the middle of closing, with a stack trace and exit code 1.
  */
-function excuseClosed(error: unknown): void {
-  // Other handlers judge for themselves.
+function ignoreClosedError(error: unknown): void {
+  // If the program has its own handlers, leave other errors to them.
   if (error instanceof RuntimeClosedError || process.listenerCount("uncaughtException") > 1) return;
-  process.off("uncaughtException", excuseClosed);
+  process.off("uncaughtException", ignoreClosedError);
   setImmediate(() => {
     throw error;
   });
 }
 
-function endOnSecond(signal: ClosingSignal): void {
-  process.once(signal, () => process.exit(BY_SIGNAL + constants.signals[signal]));
+function exitOnSecondSignal(signal: ClosingSignal): void {
+  process.once(signal, () => process.exit(SIGNAL_EXIT_BASE + constants.signals[signal]));
 }

@@ -1,4 +1,4 @@
-/** Options of a node that takes part in a cluster: what users give, and what it means after it has been checked. */
+/** The `listen` and `cluster` options of a node: the public form, and its validation. */
 import { isIP } from "node:net";
 import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import type { ClusterOptions } from "../../cluster/cluster-node.ts";
@@ -18,75 +18,70 @@ import {
 import { checkTlsOptions, type TlsOptions } from "../../transport/tls.ts";
 import type { Wire } from "../../transport/wire.ts";
 
-/** Where this node is reached by others. */
+/** The address on which this node listens for other nodes. */
 export interface NodeListenOptions {
   /**
-   * Name or IP address of an interface, an IPv6 address without brackets; "0.0.0.0" or "::" for all of them, as in a container. The default
-   * is reached from this machine only.
-   *
+   * Host name or IP address of an interface (IPv6 without brackets), or "0.0.0.0" or "::" for all interfaces, as in a container. The
+   * default is reachable only from this machine.
    * @defaultValue "127.0.0.1"
    */
   host?: string | undefined;
-  /** 0 for any free one. */
+  /** Port to listen on; 0 for any free port. */
   port: number;
   /**
-   * `host:port` under which others reach this node. Needed beside "0.0.0.0" and "::" unless `initialNodes` names it.
-   *
-   * @defaultValue where it listens; its entry in `initialNodes` where that says nothing to others, or certificates are for names
+   * `host:port` at which other nodes reach this one. Required with "0.0.0.0" and "::", unless `initialNodes` has the address.
+   * @defaultValue the listen address; its entry in `initialNodes` if others cannot dial that address, or if certificates are issued for
+   * host names
    */
   advertise?: string | undefined;
 }
 
 /** How this node takes part in a cluster. */
 export interface NodeClusterOptions {
-  /** Under which its nodes look for each other by multicast DNS. @defaultValue none */
+  /** Cluster name, by which nodes find each other over multicast DNS. @defaultValue none */
   name?: string | undefined;
   /**
-   * The nodes that form the cluster together, this one among them. The same list on each of them. Beside `join` nothing is
-   * formed: then the list only says whom the policy lets in.
+   * The nodes that bootstrap the cluster together, including this one. Use the same list on each. With `join`, no cluster is bootstrapped,
+   * and the list only defines which nodes `policy` admits.
    */
   initialNodes?: ReadonlyArray<{ nodeId: string; address?: string | undefined }> | undefined;
   /**
-   * Addresses of nodes whose cluster this one joins, at least one unless there are `initialNodes`; it waits until one of them answers,
-   * and never forms one.
+   * Addresses of nodes whose cluster this node joins; at least one, unless `initialNodes` is set. The node waits until one of them
+   * responds, and never bootstraps a cluster.
    */
   join?: readonly string[] | undefined;
   /**
-   * How this node hears of others that may be there: by DNS, multicast DNS, Kubernetes, an object of your own, or several at once. It
-   * only names addresses; without `bootstrapExpect` or `initialNodes` this node joins a cluster and never forms one.
-   *
+   * How this node discovers other nodes: DNS, multicast DNS, Kubernetes, an object of your own, or several of these. Discovery only
+   * supplies addresses: without `bootstrapExpect` or `initialNodes`, the node joins a cluster and never bootstraps one.
    * @defaultValue none
    */
   discovery?: DiscoveryChoice | readonly DiscoveryChoice[] | undefined;
   /**
-   * Number of nodes that start together and form the cluster once they have found each other. Give all of them the same number: with
-   * half of the nodes or fewer, two clusters are possible.
-   *
-   * @defaultValue none: a cluster is joined
+   * Number of nodes that start together and bootstrap the cluster once they have found each other. Set the same number on all of them. If
+   * it is half of the nodes or fewer, two clusters can form.
+   * @defaultValue none: the node joins an existing cluster
    */
   bootstrapExpect?: number | undefined;
   /**
-   * Who may become a member: `open`, anyone who reaches a node; `restricted`, the nodes that are listed in `initialNodes`; `strict`,
-   * those, and a node that leads removes every member that its own list does not name: give all nodes the same list.
-   *
+   * Which nodes may become members. `open`: any node that reaches a member. `restricted`: the nodes listed in `initialNodes`. `strict`:
+   * the same, and the leader removes every member that is not on its own list, so give all nodes the same list.
    * @defaultValue "open"
    */
   policy?: "open" | "restricted" | "strict" | undefined;
-  /** Files for TLS between the nodes; mutual unless told otherwise. @defaultValue plain text */
+  /** Files for TLS between the nodes; mutual TLS by default. @defaultValue plain text */
   tls?: TlsOptions | undefined;
   /**
-   * Makes the network between the nodes, where it is not to be gRPC. It runs in the main thread, and so do log and storage then
-   * (`raftHost: "inline"`).
-   *
+   * Opens a custom transport between the nodes instead of gRPC. It runs in the main thread, and so do the log and storage (`raftHost:
+   * "inline"`).
    * @defaultValue gRPC
    */
   transport?: OpenWire | undefined;
 }
 
-/** Makes a node's access to a network of the user's own. */
+/** Opens a node's connection to a custom transport. */
 export type OpenWire = (node: { readonly nodeId: string }) => Wire | Promise<Wire>;
 
-/** What a node of a cluster is opened with. */
+/** Validated cluster options. */
 export interface CheckedCluster {
   readonly options: ClusterOptions;
   readonly tls: TlsOptions | undefined;
@@ -95,9 +90,8 @@ export interface CheckedCluster {
 }
 
 /**
- * Checks what a node needs for its cluster; null when it is alone.
- *
- * @throws {InvalidArgumentError} naming the option, what is accepted and what was given.
+ * Validates `listen` and `cluster`; returns null for a standalone node.
+ * @throws {InvalidArgumentError} naming the option, the accepted values and the actual value.
  */
 export function checkCluster(given: {
   readonly nodeId?: string | undefined;
@@ -129,13 +123,13 @@ export function checkCluster(given: {
   const openWire = checkOpenWire(given.cluster);
   const own = members.initialNodes.find((node) => node.nodeId === nodeId)?.address;
   const isNamed = tls !== undefined && tls.serverName === undefined;
-  const told = advertise ?? toldFor({ host, port: Number(port) }, { own, isNamed });
+  const advertised = advertise ?? advertisedAddress({ host, port: Number(port) }, { own, isNamed });
   const followsInterface = advertise === undefined && (own ?? "") === "" && isUnspecified(host);
   return {
     options: {
       ...members,
       listen: { host, port: Number(port) },
-      advertise: told,
+      advertise: advertised,
       ...(followsInterface ? { followsInterface } : {}),
     },
     tls,
@@ -154,10 +148,10 @@ function checkOpenWire(cluster: NodeClusterOptions | undefined): OpenWire | unde
 }
 
 /**
- * What a node says of where it is; undefined for the very place where it listens. `own` is its entry in the list of nodes, "" when that is not
- * given; `isNamed` says that its certificate is for the host by which it is dialled.
+ * Returns the address to advertise; undefined to use the listen address. `own` is the node's entry in `initialNodes`, or "" if there is
+ * none. `isNamed` is true if its certificate must match the host name that others dial.
  */
-function toldFor(
+function advertisedAddress(
   listening: HostPort,
   { own = "", isNamed }: { readonly own: string | undefined; readonly isNamed: boolean },
 ): string | undefined {
@@ -172,7 +166,7 @@ function toldFor(
     refuse("listen.advertise", `host:port under which others reach this node, ${given}`, undefined);
   }
   const { host, port } = parseAddress(own, "address");
-  // Nodes of one machine may have moved on it since the list was written.
+  // Nodes on one machine may have changed ports since the list was written, so a loopback entry is not preferred.
   const isHidden = isLoopback(listening.host) && !isLoopback(host);
   const isCertified = isNamed && isIP(host) === 0 && port === listening.port;
   return isEverywhere || isHidden || isCertified ? own : undefined;
@@ -199,31 +193,31 @@ function checkMembers(
   if (given.join !== undefined && !Array.isArray(given.join)) {
     refuse("cluster.join", "an array of addresses", given.join);
   }
-  // A copy has undefined where the array has holes, which forEach would pass over.
+  // Array.from turns holes into undefined; forEach would skip them.
   const join = Array.from(given.join ?? []);
   join.forEach((address: unknown, at) => {
     checkAddress(`cluster.join[${at}]`, address);
   });
   const policy = oneOf("cluster.policy", given.policy, ["open", "restricted", "strict"]);
-  const isFound = discovery !== undefined;
-  const initialNodes = checkInitialNodes(nodeId, given.initialNodes, isFound);
-  checkExpected(given);
+  const hasDiscovery = discovery !== undefined;
+  const initialNodes = checkInitialNodes(nodeId, given.initialNodes, hasDiscovery);
+  checkBootstrapExpect(given);
   if (policy !== "open" && initialNodes.length === 0) {
     refuse("cluster.initialNodes", `the nodes that policy "${policy}" lets in`, initialNodes);
   }
-  // Who gives the option wants to join: taken for "not given", an empty list would form a second cluster.
+  // Setting the option means that the node should join. Treating an empty list as "not set" would bootstrap a second cluster.
   if (given.join?.length === 0 && initialNodes.length === 0) {
     refuse("cluster.join", "at least one address, or not given", given.join);
   }
-  // A node that listens and knows nobody is a cluster of one, which others may join.
-  const alone = join.length === 0 && initialNodes.length === 0 && !isFound;
+  // A node that listens but knows no others is a cluster of one, which others may join.
+  const alone = join.length === 0 && initialNodes.length === 0 && !hasDiscovery;
   const nodes = alone ? [{ nodeId, address: "" }] : initialNodes;
   const expected = bootstrapExpect === undefined ? {} : { bootstrapExpect };
   return { initialNodes: nodes, join, policy, ...expected };
 }
 
-/** The number of nodes that found a cluster says nothing where they are listed, or where nobody can be found. */
-function checkExpected(given: NodeClusterOptions): void {
+/** `bootstrapExpect` requires discovery, and cannot be combined with `initialNodes` or `join`. */
+function checkBootstrapExpect(given: NodeClusterOptions): void {
   const { bootstrapExpect: expected, discovery, initialNodes, join } = given;
   if (expected === undefined) return;
   if (!Number.isSafeInteger(expected) || expected < 1) {
@@ -241,7 +235,7 @@ function checkExpected(given: NodeClusterOptions): void {
 function checkInitialNodes(
   nodeId: string,
   given: NodeClusterOptions["initialNodes"],
-  isFound: boolean,
+  hasDiscovery: boolean,
 ): ReadonlyArray<{ nodeId: string; address: string }> {
   if (given === undefined) return [];
   if (!Array.isArray(given) || given.length === 0) {
@@ -254,8 +248,8 @@ function checkInitialNodes(
       known: ["nodeId", "address"],
     });
     assertWellFormed(id, `${field}.nodeId`);
-    // Discovery says where the listed nodes are.
-    if (address === undefined && isFound) return;
+    // Discovery supplies the addresses of the listed nodes.
+    if (address === undefined && hasDiscovery) return;
     checkAddress(`${field}.address`, address);
     if (nodes.findIndex((other) => other.nodeId === id) !== at) {
       refuse(`${field}.nodeId`, "a name of its own for each node", id);
@@ -274,7 +268,7 @@ function checkInitialNodes(
   return nodes.map(({ nodeId: id, address = "" }) => ({ nodeId: id, address }));
 }
 
-/** The very check of the transport: an address that only that refuses would be tried for ever. */
+/** Uses the transport's own parser, because an address that only the transport rejects would be retried indefinitely. */
 function checkAddress(field: string, address: unknown): void {
   const { host } = parseAddress(address as string, field);
   if (isUnspecified(host)) {

@@ -1,10 +1,10 @@
-/** Options that say in which thread the Raft host of a node runs, and how awake it is. */
+/** Options that choose the thread of a node's Raft host, its watchdog and busy polling. */
 import { describeValue, oneOf } from "../../api/options.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { type Duration, parseDuration } from "../../util/duration.ts";
 import { parseSwitch } from "../../util/switch-text.ts";
 
-/** The options as users give them. */
+/** The options as the user passes them. */
 export interface HostOptions {
   readonly raftHost?: "thread" | "inline" | undefined;
   readonly watchdog?: Duration | undefined;
@@ -12,17 +12,17 @@ export interface HostOptions {
   readonly cluster?: { readonly transport?: unknown } | undefined;
 }
 
-/** What they mean. */
+/** The validated options, with defaults filled in. */
 export interface HostChoice {
   readonly raftHost: "thread" | "inline";
   readonly watchdogMs: number;
   readonly busyPoll: boolean;
 }
 
-/** A few signs of life. */
+/** Long enough for several heartbeats of the main thread. */
 const WATCHDOG_MIN_MS = 500;
 
-/** Checks them; what is not given may stand in the environment. @throws {InvalidArgumentError} */
+/** Validates the options, falling back to environment variables. @throws {InvalidArgumentError} */
 export function checkHostChoice(
   given: HostOptions,
   environment: Readonly<Record<string, string | undefined>>,
@@ -35,13 +35,13 @@ export function checkHostChoice(
   };
 }
 
-/** An empty variable is how shells and compose files say "not given". */
+/** An empty variable counts as not set, as in shells and compose files. */
 function checkRaftHost(
   { raftHost, cluster }: HostOptions,
   variable: string | undefined,
 ): HostChoice["raftHost"] {
   const hosts = ["thread", "inline"] as const;
-  // Functions of the user's are in the main thread.
+  // A custom transport is user code, which runs in the main thread.
   if (cluster?.transport !== undefined) {
     if (raftHost !== "thread") return oneOf("raftHost", raftHost, ["inline"]);
     const expected = '"inline" beside cluster.transport, which runs in the main thread';

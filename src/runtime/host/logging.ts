@@ -1,4 +1,7 @@
-/** Loggers of a runtime: pino, writing JSON or readable lines to stderr, unless the user gives one. */
+/**
+ * Loggers of a runtime: the default pino logger, which writes JSON or readable lines to stderr without blocking, and the wrapper for a
+ * user's logger.
+ */
 
 import { constants, fstatSync, openSync, writeSync } from "node:fs";
 import { setTimeout } from "node:timers";
@@ -9,68 +12,68 @@ import type { Logger } from "../../util/logger.ts";
 import { asTerminalText } from "../../util/terminal-text.ts";
 import { catchRejection } from "../../util/thenable.ts";
 
-/** How much is written. */
+/** Minimum level of the lines that are logged. */
 export type LogLevel = "debug" | "info" | "warn" | "error" | "silent";
 
 /** Readable lines, or one JSON object per line. */
 export type LogFormat = "text" | "json";
 
 /**
- * A logger that writes at once, so that the last line before an exit is not lost. It never throws, whatever it is to write: it is
- * called where nobody could catch that. `destination` is stderr unless a test wants to read the lines.
+ * Returns a logger that writes synchronously, so that the last line before an exit is not lost. It never throws, because it is called
+ * where errors cannot be caught. `destination` is stderr unless a test reads the lines.
  */
 export function defaultLogger(
   level: LogLevel,
   format: LogFormat,
   destination?: DestinationStream,
 ): Logger {
-  return new LateLogger(level, () => pinoLogger(level, format, destination));
+  return new LazyLogger(level, () => pinoLogger(level, format, destination));
 }
 
 const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error", "silent"];
 
-/** Makes its logger with the first line: most nodes have nothing to say when they begin, and the shipped package loads pino only then. */
-class LateLogger implements Logger {
+/** Creates its logger for the first line. Most nodes log nothing at startup, and the built package loads pino only then. */
+class LazyLogger implements Logger {
   readonly level: LogLevel;
-  readonly #make: () => Logger;
-  #made: Logger | null = null;
+  readonly #create: () => Logger;
+  #instance: Logger | null = null;
 
   constructor(level: LogLevel, make: () => Logger) {
     this.level = level;
-    this.#make = make;
+    this.#create = make;
   }
 
   debug(fields: object, message: string): void {
-    if (this.#writes("debug")) this.#logger().debug(fields, message);
+    if (this.#isEnabled("debug")) this.#logger().debug(fields, message);
   }
 
   info(fields: object, message: string): void {
-    if (this.#writes("info")) this.#logger().info(fields, message);
+    if (this.#isEnabled("info")) this.#logger().info(fields, message);
   }
 
   warn(fields: object, message: string): void {
-    if (this.#writes("warn")) this.#logger().warn(fields, message);
+    if (this.#isEnabled("warn")) this.#logger().warn(fields, message);
   }
 
   error(fields: object, message: string): void {
-    if (this.#writes("error")) this.#logger().error(fields, message);
+    if (this.#isEnabled("error")) this.#logger().error(fields, message);
   }
 
   child(fields: object): Logger {
-    return new LateLogger(this.level, () => this.#logger().child(fields));
+    return new LazyLogger(this.level, () => this.#logger().child(fields));
   }
 
-  #writes(level: LogLevel): boolean {
+  #isEnabled(level: LogLevel): boolean {
     return LEVELS.indexOf(level) >= LEVELS.indexOf(this.level);
   }
 
   #logger(): Logger {
-    this.#made ??= this.#make();
-    return this.#made;
+    this.#instance ??= this.#create();
+    return this.#instance;
   }
 }
 
-/** Keys that do not collide with fields of the user's, as `level` and `msg` would. */
+/** Keys that cannot collide with the user's fields, as `level` and `msg` would. */
 const LEVEL_KEY = "raftwork.level";
 const MESSAGE_KEY = "raftwork.message";
 
@@ -83,7 +86,7 @@ function pinoLogger(level: LogLevel, format: LogFormat, destination?: Destinatio
         try {
           write.apply(this, args);
         } catch (error) {
-          told(error);
+          warnOfLoggerError(error);
         }
       },
     },
@@ -105,7 +108,7 @@ function pinoLogger(level: LogLevel, format: LogFormat, destination?: Destinatio
   return pino({ ...options, ...bare }, { write });
 }
 
-/** An error for a line. pino's own serializer marks the error itself, which a frozen one does not let it, and reads what may throw. */
+/** Serializes an error. pino's serializer throws for a frozen error, which it tries to mark, and for getters that throw. */
 function written(error: unknown): unknown {
   try {
     return pino.stdSerializers.err(error as Error);
@@ -115,8 +118,8 @@ function written(error: unknown): unknown {
 }
 
 /**
- * A user's logger that cannot throw into ours: what it throws becomes a warning of the process, and the line is lost. A
- * node does not stop because it cannot say something.
+ * Wraps a user's logger so that it cannot throw: its errors become process warnings, and the line is lost. A logging failure must not stop
+ * the node.
  */
 export function guardedLogger(logger: Logger): Logger {
   return new GuardedLogger(logger);
@@ -149,115 +152,116 @@ class GuardedLogger implements Logger {
     try {
       return new GuardedLogger(this.#logger.child(fields));
     } catch (error) {
-      told(error);
+      warnOfLoggerError(error);
       return this;
     }
   }
 
   #write(level: "debug" | "info" | "warn" | "error", fields: object, message: string): void {
     try {
-      const given: unknown = this.#logger[level](fields, message);
-      catchRejection(given, told);
+      const result: unknown = this.#logger[level](fields, message);
+      catchRejection(result, warnOfLoggerError);
     } catch (error) {
-      told(error);
+      warnOfLoggerError(error);
     }
   }
 }
 
-function told(error: unknown): void {
+function warnOfLoggerError(error: unknown): void {
   const text = failureOf(error).message;
   process.emitWarning(`The logger of Raftwork threw: ${text}`, { code: "RAFTWORK_LOGGER" });
 }
 
-// Standard error as our lines are written to it: at once, so that the last line before an exit is not lost, and without ever waiting for
-// whoever reads it: a node whose main thread stands still does not lead for long.
+// Output to stderr. Lines are written synchronously, so that the last line before an exit is not lost, but never block on the reader,
+// because a node whose main thread is blocked soon loses leadership.
 //
-// Lines that are not taken wait in memory, up to a bound; past it they are dropped, and how many is the next thing to be said.
+// Lines that cannot be written are buffered up to a limit. Further lines are dropped, and their number is logged once the buffer is empty.
 
 const STDERR = 2;
-/** Of lines that wait. */
-const WAITING_BYTES_MAX = 1024 * 1024;
-/** What was not taken is tried again after this, in ms. */
-const AGAIN_MS = 100;
-/** So long, in ms, lines may hold up the end of the process, and how often they are tried meanwhile. */
-const LAST_MS = 250;
-const LAST_AGAIN_MS = 10;
+/** Maximum size of the buffered lines. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+/** Delay before a failed write is retried, in ms. */
+const RETRY_MS = 100;
+/** How long buffered lines may delay process exit, and the retry interval during that time, in ms. */
+const EXIT_FLUSH_MS = 250;
+const EXIT_RETRY_MS = 10;
 
-/** Writes as much of `bytes` as is taken now; throws when nothing is. */
+/** Writes as much of `bytes` as possible without blocking; throws if it can write nothing. */
 type WriteNow = (bytes: Uint8Array) => number;
 
-/** Lines on their way to a file descriptor that may take none for now. */
+/** Buffers lines for a file descriptor that may be temporarily full. */
 export class PatientLines implements DestinationStream {
   readonly #write: WriteNow;
-  #waiting: Buffer[] = [];
-  #waitingBytes = 0;
+  #buffered: Buffer[] = [];
+  #bufferedBytes = 0;
   #dropped = 0;
   /** Dropped lines are reported in the format of the newest line. */
   #isText = false;
-  /** What was not taken will be tried again. */
-  #isTimed = false;
+  /** True while a retry is scheduled. */
+  #isRetryScheduled = false;
 
   constructor(write: WriteNow) {
     this.#write = write;
   }
 
-  /** `isText` says that the line is not JSON. */
+  /** `isText` is true if the line is not JSON. */
   write(line: string, isText: boolean = false): void {
     this.#isText = isText;
     const bytes = Buffer.from(line);
-    const isFull = this.#waitingBytes > 0 && this.#waitingBytes + bytes.length > WAITING_BYTES_MAX;
+    const isFull =
+      this.#bufferedBytes > 0 && this.#bufferedBytes + bytes.length > BUFFERED_BYTES_MAX;
     if (isFull) this.#dropped += 1;
     else this.#add(bytes);
     this.#flush();
   }
 
-  /** The process ends: what waits has this one chance more. */
+  /** Called at process exit: makes a last, bounded attempt to write the buffered lines. */
   end(): void {
-    const until = performance.now() + LAST_MS;
+    const until = performance.now() + EXIT_FLUSH_MS;
     const cell = new Int32Array(new SharedArrayBuffer(4));
-    while (!this.#flush() && performance.now() < until) Atomics.wait(cell, 0, 0, LAST_AGAIN_MS);
+    while (!this.#flush() && performance.now() < until) Atomics.wait(cell, 0, 0, EXIT_RETRY_MS);
   }
 
   #add(bytes: Buffer): void {
-    this.#waiting.push(bytes);
-    this.#waitingBytes += bytes.length;
+    this.#buffered.push(bytes);
+    this.#bufferedBytes += bytes.length;
   }
 
-  /** True when nothing waits any more. */
+  /** Writes the buffered lines. Returns true if none are left. */
   #flush(): boolean {
     try {
-      while (this.#waiting.length > 0 || this.#dropped > 0) {
-        if (this.#waiting.length === 0) this.#tellDropped();
+      while (this.#buffered.length > 0 || this.#dropped > 0) {
+        if (this.#buffered.length === 0) this.#reportDropped();
         this.#writeFirst();
       }
       return true;
     } catch {
-      // Nobody reads, the disk is full, the reader is gone: what could be said of it would go the same way.
+      // The reader is slow or gone, or the disk is full. Logging this error would fail in the same way.
       this.#flushLater();
       return false;
     }
   }
 
   #flushLater(): void {
-    if (this.#isTimed) return;
-    this.#isTimed = true;
+    if (this.#isRetryScheduled) return;
+    this.#isRetryScheduled = true;
     const timer = setTimeout(() => {
-      this.#isTimed = false;
+      this.#isRetryScheduled = false;
       this.#flush();
-    }, AGAIN_MS);
+    }, RETRY_MS);
     timer.unref();
   }
 
   #writeFirst(): void {
-    const [first] = this.#waiting;
+    const [first] = this.#buffered;
     if (first === undefined) return;
     const written = this.#write(first);
-    this.#waitingBytes -= written;
-    if (written < first.length) this.#waiting[0] = first.subarray(written);
-    else this.#waiting.shift();
+    this.#bufferedBytes -= written;
+    if (written < first.length) this.#buffered[0] = first.subarray(written);
+    else this.#buffered.shift();
   }
 
-  #tellDropped(): void {
+  #reportDropped(): void {
     const lines = this.#dropped;
     this.#dropped = 0;
     const msg = "lines were dropped: nobody took them";
@@ -269,7 +273,7 @@ export class PatientLines implements DestinationStream {
 }
 
 interface StandardError {
-  /** Not waited for by who writes to it, as far as the system allows it. */
+  /** Non-blocking, as far as the system allows. */
   readonly fd: number;
   readonly lines: PatientLines;
 }
@@ -281,10 +285,10 @@ export function isTerminal(): boolean {
   return isatty(STDERR);
 }
 
-/** The standard error of this process. */
+/** Returns the shared stderr writer of this process. */
 export function standardError(): StandardError {
   if (shared !== null) return shared;
-  const fd = openWithoutWaiting();
+  const fd = openNonBlocking();
   const lines = new PatientLines((bytes) => writeSync(fd, bytes));
   process.on("exit", () => {
     lines.end();
@@ -294,10 +298,10 @@ export function standardError(): StandardError {
 }
 
 /**
- * A pipe is opened once more, where the system can do that: whoever has it from us goes on to wait for its reader. Of others Node does
- * not wait once it has made a stream of them. Files and terminals are waited for.
+ * Returns a non-blocking descriptor for stderr if possible. On Linux a pipe is reopened, so that processes that inherit stderr keep
+ * blocking writes. Other pipes and sockets become non-blocking once Node has created a stream for them. Files and terminals stay blocking.
  */
-function openWithoutWaiting(): number {
+function openNonBlocking(): number {
   const { O_WRONLY, O_NONBLOCK } = constants;
   try {
     const kind = fstatSync(STDERR);
@@ -306,7 +310,7 @@ function openWithoutWaiting(): number {
     }
     if (kind.isFIFO() || kind.isSocket()) void process.stderr;
   } catch {
-    // Closed, or of another user: it is written to as it is.
+    // Stderr is closed or belongs to another user: use it as it is.
   }
   return STDERR;
 }
@@ -320,7 +324,7 @@ const BARE = /^[^\s"=]+$/;
 /** The stack shows these fields of an error. */
 const IN_STACK: ReadonlySet<string> = new Set(["type", "name", "message", "stack"]);
 
-/** One entry with its line end, in local time. `fields` are JSON values. */
+/** Formats one entry with its trailing newline, in local time. `fields` are JSON values. */
 function textLine(
   level: string,
   message: string,
@@ -337,19 +341,19 @@ function textLine(
   const now = new Date();
   const time = `${now.toTimeString().slice(0, 8)}.${String(now.getMilliseconds()).padStart(3, "0")}`;
   const head = `${time} ${level.toUpperCase().padEnd(5)} ${message.replaceAll("\n", "\\n")}`;
-  const tail = pairs.map(([key, value]) => ` ${shown(key)}=${shown(value)}`).join("");
+  const tail = pairs.map(([key, value]) => ` ${formatValue(key)}=${formatValue(value)}`).join("");
   const below = stack === "" ? "" : `\n${stack}`.replaceAll(/\r?\n/g, "\n    ");
   return `${asTerminalText(`${head}${tail === "" ? "" : " "}${tail}${below}`)}\n`;
 }
 
-/** The stack, with the message in front if the stack does not have it; "" for a value that is not an error. */
+/** Returns the stack, preceded by the message if the stack omits it; "" for a value that is not an error. */
 function stackOf({ type, message, stack }: Readonly<Record<string, unknown>>): string {
   if (typeof stack !== "string" || typeof message !== "string") return "";
   // pino appends the messages of causes after a colon.
   const hasMessage = stack !== "" && message.split(": ").every((part) => stack.includes(part));
-  return (hasMessage ? stack : `${shown(type ?? "Error")}: ${message}\n${stack}`).trimEnd();
+  return (hasMessage ? stack : `${formatValue(type ?? "Error")}: ${message}\n${stack}`).trimEnd();
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   return typeof value === "string" && BARE.test(value) ? value : JSON.stringify(value);
 }

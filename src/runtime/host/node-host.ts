@@ -1,4 +1,4 @@
-/** NodeHost is a Raft host that runs where it is made: storage, log host and cluster of one node. */
+/** NodeHost is a Raft host that runs in the thread that creates it: the storage, log host and cluster component of one node. */
 import type { HostAdmin } from "../../api/cluster.ts";
 import { aloneAdmin } from "../../cluster/alone.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
@@ -30,9 +30,8 @@ import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 import type { HostDependencies, LeaderTold, RaftHost } from "./raft-host.ts";
 
-/** What a Raft host is made of. */
 export interface NodeHostOptions {
-  /** Belongs to the host from now on: it is closed with it, or at once when opening fails. */
+  /** The host takes ownership: it closes the backend when it ends or fails to open. */
   readonly backend: StorageBackend;
   readonly nodeId: string;
   readonly scheduler: Scheduler;
@@ -40,37 +39,37 @@ export interface NodeHostOptions {
   readonly logger: Logger;
   readonly timing?: TimingOptions | undefined;
   readonly limits?: ReplicaLimits | undefined;
-  /** Entries kept behind the state, for followers that are behind. @defaultValue that of the storage */
+  /** Log entries retained before the saved state, for lagging followers. @defaultValue that of the storage */
   readonly trailingEntries?: number | undefined;
-  /** How large files of the journal are made at most, in bytes. @defaultValue that of the storage */
+  /** Maximum size of a journal file, in bytes. @defaultValue that of the storage */
   readonly journalFileBytes?: number | undefined;
-  /** Other nodes, and how they are reached. @defaultValue none: the node is alone */
+  /** Transport and options of the cluster. @defaultValue none: the node is standalone */
   readonly cluster?:
     | {
         readonly transport: Transport;
         readonly options: ClusterOptions;
-        /** Where others may be, beside what the options name. @defaultValue nothing is heard of */
+        /** Discovered addresses, in addition to those in the options. @defaultValue none */
         readonly candidates?: CandidateSource | undefined;
       }
     | undefined;
-  /** Another version's, in tests of upgrades. @defaultValue those of this version */
+  /** Command levels of another version, for upgrade tests. @defaultValue those of this version */
   readonly commandLevels?: CommandLevels | undefined;
-  /** Gives up waiting for a cluster to form or to take this node in. */
+  /** Aborts the wait for the cluster to bootstrap or to admit this node. */
   readonly abortSignal?: AbortSignal | undefined;
-  /** Stands between the log and the workflows: simulators watch what passes. @defaultValue nothing does */
+  /** Wraps the log that the workflows use, so that simulators can observe it. @defaultValue none */
   readonly tapLog?: ((replica: Replica) => ReplicatedLog) | undefined;
-  /** Proposals come gathered, as from another thread. @defaultValue false */
+  /** True if proposals arrive already batched, as they do from another thread. @defaultValue false */
   readonly isGathered?: boolean | undefined;
-  /** Tells how long this thread waits for processors. @defaultValue it is taken not to wait */
+  /** Measures how long this thread waits for a processor. @defaultValue it is assumed not to wait */
   readonly openRunQueue?: LogHostOptions["openRunQueue"];
-  /** Called after each turn of the log host's work. @defaultValue nothing is */
+  /** Called after each pass of the log host. @defaultValue none */
   readonly onWorked?: (() => void) | undefined;
 }
 
 /** The Raft host of one node. */
 export class NodeHost implements RaftHost {
   readonly log: ReplicatedLog;
-  /** This node's part in its cluster; null when it is alone. */
+  /** This node's cluster component; null for a standalone node. */
   readonly cluster: ClusterNode | null;
   readonly admin: HostAdmin;
   readonly #nodeId: string;
@@ -101,9 +100,8 @@ export class NodeHost implements RaftHost {
   }
 
   /**
-   * Opens the storage, forms the node when it is empty or finds its cluster.
-   *
-   * @throws {StorageCorruptedError} or {DataDirMismatchError} when the data cannot be used.
+   * Opens the storage, then bootstraps an empty standalone node or connects to the cluster.
+   * @throws {StorageCorruptedError} or {DataDirMismatchError} if the data cannot be used.
    */
   static async open(options: NodeHostOptions & HostDependencies): Promise<NodeHost> {
     const { backend, scheduler, nodeId, releasing } = options;
@@ -111,7 +109,7 @@ export class NodeHost implements RaftHost {
     try {
       const { trailingEntries, journalFileBytes } = options;
       store = await NodeStore.open(backend, { scheduler, trailingEntries, journalFileBytes });
-      // A relative path in another working directory is a new one, too, and knows none of the runs that are elsewhere.
+      // Warn, because a relative path in the wrong working directory also yields a new directory without the existing runs.
       if (store.identity === null) {
         options.logger.warn({ dataDir: backend.location }, "new data directory");
       }
@@ -147,7 +145,7 @@ export class NodeHost implements RaftHost {
     return this.#host.replica(ONLY_GROUP);
   }
 
-  /** What is durable of the node's group. */
+  /** The durable storage of the node's group. */
   get groupStore(): GroupStore {
     return this.#store.group(ONLY_GROUP);
   }
@@ -168,7 +166,7 @@ export class NodeHost implements RaftHost {
   }
 
   leaderChanged(_told: LeaderTold, tell: () => void): void {
-    // What is known of the cluster is known here.
+    // The cluster state is in this thread, so `admin.info()` is already current.
     tell();
   }
 

@@ -1,9 +1,12 @@
-/** openDiscoveries() makes the sources of `cluster.discovery`. They run in the main thread, where objects of the user's are. */
+/** openDiscoveries() creates the sources of `cluster.discovery`. They run in the main thread, where the user's objects are. */
 import { Discoveries } from "../../cluster/discovery/discoveries.ts";
 import type { OpenDiscovery } from "../../cluster/discovery/options.ts";
 import type { Logger } from "../../util/logger.ts";
 
-/** The sources, not begun yet; undefined when there are none. @throws {InvalidArgumentError} when a package that one needs is missing. */
+/**
+ * Returns the sources, not yet started; undefined if there are none. @throws {InvalidArgumentError} if a package that one needs is
+ * missing.
+ */
 export async function openDiscoveries({
   discovery,
   logger,

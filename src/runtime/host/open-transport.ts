@@ -1,19 +1,18 @@
-/** openTransport() opens the gRPC transport of a node that has a cluster. */
+/** openTransport() opens the transport of a cluster node: gRPC or a custom one. */
 import { checkLimits, type ReplicaLimits } from "../../replica/options.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { CheckedCluster } from "./cluster-options.ts";
 import type { NodeHostOptions } from "./node-host.ts";
 
-/** What openTransport() needs of a node's options. */
 export interface TransportParts {
-  /** Null when the node is alone and listens nowhere. */
+  /** Null for a standalone node. */
   readonly cluster: CheckedCluster | null;
   readonly nodeId: string;
   readonly logger: Logger;
   readonly limits: ReplicaLimits | undefined;
 }
 
-/** Opens the transport; undefined without a cluster. @throws {InvalidArgumentError} for TLS files that are not fit. */
+/** Opens the transport; returns undefined without a cluster. @throws {InvalidArgumentError} for unusable TLS files. */
 export async function openTransport({
   cluster,
   nodeId,
@@ -29,7 +28,7 @@ export async function openTransport({
     const transport = openWireTransport({ nodeId, wire, logger, settings: { frameBytesMax } });
     return { transport, options: cluster.options };
   }
-  // gRPC and TLS are loaded here: a lone node needs neither.
+  // Load gRPC and TLS lazily, because a standalone node needs neither.
   const { openGrpcTransport } = await import("../../transport/grpc-transport.ts");
   const transport = await openGrpcTransport({ nodeId, logger, tls, settings: { frameBytesMax } });
   return { transport, options: cluster.options };

@@ -1,6 +1,6 @@
 /**
- * RaftHost is all of a node but its workflows: the log, its storage, the way to other nodes, and the cluster's work. It is made in the
- * same thread (node-host.ts) or in one of its own (thread-host.ts); what stands on it cannot tell the difference.
+ * RaftHost is everything in a node except its workflows: the log, its storage, the transport and cluster management. It runs in the same
+ * thread (node-host.ts) or in its own (thread/thread-host.ts), behind the same interface.
  */
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { Catalog, ClusterGroup } from "../../cluster/cluster-group.ts";
@@ -12,22 +12,22 @@ import type { Limits } from "../../replica/options.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 
-/** What a Raft host is told by the node that it is opened for. */
+/** Dependencies that a node passes to its Raft host. */
 export interface HostDependencies {
-  /** What this node can run. */
+  /** The workflows registered on this node. */
   readonly catalog: Catalog;
-  /** Told once when the host cannot go on: nothing is acknowledged any more. */
+  /** Called once if the host fails. It acknowledges nothing afterwards. */
   readonly onFatal: (error: unknown) => void;
-  /** Called when opening fails, before the data directory is given back. */
+  /** Called if opening fails, before the data directory is released. */
   readonly releasing: () => Promise<void>;
 }
 
-/** Opens a Raft host, or nothing. */
+/** Opens a Raft host. On failure, nothing stays open. */
 export type OpenRaftHost = (dependencies: HostDependencies) => Promise<RaftHost>;
 
-/** What an event is about to tell of the leader. */
+/** The leader and term that a `leaderChanged` event is about to report. */
 export interface LeaderTold {
-  /** 0 when nobody leads that this node knows of. */
+  /** 0 if this node knows of no leader. */
   readonly leaderReplicaId: number;
   readonly term: number;
 }
@@ -37,36 +37,36 @@ export interface RaftHost {
   /** The log of the node's group. */
   readonly log: ReplicatedLog;
   readonly limits: Limits;
-  /** How calls reach leaders elsewhere; null when there are no others. */
+  /** Forwards calls to a remote leader; null for a standalone node. */
   readonly link: LeaderLink | null;
-  /** How leaders and the nodes that run steps for them reach each other; null when there are no others. */
+  /** Connects leaders with the workers that run their steps; null for a standalone node. */
   readonly stepLink: StepLink | null;
-  /** What other nodes have registered; null when there are no others, and before `start`. */
+  /** Workflows registered on other nodes; null for a standalone node, and before `start`. */
   readonly elsewhere: RemoteDefinitions | null;
-  /** What can be seen of the cluster, and done. */
+  /** Cluster status and membership calls. */
   readonly admin: HostAdmin;
-  /** The node of a replica; null for 0, and when it is not known. */
+  /** Returns the node id of a replica; null for 0 or an unknown replica. */
   nodeIdOf(replicaId: number): string | null;
-  /** The group is open: frames flow from now on, and calls and joins of others are taken. */
+  /** Called when the group is open. Starts exchanging frames and accepting calls and joins from other nodes. */
   start(group: ClusterGroup): Promise<void>;
-  /** The members are others now. */
+  /** Called when the members have changed. */
   membersChanged(members: Members): void;
-  /** The log has told of a leader. While `tell` passes that on, `admin.info()` says the same. */
+  /** Called when the log reports a leader. While `tell` emits the event, `admin.info()` returns the same leader and term. */
   leaderChanged(told: LeaderTold, tell: () => void): void;
-  /** From now on others are told what this node has registered. */
+  /** Starts advertising this node's registered workflows to other nodes. */
   publish(): void;
-  /** The node is about to close: nothing is begun for others any more. */
+  /** Called when the node is about to close. It starts no more work for other nodes. */
   closing(): void;
-  /** What the host has counted. @throws {RuntimeClosedError} when it has ended. */
+  /** Returns the host's counters. @throws {RuntimeClosedError} if it has ended. */
   figures(): Promise<HostFigures>;
-  /** Another node leads in this one's place, the named one if it can, if that is possible soon. */
+  /** Transfers leadership to another voter, preferably `to`, if that can be done quickly. */
   transferToVoter(to?: string): Promise<void>;
-  /** The host stops: the node cannot go on. */
+  /** Stops the host after a fatal error of the node. */
   fail(error: unknown): void;
-  /** Writes what is to be written and ends the log and the way to other nodes. Idempotent. */
+  /** Flushes pending writes and closes the log and the transport. Idempotent. */
   stop(): Promise<void>;
-  /** Gives the data directory back. */
+  /** Releases the data directory. */
   end(): Promise<void>;
-  /** Lets go of everything as the death of the process does; nothing is written. */
+  /** Releases everything without writing, as if the process had died. */
   abandon(): void;
 }

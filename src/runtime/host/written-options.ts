@@ -76,10 +76,8 @@ export interface PathContext {
 }
 
 /**
- * Returns the path that `expand` makes of the written one, with `~` expanded. If the literal path is in use, returns that one and adds
- * a warning.
- *
- * @throws what `expand` throws, unless the literal path is in use.
+ * Returns the result of `expand`, with `~` expanded. If the literal path is in use, returns that instead and adds a warning.
+ * @throws the error of `expand`, unless the literal path is in use.
  */
 export function choosePath(
   written: string,

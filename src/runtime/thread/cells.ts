@@ -1,14 +1,14 @@
 /**
- * ThreadCells is the little that the thread of the Raft host and the main thread must know of each other without waiting for a
- * message: the log clock, the leader's contact with a majority, and a sign of life of the main thread.
+ * ThreadCells is the shared memory that the Raft host's thread and the main thread read without waiting for a message: the log clock, the
+ * leader lease, and the main thread's heartbeat.
  *
- * Invariant: each cell is written by one thread, whole, and read by the other one.
+ * Invariant: each cell is written atomically by one thread and read by the other.
  */
-/** What must be added to the common clock to get the log clock. Written by the host's thread. */
+/** Offset from the common clock to the log clock. Written by the host's thread. */
 const CLOCK = 0;
-/** Until when, by the common clock, a majority is known to follow; 0 when it is not. Written by the host's thread. */
+/** Expiry of the leader lease on the common clock; 0 without a lease. Written by the host's thread. */
 const LEASE = 1;
-/** When the main thread was last seen, by the common clock. Written by the main thread. */
+/** Time of the main thread's last heartbeat on the common clock. Written by the main thread. */
 const ALIVE = 2;
 const CELLS = 3;
 const CELL_BYTES = 8;
@@ -16,7 +16,7 @@ const CELL_BYTES = 8;
 const PER_MS = 1000;
 const FOREVER = 2n ** 62n;
 
-/** The monotonic clock in ms, the same in all threads of a process; that of a thread begins with the thread. */
+/** Returns a monotonic clock in ms that is the same in all threads of a process, unlike a thread's own clock, which starts with the thread. */
 export function processClock(): () => number {
   const offset = Number(process.hrtime.bigint()) / 1e6 - performance.now();
   return () => performance.now() + offset;
@@ -29,7 +29,7 @@ export class ThreadCells {
   readonly #now: () => number;
   #machineTime = 0;
 
-  /** `now` is the clock that both threads have in common; `buffer` the other one's cells, without it new ones are made. */
+  /** `now` is the clock that both threads share. `buffer` is the other thread's cells; without it, new ones are allocated. */
   constructor(
     now: () => number,
     buffer: SharedArrayBuffer = new SharedArrayBuffer(CELLS * CELL_BYTES),
@@ -39,7 +39,7 @@ export class ThreadCells {
     this.#now = now;
   }
 
-  /** Tells the main thread the time, in ms, and for how long it may count on a majority; below 0 when it may not. */
+  /** Publishes the log clock and the remaining leader lease, in ms. A negative `contactLeftMs` means no lease. */
   tellMain({ machineTime, contactLeftMs }: { machineTime: number; contactLeftMs: number }): void {
     const now = this.#now();
     this.#put(CLOCK, machineTime - now);
@@ -54,22 +54,22 @@ export class ThreadCells {
     return this.#machineTime;
   }
 
-  /** Whether a majority is known to follow. */
+  /** Returns true while the leader lease is valid. */
   hasLease(): boolean {
     return this.#now() <= this.#get(LEASE);
   }
 
-  /** For how much longer that holds, in ms. */
+  /** Remaining time of the leader lease, in ms. */
   get contactLeftMs(): number {
     return this.#get(LEASE) - this.#now();
   }
 
-  /** The main thread is alive. */
+  /** Records a heartbeat of the main thread. */
   alive(): void {
     this.#put(ALIVE, this.#now());
   }
 
-  /** For how long, in ms, the main thread has given no sign of life. */
+  /** Returns the time since the main thread's last heartbeat, in ms. */
   silentForMs(): number {
     return Math.max(0, this.#now() - this.#get(ALIVE));
   }

@@ -1,24 +1,24 @@
 /**
- * ThreadChannel is the way between the main thread and that of the Raft host: posts, which nobody answers, and calls, which somebody does.
- * What is sent is copied. Errors come out as what they were, as they do from the log.
+ * ThreadChannel connects the main thread and the Raft host's thread with one-way posts and request-response calls. Messages are copied.
+ * Errors keep their type, in the same way as errors stored in the log.
  */
 import type { TransferListItem } from "node:worker_threads";
 import type { Failure } from "../../model/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 
-/** What one side may be sent: posts by name, and calls by name with what they answer. */
+/** The messages that one side accepts: posts by name, and calls by name with their request and response types. */
 export interface Protocol {
   readonly posts: object;
   readonly calls: { readonly [name: string]: readonly [asked: unknown, answer: unknown] };
 }
 
-/** Takes the posts of a protocol. */
+/** Handlers for the posts of a protocol. */
 export type PostHandlers<P extends Protocol> = {
   readonly [N in keyof P["posts"]]: (body: P["posts"][N]) => void;
 };
 
-/** Answers the calls of a protocol. */
+/** Handlers for the calls of a protocol. */
 export type CallHandlers<P extends Protocol> = {
   readonly [N in keyof P["calls"]]: (
     body: P["calls"][N][0],
@@ -26,7 +26,7 @@ export type CallHandlers<P extends Protocol> = {
   ) => P["calls"][N][1] | Promise<P["calls"][N][1]>;
 };
 
-/** One end of the line: a worker, a worker's parent, a port. */
+/** The underlying port: a worker, a worker's parent port, or a message port. */
 export interface ChannelPort {
   postMessage(message: unknown, transfer?: readonly TransferListItem[]): void;
   on(event: "message", listener: (message: unknown) => void): unknown;
@@ -39,20 +39,20 @@ type Packet =
   | { readonly type: "answer"; readonly id: number; readonly answer: unknown }
   | { readonly type: "failed"; readonly id: number; readonly failure: Failure };
 
-interface Waiting {
+interface PendingCall {
   readonly resolve: (answer: unknown) => void;
   readonly reject: (error: unknown) => void;
 }
 
-/** What is transferred of a packet that is copied. */
-const NOTHING: readonly TransferListItem[] = [];
+/** Empty transfer list. */
+const NO_TRANSFER: readonly TransferListItem[] = [];
 
-/** One end. `Out` is what the other end takes, `In` what this one takes. */
+/** One end of the channel. `Out` is the protocol that the other end accepts, `In` the one that this end accepts. */
 export class ThreadChannel<Out extends Protocol, In extends Protocol> {
   readonly #port: ChannelPort;
   readonly #posts: PostHandlers<In>;
   readonly #calls: CallHandlers<In>;
-  readonly #waiting = new ChurnMap<number, Waiting>();
+  readonly #pending = new ChurnMap<number, PendingCall>();
   readonly #running = new ChurnMap<number, AbortController>();
   #lastId = 0;
   #ended: Error | null = null;
@@ -65,11 +65,11 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
     this.#posts = handlers.posts;
     this.#calls = handlers.calls;
     port.on("message", (message) => {
-      this.#take(message as Packet);
+      this.#receive(message as Packet);
     });
   }
 
-  /** Sends without an answer. What is transferred is not this thread's any more. */
+  /** Sends a one-way message. This thread loses access to the buffers in `transfer`. */
   post<N extends keyof Out["posts"] & string>(
     name: N,
     body: Out["posts"][N],
@@ -80,7 +80,7 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
     this.#port.postMessage(packet, transfer);
   }
 
-  /** Sends, and resolves with the answer. When `abortSignal` is aborted it rejects with its reason, and the other side is told. */
+  /** Sends a request and resolves with the response. If `abortSignal` is aborted, rejects with its reason and notifies the other side. */
   call<N extends keyof Out["calls"] & string>(
     name: N,
     body: Out["calls"][N][0],
@@ -91,7 +91,7 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
     const id = this.#lastId;
     return new Promise((resolve, reject) => {
       const aborted = (): void => {
-        this.#waiting.delete(id);
+        this.#pending.delete(id);
         this.#send({ type: "abort", id });
         reject(abortSignal?.reason as Error);
       };
@@ -101,35 +101,35 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
           abortSignal?.removeEventListener("abort", aborted);
           settle(value);
         };
-      this.#waiting.set(id, { resolve: done(resolve), reject: done(reject) });
+      this.#pending.set(id, { resolve: done(resolve), reject: done(reject) });
       this.#send({ type: "call", id, name, body });
       if (abortSignal?.aborted === true) aborted();
       else abortSignal?.addEventListener("abort", aborted, { once: true });
     });
   }
 
-  /** Nothing is sent any more; calls that wait reject. Idempotent. */
+  /** Stops sending and rejects pending calls. Idempotent. */
   end(error: Error): void {
     if (this.#ended !== null) return;
     this.#ended = error;
-    for (const { reject } of this.#waiting.values()) reject(error);
-    this.#waiting.clear();
+    for (const { reject } of this.#pending.values()) reject(error);
+    this.#pending.clear();
     for (const controller of this.#running.values()) controller.abort(error);
     this.#running.clear();
   }
 
   #send(packet: Packet): void {
-    if (this.#ended === null) this.#port.postMessage(packet, NOTHING);
+    if (this.#ended === null) this.#port.postMessage(packet, NO_TRANSFER);
   }
 
-  #take(packet: Packet): void {
+  #receive(packet: Packet): void {
     if (this.#ended !== null) return;
     switch (packet.type) {
       case "post":
         this.#posts[packet.name as keyof In["posts"]](packet.body as never);
         return;
       case "call":
-        void this.#answer(packet);
+        void this.#handleCall(packet);
         return;
       case "abort":
         this.#running.get(packet.id)?.abort(new Error("nobody waits for the answer any more"));
@@ -140,14 +140,14 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
   }
 
   #settle(packet: Packet & { readonly type: "answer" | "failed" }): void {
-    const waiting = this.#waiting.get(packet.id);
-    if (waiting === undefined) return;
-    this.#waiting.delete(packet.id);
-    if (packet.type === "answer") waiting.resolve(packet.answer);
-    else waiting.reject(errorOf(packet.failure));
+    const pending = this.#pending.get(packet.id);
+    if (pending === undefined) return;
+    this.#pending.delete(packet.id);
+    if (packet.type === "answer") pending.resolve(packet.answer);
+    else pending.reject(errorOf(packet.failure));
   }
 
-  async #answer({ id, name, body }: Packet & { readonly type: "call" }): Promise<void> {
+  async #handleCall({ id, name, body }: Packet & { readonly type: "call" }): Promise<void> {
     const controller = new AbortController();
     this.#running.set(id, controller);
     const packet = await this.#outcome(id, () =>

@@ -1,9 +1,10 @@
 /**
- * ThreadCluster is what the main thread knows of the cluster while the Raft host works in another one. `info` is answered from here, so
- * that a busy thread of the host never makes the main thread stand still.
+ * ThreadCluster is the main thread's copy of the cluster status while the Raft host runs in another thread. It serves `info`, so that a
+ * busy host thread never blocks the main thread.
  *
- * Invariants: who the members are is what the state here says, as the events nodeJoined and nodeLeft do; while leaderChanged is being
- * told, leader and term are those that it tells. The rest is what the host has shown last, of members that it knows as they are here.
+ * Invariants: the members come from the main thread's state, as do the events nodeJoined and nodeLeft; while leaderChanged is being
+ * emitted, leader and term match that event. Everything else comes from the host's latest view, for members whose entry there matches the
+ * state here.
  */
 import type { ClusterInfo, ClusterMember } from "../../api/cluster.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
@@ -11,60 +12,59 @@ import type { Member, Members } from "../../model/members.ts";
 import type { LeaderTold } from "../host/raft-host.ts";
 import type { ClusterView, SeenMember } from "./records.ts";
 
-/** What it stands on. */
 export interface ThreadClusterOptions {
   readonly nodeId: string;
   readonly nodeIdOf: (replicaId: number) => string | null;
 }
 
-const NOBODY_TOLD: LeaderTold = { leaderReplicaId: 0, term: 0 };
+const NO_LEADER: LeaderTold = { leaderReplicaId: 0, term: 0 };
 
-/** The cluster as it was shown last. */
+/** The latest known status of the cluster. */
 export class ThreadCluster {
   readonly #options: ThreadClusterOptions;
   #view: ClusterView | null = null;
   #seen: ReadonlyMap<string, SeenMember> = new Map();
-  /** Null on a node that is alone: its state names nobody. */
+  /** Null on a standalone node, whose state has no members. */
   #members: readonly Member[] | null = null;
-  #told: LeaderTold = NOBODY_TOLD;
-  #isTelling = false;
+  #reported: LeaderTold = NO_LEADER;
+  #isEmitting = false;
 
   constructor(options: ThreadClusterOptions) {
     this.#options = options;
   }
 
-  /** Takes what the host shows. */
+  /** Stores the host's latest view. */
   take(view: ClusterView): void {
     this.#view = view;
     this.#seen = new Map(view.members.map((member) => [member.nodeId, member]));
   }
 
-  /** The members as the state has them. Never called on a node that is alone. */
+  /** Stores the members from the state. Never called on a standalone node. */
   membersChanged({ members }: Members): void {
     this.#members = members;
   }
 
-  /** Somebody else leads, or nobody. `tell` tells of it. */
+  /** Stores the new leader, which may be none, and calls `tell` to emit the event. */
   leaderChanged(told: LeaderTold, tell: () => void): void {
-    this.#told = told;
-    this.#isTelling = true;
+    this.#reported = told;
+    this.#isEmitting = true;
     try {
       tell();
     } finally {
-      this.#isTelling = false;
+      this.#isEmitting = false;
     }
   }
 
-  /** What is known now. @throws {RuntimeClosedError} before the host has shown anything. */
+  /** Returns the current status. @throws {RuntimeClosedError} before the host has sent its first view. */
   info(): ClusterInfo {
     const view = this.#view;
     if (view === null) throw new RuntimeClosedError();
     const { nodeId, nodeIdOf } = this.#options;
-    // Terms pass without a word while nobody leads; but what has been told of a term is not older than what was shown of it.
-    const isPast = !this.#isTelling && view.term > this.#told.term;
-    const { leaderReplicaId, term } = isPast ? view : this.#told;
+    // Without a leader, terms advance with no event, so the view may be newer. Within one term, the event is at least as new as the view.
+    const isViewNewer = !this.#isEmitting && view.term > this.#reported.term;
+    const { leaderReplicaId, term } = isViewNewer ? view : this.#reported;
     const leaderNodeId = nodeIdOf(leaderReplicaId);
-    const known = this.#members?.map((member) => this.#known(member)) ?? view.members;
+    const known = this.#members?.map((member) => this.#describe(member)) ?? view.members;
     const members = known.map((member): ClusterMember => {
       const { address, role } = member;
       const isLeader = member.nodeId === leaderNodeId;
@@ -75,10 +75,10 @@ export class ThreadCluster {
     return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks };
   }
 
-  #known({ nodeId, replicaId, address }: Member): Omit<ClusterMember, "isLeader"> {
+  #describe({ nodeId, replicaId, address }: Member): Omit<ClusterMember, "isLeader"> {
     const seen = this.#seen.get(nodeId);
     const isConnected = seen?.isConnected ?? false;
-    // Until the host has seen it as it is here it is of no configuration.
+    // Until the host has seen this replica of the member, it is not in any configuration.
     if (seen?.replicaId !== replicaId) return { nodeId, address, role: "joining", isConnected };
     const isSame = seen.statedAddress === address;
     return { nodeId, address: isSame ? seen.address : address, role: seen.role, isConnected };

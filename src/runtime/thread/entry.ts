@@ -1,4 +1,4 @@
-/** The thread of a Raft host: what runs in it. Everything it needs comes with `workerData`; see host-thread.ts. */
+/** Entry point of the Raft host's thread. Everything that it needs comes in `workerData`; see host-thread.ts. */
 import { parentPort, workerData } from "node:worker_threads";
 import { KnownCandidates } from "../../cluster/discovery/discoveries.ts";
 import { HostWatch } from "../../cluster/host-watch.ts";
@@ -19,14 +19,17 @@ import type { OpenedHost, ToHost, ToMain } from "./records.ts";
 import { decodeToHost, encodeToMain, RingPort, ThreadRing } from "./ring.ts";
 import { ThreadServer } from "./server.ts";
 
-/** The main thread usually has its next proposals by then: it has to run the functions that go on, on a processor that may be slow for minutes. */
+/**
+ * How long to keep busy-polling, in ms. The main thread usually has its next proposals by then: it must first run the resumed functions,
+ * on a processor that may be slow for minutes.
+ */
 const LINGER_MS = 0.6;
 
 const data = workerData as ThreadData;
 let server: ThreadServer | null = null;
 
-/** What the main thread may ask of an open host. */
-function served(): ThreadServer {
+/** Returns the server, which exists once the host is open. */
+function openServer(): ThreadServer {
   invariant(server !== null, "the main thread asks before the host is open");
   return server;
 }
@@ -36,14 +39,14 @@ async function open(): Promise<OpenedHost> {
   const logger = new ThreadLogger({
     level: logLevel,
     post: (logLine) => {
-      line.post("log", logLine);
+      channel.post("log", logLine);
     },
   });
   const backend = await LevelBackend.openBeside(dataDir, {
     busyPoll: busyPoll ? { lingerMs: LINGER_MS, watch: port.watch } : undefined,
     writesItself: true,
   });
-  const group = new ThreadGroup(line, () => host.replica.machineTimeNow());
+  const group = new ThreadGroup(channel, () => host.replica.machineTimeNow());
   let transport: Awaited<ReturnType<typeof openTransport>>;
   try {
     transport = await openTransport({ cluster, nodeId, logger, limits });
@@ -61,7 +64,7 @@ async function open(): Promise<OpenedHost> {
     random: new SeededRandom(seed),
     catalog: group.catalog,
     onFatal: (error) => {
-      line.post("fatal", failureOf(error));
+      channel.post("fatal", failureOf(error));
     },
     releasing: () => Promise.resolve(),
     isGathered: true,
@@ -76,7 +79,13 @@ async function open(): Promise<OpenedHost> {
     scheduler: systemScheduler,
     logger,
   });
-  server = new ThreadServer({ host, group, line, cells, watch: cluster === null ? null : watch });
+  server = new ThreadServer({
+    host,
+    group,
+    line: channel,
+    cells,
+    watch: cluster === null ? null : watch,
+  });
   server.refresh();
   return server.opened();
 }
@@ -89,7 +98,7 @@ if (data.turns !== null) {
 }
 
 const candidates = new KnownCandidates(({ nodeId, address }) => {
-  line.post("listening", { nodeId, address });
+  channel.post("listening", { nodeId, address });
 });
 
 invariant(parentPort !== null, "this is the entry of a worker thread");
@@ -99,54 +108,54 @@ const port: RingPort = new RingPort({
   in: { ring: new ThreadRing(data.rings.toHost), decode: decodeToHost },
   scheduler: systemScheduler,
 });
-const line: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>(port, {
+const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>(port, {
   posts: {
     propose: (body) => {
-      served().posts.propose(body);
+      openServer().posts.propose(body);
     },
     applied: (body) => {
-      served().posts.applied(body);
+      openServer().posts.applied(body);
     },
     save: (body) => {
-      served().posts.save(body);
+      openServer().posts.save(body);
     },
     switched: (body) => {
-      served().posts.switched(body);
+      openServer().posts.switched(body);
     },
     candidates: (body) => {
       candidates.set(body);
     },
     openLog: (body) => {
-      served().posts.openLog(body);
+      openServer().posts.openLog(body);
     },
     view: (body) => {
-      served().posts.view(body);
+      openServer().posts.view(body);
     },
     publish: (body) => {
-      served().posts.publish(body);
+      openServer().posts.publish(body);
     },
     closing: (body) => {
-      served().posts.closing(body);
+      openServer().posts.closing(body);
     },
     fail: (body) => {
-      served().posts.fail(body);
+      openServer().posts.fail(body);
     },
   },
   calls: {
     open,
-    start: (body, signal) => served().calls.start(body, signal),
-    readIndex: (body, signal) => served().calls.readIndex(body, signal),
-    flushed: (body, signal) => served().calls.flushed(body, signal),
-    forward: (body, signal) => served().calls.forward(body, signal),
-    askAboutSteps: (body, signal) => served().calls.askAboutSteps(body, signal),
-    ask: (body, signal) => served().calls.ask(body, signal),
-    prepare: (body, signal) => served().calls.prepare(body, signal),
-    remove: (body, signal) => served().calls.remove(body, signal),
-    transfer: (body, signal) => served().calls.transfer(body, signal),
-    leave: (body, signal) => served().calls.leave(body, signal),
-    figures: (body, signal) => served().calls.figures(body, signal),
-    transferToVoter: (body, signal) => served().calls.transferToVoter(body, signal),
-    stop: (body, signal) => served().calls.stop(body, signal),
-    end: (body, signal) => served().calls.end(body, signal),
+    start: (body, signal) => openServer().calls.start(body, signal),
+    readIndex: (body, signal) => openServer().calls.readIndex(body, signal),
+    flushed: (body, signal) => openServer().calls.flushed(body, signal),
+    forward: (body, signal) => openServer().calls.forward(body, signal),
+    askAboutSteps: (body, signal) => openServer().calls.askAboutSteps(body, signal),
+    ask: (body, signal) => openServer().calls.ask(body, signal),
+    prepare: (body, signal) => openServer().calls.prepare(body, signal),
+    remove: (body, signal) => openServer().calls.remove(body, signal),
+    transfer: (body, signal) => openServer().calls.transfer(body, signal),
+    leave: (body, signal) => openServer().calls.leave(body, signal),
+    figures: (body, signal) => openServer().calls.figures(body, signal),
+    transferToVoter: (body, signal) => openServer().calls.transferToVoter(body, signal),
+    stop: (body, signal) => openServer().calls.stop(body, signal),
+    end: (body, signal) => openServer().calls.end(body, signal),
   },
 });

@@ -1,6 +1,6 @@
 /**
- * ThreadGroup is the workflows of a node as the thread of its Raft host sees them. Who leads is known here from the log itself; the rest
- * is what the main thread showed last, or is asked of it.
+ * ThreadGroup stands in for a node's workflows in the Raft host's thread. It learns the leader from the log itself. Everything else comes
+ * from the main thread's latest view, or from a call to the main thread.
  */
 import type { Catalog, ClusterGroup } from "../../cluster/cluster-group.ts";
 import type { WorkflowInUse } from "../../machine/active-runs.ts";
@@ -14,38 +14,38 @@ import type { StepDoor } from "../../workflow/dispatch/step-link.ts";
 import type { ThreadChannel } from "./channel.ts";
 import type { GroupView, ToHost, ToMain } from "./records.ts";
 
-const NOTHING: GroupView = {
+const EMPTY_VIEW: GroupView = {
   members: NO_MEMBERS,
   published: [],
   workflowsInUse: [],
   workflows: [],
 };
 
-/** The workflows of the main thread. */
+/** Proxy for the workflows of the main thread. */
 export class ThreadGroup implements ClusterGroup {
-  /** What the main thread has registered. */
+  /** The workflows registered in the main thread. */
   readonly catalog: Catalog = {
     published: () => this.#view.workflows,
-    prepare: (request) => this.#line.call("prepareHere", request.slice()),
+    prepare: (request) => this.#channel.call("prepareHere", request.slice()),
   };
   readonly steps: StepDoor = {
-    assigned: (payload) => this.#line.call("stepsAssigned", payload.slice()),
-    reported: (payload) => this.#line.call("stepsReported", payload.slice()),
+    assigned: (payload) => this.#channel.call("stepsAssigned", payload.slice()),
+    reported: (payload) => this.#channel.call("stepsReported", payload.slice()),
     nodeLost: (replicaId) => {
-      this.#line.post("nodeLost", replicaId);
+      this.#channel.post("nodeLost", replicaId);
     },
   };
-  readonly #line: ThreadChannel<ToMain, ToHost>;
+  readonly #channel: ThreadChannel<ToMain, ToHost>;
   readonly #machineTimeNow: () => number;
-  #view: GroupView = NOTHING;
+  #view: GroupView = EMPTY_VIEW;
   #published: ReadonlyMap<string, Published> = new Map();
   #leaderReplicaId = 0;
-  /** First entry of the term that this node leads in; null when it does not lead. */
+  /** Index of the first entry of this node's term as leader; null if it is not the leader. */
   #firstIndex: number | null = null;
   #appliedIndex = 0;
 
   constructor(line: ThreadChannel<ToMain, ToHost>, machineTimeNow: () => number) {
-    this.#line = line;
+    this.#channel = line;
     this.#machineTimeNow = machineTimeNow;
   }
 
@@ -53,7 +53,7 @@ export class ThreadGroup implements ClusterGroup {
     return this.#firstIndex !== null && this.#appliedIndex >= this.#firstIndex;
   }
 
-  /** Whether the main thread is told that this node leads, whether or not it has applied what came before. */
+  /** True if the main thread has been notified that this node is the leader, even if it has not applied the earlier entries. */
   get isLeader(): boolean {
     return this.#firstIndex !== null;
   }
@@ -62,7 +62,7 @@ export class ThreadGroup implements ClusterGroup {
     return this.#leaderReplicaId;
   }
 
-  /** What the main thread is about to be told. */
+  /** Tracks leadership from the events that are about to be sent to the main thread. */
   told(events: readonly LogEvent[]): void {
     for (const event of events) {
       if (event.type === "becameLeader") this.#firstIndex = event.firstIndex;
@@ -71,12 +71,12 @@ export class ThreadGroup implements ClusterGroup {
     }
   }
 
-  /** The main thread has applied everything through an index. */
+  /** Called when the main thread has applied all entries through `index`. */
   applied(index: number): void {
     this.#appliedIndex = index;
   }
 
-  /** What the state of the main thread says. */
+  /** Stores the latest view of the main thread's state. */
   show(view: GroupView): void {
     this.#view = view;
     this.#published = new Map(view.published);
@@ -99,27 +99,27 @@ export class ThreadGroup implements ClusterGroup {
   }
 
   knownToAll(commandLevel: number): void {
-    this.#line.post("knownToAll", commandLevel);
+    this.#channel.post("knownToAll", commandLevel);
   }
 
   goOn(): void {
-    this.#line.post("goOn", null);
+    this.#channel.post("goOn", null);
   }
 
   proposeMember(command: MemberChange): Promise<MemberResult | null> {
-    return this.#line.call("proposeMember", command);
+    return this.#channel.call("proposeMember", command);
   }
 
   accept(command: Uint8Array): Promise<Forwarded> {
-    // A copy: a view would take along everything around it.
-    return this.#line.call("accept", command.slice());
+    // Copy, because posting a view would clone its whole buffer.
+    return this.#channel.call("accept", command.slice());
   }
 
   answer(question: Uint8Array): Promise<Uint8Array> {
-    return this.#line.call("answer", question.slice());
+    return this.#channel.call("answer", question.slice());
   }
 
   async drain(drainMs: number): Promise<void> {
-    await this.#line.call("drain", drainMs);
+    await this.#channel.call("drain", drainMs);
   }
 }

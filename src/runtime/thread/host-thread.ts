@@ -1,4 +1,7 @@
-/** HostThread is the thread itself: how it is started and ended, and who takes what it says. */
+/**
+ * The main thread's side of the Raft host's thread. HostThread starts and ends the worker and dispatches its messages; GroupMirror sends
+ * it the state that cluster management needs.
+ */
 import { existsSync } from "node:fs";
 import { Worker } from "node:worker_threads";
 import type { Catalog, ClusterGroup } from "../../cluster/cluster-group.ts";
@@ -21,29 +24,28 @@ import { writeLine } from "./logger.ts";
 import type { GroupView, ToHost, ToMain } from "./records.ts";
 import { decodeToMain, encodeToHost, RingPort, ThreadRing } from "./ring.ts";
 
-/** What the thread is given when it begins. */
+/** The `workerData` of the thread. */
 export interface ThreadData {
-  /** Real path of a directory that the main thread holds, and has the database of open. */
+  /** Real path of the data directory. The main thread has locked it and opens its database first. */
   readonly dataDir: string;
   readonly nodeId: string;
   readonly limits: ReplicaLimits;
-  /** Null: the node is alone. */
+  /** Null for a standalone node. */
   readonly cluster: CheckedCluster | null;
-  /** Of election timeouts. */
+  /** Seed for election timeouts. */
   readonly seed: number;
-  /** A main thread that is silent for longer does not lead, in ms. */
+  /** The node gives up leadership if its main thread is unresponsive for longer than this, in ms. */
   readonly watchdogMs: number;
-  /** Whether the thread stays awake while the disk writes. */
+  /** Whether the thread busy-polls during disk writes. */
   readonly busyPoll: boolean;
-  /** Lines below it are not handed over; null when the main thread's logger decides. */
+  /** Lines below this level are not sent; null if the main thread's logger decides. */
   readonly logLevel: string | null;
-  /** Turns of the main thread that this one looks at; null where nobody does. */
+  /** Data for checking the main thread's turns; null if this thread does not check them. */
   readonly turns: TurnWatchData | null;
   readonly cells: SharedArrayBuffer;
   readonly rings: { readonly toHost: SharedArrayBuffer; readonly toMain: SharedArrayBuffer };
 }
 
-/** What a thread is started with. */
 interface HostThreadOptions
   extends HostDependencies,
     Omit<ThreadData, "cells" | "rings" | "dataDir"> {
@@ -52,7 +54,7 @@ interface HostThreadOptions
   readonly discoveries: Discoveries | undefined;
 }
 
-/** What the thread runs. @throws {PackageIncompleteError} in a bundle that says nothing of where its files are. */
+/** Returns the URL of the thread's entry file. @throws {PackageIncompleteError} in a bundle without a usable `import.meta.url`. */
 function entryOf(): URL {
   try {
     return new URL("./entry.js", import.meta.url);
@@ -61,13 +63,13 @@ function entryOf(): URL {
   }
 }
 
-/** @throws {PackageIncompleteError} where a bundler has put something of its own in the place of the file's address. */
+/** @throws {PackageIncompleteError} if a bundler has replaced the file's URL with something else. */
 function startWorker(entry: URL, workerData: ThreadData): Worker {
   try {
     return new Worker(entry, {
       workerData,
       name: "raftwork",
-      // Loaders and inspectors of the main thread are of no use there.
+      // The thread needs none of the main thread's loaders or inspectors.
       execArgv: [],
       env: threadEnvironment(process.env),
     });
@@ -76,20 +78,20 @@ function startWorker(entry: URL, workerData: ThreadData): Worker {
   }
 }
 
-/** One thread. */
+/** The worker thread of one Raft host. */
 export class HostThread {
   readonly line: ThreadChannel<ToHost, ToMain>;
   readonly cells: ThreadCells = new ThreadCells(processClock());
-  /** Nodes of the replicas, as far as they are known here. */
+  /** Node ids of the replicas known to the main thread. */
   readonly map: ReplicaMap = new ReplicaMap();
-  /** Takes what the host shows of the cluster; null until it is open. */
+  /** Receives the host's cluster views; null until the host is open. */
   cluster: ThreadCluster | null = null;
-  /** Takes the events; null until the host is open. */
+  /** Receives the log events; null until the host is open. */
   log: ThreadLog | null = null;
-  /** Null until it is open. */
+  /** Null until the group is open. */
   group: ClusterGroup | null = null;
   show: GroupMirror | null = null;
-  /** Takes what the host says while this thread's loop turns. */
+  /** Receives the host's messages while this thread busy-polls. */
   readonly watch: PollWatch;
   readonly #worker: Worker;
   readonly #options: HostThreadOptions;
@@ -99,10 +101,10 @@ export class HostThread {
   constructor(options: HostThreadOptions) {
     this.#options = options;
     const { nodeId, limits, cluster, seed, watchdogMs, busyPoll, logLevel, turns } = options;
-    const given = { nodeId, limits, cluster, seed, watchdogMs, busyPoll, logLevel, turns };
+    const shared = { nodeId, limits, cluster, seed, watchdogMs, busyPoll, logLevel, turns };
     const [toHost, toMain] = [new ThreadRing(), new ThreadRing()];
     const workerData: ThreadData = {
-      ...given,
+      ...shared,
       dataDir: options.directory.path,
       cells: this.cells.buffer,
       rings: { toHost: toHost.buffer, toMain: toMain.buffer },
@@ -120,20 +122,20 @@ export class HostThread {
     this.watch = port.watch;
     this.line = new ThreadChannel<ToHost, ToMain>(port, handlers);
     this.#worker.on("error", (error: unknown) => {
-      this.#gone(existsSync(entry) ? error : missing(error));
+      this.#onExit(existsSync(entry) ? error : missing(error));
     });
     this.#worker.on("exit", () => {
       const cause = new Error("the thread of the Raft host has ended by itself");
-      this.#gone(new RuntimeClosedError({ cause }));
+      this.#onExit(new RuntimeClosedError({ cause }));
     });
   }
 
-  /** The thread has ended by itself. */
+  /** True once the thread has exited or failed. */
   get isGone(): boolean {
     return this.#isGone;
   }
 
-  /** Waits for an answer that does not come when the thread is gone; then there is nothing to wait for. */
+  /** Waits for a response, ignoring the rejection if the thread has exited. */
   async unlessGone(answer: Promise<unknown>): Promise<void> {
     try {
       await answer;
@@ -142,14 +144,14 @@ export class HostThread {
     }
   }
 
-  /** Ends the thread, whatever it is doing. */
+  /** Terminates the thread immediately. */
   async end(): Promise<void> {
     this.#isEnding = true;
     this.line.end(new RuntimeClosedError());
     await this.#worker.terminate();
   }
 
-  #gone(error: unknown): void {
+  #onExit(error: unknown): void {
     if (this.#isGone) return;
     this.#isGone = true;
     this.line.end(error instanceof Error ? error : new RuntimeClosedError({ cause: error }));
@@ -203,7 +205,7 @@ export class HostThread {
       prepareHere: (request) => catalog.prepare(request),
       proposeMember: async (command) => {
         const result = await this.#opened().proposeMember(command);
-        // Whoever asked looks at what has come of it.
+        // The caller reads the resulting members next, so send the new view first.
         this.show?.now();
         return result;
       },
@@ -224,48 +226,47 @@ function missing(cause: unknown): PackageIncompleteError {
   return new PackageIncompleteError({ missing: "thread", cause });
 }
 
-// The environment of the Raft host's thread: that of the process without what NODE_OPTIONS has loaded before a program, which Node loads in
-// each thread anew. Agents for tracing are made for the thread of the program: in ours they cost memory and time, and watch what nobody asked for.
+// The Raft host's thread gets the process environment without the preloads in NODE_OPTIONS, which Node would load again in each thread.
+// Tracing agents are meant for the main thread; here they would only cost memory and time and trace internals.
 
-/** Flags that load a file first; their value follows behind "=" or a blank. */
+/** Flags that preload a file. The value follows "=" or a space. */
 const PRELOADS = /(?:^|\s)(?:-r|--require|--import|--(?:experimental-)?loader)[\s=]+("[^"]*"|\S+)/g;
-/** Yarn finds packages by a file that is loaded first: without it the thread would find none. */
-const FINDS_PACKAGES = /\.pnp\.[\w.]+"?$/;
+/** Yarn Plug'n'Play resolves packages through a preloaded file, which the thread needs too. */
+const PNP_LOADER = /\.pnp\.[\w.]+"?$/;
 
-/** The environment without NODE_OPTIONS, but for what finds packages. */
+/** Returns the environment without NODE_OPTIONS, except for preloads that resolve packages. */
 export function threadEnvironment(
   environment: Readonly<Record<string, string | undefined>>,
 ): Record<string, string | undefined> {
   const { NODE_OPTIONS: options = "", ...others } = environment;
   const kept = Array.from(options.matchAll(PRELOADS))
-    .filter(([, file = ""]) => FINDS_PACKAGES.test(file))
+    .filter(([, file = ""]) => PNP_LOADER.test(file))
     .map(([flag]) => flag.trim());
   return kept.length === 0 ? others : { ...others, NODE_OPTIONS: kept.join(" ") };
 }
 
-// GroupMirror keeps the thread of the Raft host informed of what the main thread's state says, as far as the cluster's work needs it.
+// GroupMirror sends the Raft host's thread the parts of the main thread's state that cluster management needs.
 
-/** What it shows, and to whom. */
 interface GroupMirrorOptions {
   readonly group: ClusterGroup;
   readonly catalog: Catalog;
   readonly line: ThreadChannel<ToHost, ToMain>;
 }
 
-/** What changes without a word is looked at this often, in ms. */
+/** Polling interval for changes that have no event, in ms. */
 const CHECK_INTERVAL_MS = 50;
 
-/** Shows one group. */
+/** Mirrors the state of one group. */
 export class GroupMirror {
   readonly #options: GroupMirrorOptions;
   #timer: NodeJS.Timeout | null = null;
-  #shown = "";
+  #lastSent = "";
 
   constructor(options: GroupMirrorOptions) {
     this.#options = options;
   }
 
-  /** What there is to be seen now. */
+  /** Returns the current view. */
   view(): GroupView {
     const { group, catalog } = this.#options;
     const members = group.members();
@@ -273,12 +274,12 @@ export class GroupMirror {
       const one = group.published(nodeId);
       return one === undefined ? [] : [[nodeId, one] as const];
     });
-    // A state that others must not change is shown as it is: what goes over is a copy.
+    // The view may share objects with the state, because posting copies it.
     const workflowsInUse = [...group.workflowsInUse()];
     return { members, published, workflowsInUse, workflows: catalog.published() };
   }
 
-  /** Shows what is new from time to time. */
+  /** Starts sending changes periodically. */
   start(): void {
     this.#timer = setInterval(() => {
       this.now();
@@ -286,12 +287,12 @@ export class GroupMirror {
     this.#timer.unref();
   }
 
-  /** Shows what is new at once. */
+  /** Sends the view now, if it has changed. */
   now(): void {
     const view = this.view();
     const text = JSON.stringify(view);
-    if (text === this.#shown) return;
-    this.#shown = text;
+    if (text === this.#lastSent) return;
+    this.#lastSent = text;
     this.#options.line.post("view", view);
   }
 

@@ -1,9 +1,10 @@
 /**
- * ThreadLog is the log of a group whose Raft host runs in another thread. It serves the port of model/replicated-log.ts here, in the
- * main thread: proposals, answers, saves and events cross the border, the state is read here beside the thread that writes it.
+ * ThreadLog is the log of a group whose Raft host runs in another thread. It implements model/replicated-log.ts in the main thread:
+ * proposals, applied positions, saves and events pass between the threads, while the state is read here directly from the database that
+ * the other thread writes.
  *
- * Invariants: events reach the sink in the order in which the host told them; the state that is read is that of the generation that the
- * sink was told of; what is proposed here and not yet heard of is counted here.
+ * Invariants: events reach the sink in the order in which the host sent them; reads use the state generation that the sink was last
+ * notified of; proposals count as in flight here until their outcome arrives.
  */
 import { COMMAND_OVERHEAD_BYTES } from "../../model/batch.ts";
 import type {
@@ -39,7 +40,6 @@ import {
   unpackEvents,
 } from "./records.ts";
 
-/** What it stands on. */
 export interface ThreadLogOptions {
   readonly group: number;
   readonly opened: OpenedHost;
@@ -50,9 +50,9 @@ export interface ThreadLogOptions {
   /** The data directory, for messages. */
   readonly location: string;
   readonly scheduler: Scheduler;
-  /** Stays awake while an answer of the host is waited for. @defaultValue the thread sleeps */
+  /** Busy-polls while waiting for the host. @defaultValue the thread sleeps */
   readonly poll?: BusyPoll | undefined;
-  /** A sink threw, or a message could not be read. */
+  /** Called if the sink throws or a message cannot be decoded. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -65,18 +65,18 @@ export class ThreadLog implements ReplicatedLog {
   readonly #state: PrefixReader;
   readonly #outsideBytesMax: number;
   #sink: LogSink | null = null;
-  #waiting: Proposal[] = [];
+  #unsent: Proposal[] = [];
   #applied: AppliedPosition | null = null;
   #saves: Save[] = [];
   #dropped: LogEvent[] = [];
-  #isAsked = false;
-  /** So many proposals go over before the event loop's turn is over; see replica/flush-batches.ts. */
-  #crowd = EARLY_COMMANDS_MIN;
-  /** Bytes of what is under way, by ticket. */
+  #isSendScheduled = false;
+  /** Number of proposals at which a batch is sent before the event loop's turn ends; see replica/flush-batches.ts. */
+  #earlyBatchSize = EARLY_COMMANDS_MIN;
+  /** Size of each proposal in flight, by ticket. */
   readonly #inFlight = new ChurnMap<number, number>();
   #inFlightBytes = 0;
-  /** The events that are being given told of the last thing of ours that was under way. */
-  #isLastOfOurs = false;
+  /** True while delivering events that settled this node's last proposal in flight. */
+  #isLastSettled = false;
   #isClosed = false;
 
   constructor(options: ThreadLogOptions) {
@@ -109,11 +109,11 @@ export class ThreadLog implements ReplicatedLog {
     const isAlone = this.#inFlight.size === 0;
     this.#inFlight.set(proposal.ticket, bytes);
     this.#inFlightBytes += bytes;
-    this.#waiting.push(proposal);
+    this.#unsent.push(proposal);
     if (isAlone) this.#options.poll?.began();
-    // After the microtasks that are due: what is proposed side by side goes over together.
-    if (isAlone || this.#waiting.length === this.#crowd) queueMicrotask(this.#leave);
-    else this.#askForTurn();
+    // Send after the pending microtasks, so that concurrent proposals go in one batch.
+    if (isAlone || this.#unsent.length === this.#earlyBatchSize) queueMicrotask(this.#send);
+    else this.#scheduleSend();
   }
 
   hasCapacity(source: ProposalSource): boolean {
@@ -134,15 +134,15 @@ export class ThreadLog implements ReplicatedLog {
 
   applied(position: AppliedPosition): void {
     this.#applied = position;
-    // The host waits for this before it tells of more. When there is no more, a run waits for what it proposes next, and this goes over
-    // behind it.
-    if (this.#isLastOfOurs) this.#askForTurn();
-    else this.#leaveAnswers();
+    // The host waits for this before it sends more events. If nothing is in flight, send the next proposals first, because a run is
+    // waiting for those.
+    if (this.#isLastSettled) this.#scheduleSend();
+    else this.#sendProgress();
   }
 
   save(change: Save): void {
     this.#saves.push(change);
-    this.#askForTurn();
+    this.#scheduleSend();
   }
 
   readIndex(): Promise<number> {
@@ -150,41 +150,41 @@ export class ThreadLog implements ReplicatedLog {
   }
 
   async flushed(): Promise<void> {
-    this.#leaveAnswers();
+    this.#sendProgress();
     await this.#options.line.call("flushed", null);
   }
 
-  /** Events of the host. */
+  /** Handles events from the host. */
   take(packed: PackedEvents): void {
     if (this.#isClosed) return;
     const { line } = this.#options;
     const events = unpackEvents(packed);
-    const underWay = this.#inFlight.size;
-    this.#crowd = earlyCommands(underWay);
+    const inFlightCount = this.#inFlight.size;
+    this.#earlyBatchSize = earlyCommands(inFlightCount);
     for (const event of events) {
       if (event.type === "committed") this.#settle(event.tickets ?? []);
       else if (event.type === "dropped") this.#settle(event.tickets);
       else if (event.type === "lostLeadership") this.#forgetInFlight();
       else if (event.type === "snapshotInstalled") this.#installed(event.generation);
     }
-    this.#isLastOfOurs = underWay > 0 && this.#inFlight.size === 0;
-    if (this.#isLastOfOurs) this.#options.poll?.ended();
-    this.#give(events);
-    this.#isLastOfOurs = false;
-    // The sink has let go of the former state.
+    this.#isLastSettled = inFlightCount > 0 && this.#inFlight.size === 0;
+    if (this.#isLastSettled) this.#options.poll?.ended();
+    this.#deliver(events);
+    this.#isLastSettled = false;
+    // The sink has stopped reading the previous state.
     const installed = events.findLast(({ type }) => type === "snapshotInstalled");
     if (!this.#isClosed && installed?.type === "snapshotInstalled")
       line.post("switched", installed.generation);
   }
 
-  /** What waits to be told and to be saved goes over now, in front of what is sent next. */
+  /** Sends the pending applied position and saves now, ahead of the next message. */
   hurry(): void {
-    this.#leaveAnswers();
+    this.#sendProgress();
   }
 
-  /** Nothing comes any more. Idempotent. */
+  /** Sends the pending applied position and saves, and ignores later events and proposals. Idempotent. */
   close(): void {
-    this.#leaveAnswers();
+    this.#sendProgress();
     this.#options.poll?.stop();
     this.#isClosed = true;
   }
@@ -194,7 +194,7 @@ export class ThreadLog implements ReplicatedLog {
     this.#forgetInFlight();
   }
 
-  /** Of what is under way nothing more need be heard. */
+  /** Stops tracking the proposals in flight, whose outcomes may never arrive. */
   #forgetInFlight(): void {
     this.#inFlight.clear();
     this.#inFlightBytes = 0;
@@ -209,35 +209,35 @@ export class ThreadLog implements ReplicatedLog {
 
   #drop(ticket: number, reason: DropReason): void {
     this.#dropped.push({ type: "dropped", tickets: [ticket], reason });
-    this.#askForTurn();
+    this.#scheduleSend();
   }
 
-  /** What is proposed side by side goes over together. */
-  #askForTurn(): void {
-    if (this.#isAsked) return;
-    this.#isAsked = true;
+  /** Schedules a send for the next turn of the event loop, so that concurrent proposals go in one batch. */
+  #scheduleSend(): void {
+    if (this.#isSendScheduled) return;
+    this.#isSendScheduled = true;
     this.#options.scheduler.setImmediate(() => {
-      this.#isAsked = false;
-      this.#leave();
+      this.#isSendScheduled = false;
+      this.#send();
     });
   }
 
-  readonly #leave = (): void => {
+  readonly #send = (): void => {
     if (this.#isClosed) return;
     const { line } = this.#options;
-    const proposals = this.#waiting;
+    const proposals = this.#unsent;
     const dropped = this.#dropped;
-    this.#waiting = [];
+    this.#unsent = [];
     this.#dropped = [];
     if (proposals.length > 0) {
       const packed = packProposals(proposals);
       line.post("propose", packed, [packed.bytes.buffer, packed.numbers.buffer]);
     }
-    this.#leaveAnswers();
-    if (dropped.length > 0) this.#give(dropped);
+    this.#sendProgress();
+    if (dropped.length > 0) this.#deliver(dropped);
   };
 
-  #leaveAnswers(): void {
+  #sendProgress(): void {
     const applied = this.#applied;
     this.#applied = null;
     if (applied !== null) this.#options.line.post("applied", applied);
@@ -249,7 +249,7 @@ export class ThreadLog implements ReplicatedLog {
     }
   }
 
-  #give(events: readonly LogEvent[]): void {
+  #deliver(events: readonly LogEvent[]): void {
     try {
       this.#sink?.onEvents(events);
     } catch (error) {

@@ -1,4 +1,4 @@
-/** Logging in a thread of its own: lines go to the main thread, whose logger writes them. */
+/** Logging from the Raft host's thread: lines are sent to the main thread, whose logger writes them. */
 import type { Failure } from "../../model/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -7,13 +7,13 @@ import type { LogLine } from "./records.ts";
 /** Levels, the least important first. */
 const LEVELS = ["debug", "info", "warn", "error"] as const;
 
-/** Hands every line to the main thread that its logger would write. */
+/** Sends each line at or above its level to the main thread. */
 export class ThreadLogger implements Logger {
   readonly #post: (line: LogLine) => void;
-  readonly #least: number;
+  readonly #minLevel: number;
   readonly #fields: object;
 
-  /** `level`: what is less important is not even handed over; null for all. */
+  /** Lines below `level` are not sent; null sends all. */
   constructor(options: {
     readonly post: (line: LogLine) => void;
     readonly level: string | null;
@@ -22,7 +22,7 @@ export class ThreadLogger implements Logger {
     const { post, level, fields = {} } = options;
     const found = LEVELS.findIndex((one) => one === level);
     this.#post = post;
-    this.#least = level === "silent" ? LEVELS.length : Math.max(0, found);
+    this.#minLevel = level === "silent" ? LEVELS.length : Math.max(0, found);
     this.#fields = fields;
   }
 
@@ -43,20 +43,20 @@ export class ThreadLogger implements Logger {
   }
 
   child(fields: object): Logger {
-    const level = LEVELS[this.#least] ?? "silent";
+    const level = LEVELS[this.#minLevel] ?? "silent";
     return new ThreadLogger({ post: this.#post, level, fields: { ...this.#fields, ...fields } });
   }
 
-  #write(at: number, given: object, message: string): void {
+  #write(at: number, ownFields: object, message: string): void {
     const level = LEVELS[at];
-    if (level === undefined || at < this.#least) return;
-    const { err, ...fields } = { ...this.#fields, ...given } as { readonly err?: unknown };
+    if (level === undefined || at < this.#minLevel) return;
+    const { err, ...fields } = { ...this.#fields, ...ownFields } as { readonly err?: unknown };
     const failure: Failure | null = err === undefined ? null : failureOf(err);
     this.#post({ level, fields, failure, message });
   }
 }
 
-/** Writes a line that another thread has handed over. */
+/** Writes a line that another thread has sent. */
 export function writeLine(logger: Logger, { level, fields, failure, message }: LogLine): void {
   logger[level](failure === null ? fields : { ...fields, err: errorOf(failure) }, message);
 }

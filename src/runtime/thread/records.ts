@@ -1,6 +1,6 @@
 /**
- * What crosses between the main thread and that of the Raft host, and how what comes often is packed: bytes of many values go in one
- * piece, because each one alone costs more than its bytes.
+ * The messages between the main thread and the Raft host's thread, and the packing of the frequent ones. Many values are packed into one
+ * buffer, because sending each separately costs more than its bytes.
  */
 
 import type {
@@ -30,17 +30,17 @@ import type { Limits } from "../../replica/options.ts";
 import type { Forwarded } from "../../workflow/calls/leader-link.ts";
 import type { StepLinkAnswer, StepMethod } from "../../workflow/dispatch/step-link.ts";
 
-/** What the cluster's work looks at, as the main thread's state has it. */
+/** The parts of the main thread's state that cluster management reads. */
 export interface GroupView {
   readonly members: Members;
   /** By node id. */
   readonly published: ReadonlyArray<readonly [nodeId: string, Published]>;
   readonly workflowsInUse: readonly WorkflowInUse[];
-  /** What this node has registered. */
+  /** The workflows registered on this node. */
   readonly workflows: readonly PublishedWorkflow[];
 }
 
-/** What is known once the host is open. */
+/** Result of opening the host. */
 export interface OpenedHost {
   readonly position: LogPosition;
   readonly limits: Limits;
@@ -51,7 +51,7 @@ export interface OpenedHost {
 
 /** A member as the host sees it. */
 export interface SeenMember extends Omit<ClusterMember, "isLeader"> {
-  /** Replica id and address that the state had when the host looked. */
+  /** Replica id and address that the state had when the host built the view. */
   readonly replicaId: number;
   readonly statedAddress: string;
 }
@@ -66,7 +66,7 @@ export interface ClusterView {
   readonly brokenLinks: readonly BrokenLink[];
 }
 
-/** What the host's thread is sent. */
+/** Messages to the host's thread. */
 export interface ToHost {
   readonly posts: {
     readonly propose: PackedProposals;
@@ -74,7 +74,7 @@ export interface ToHost {
     readonly save: PackedSave;
     /** The main thread reads this generation of the state from now on. */
     readonly switched: number;
-    /** Addresses at which other nodes may be. */
+    /** Discovered addresses of other nodes. */
     readonly candidates: readonly string[];
     readonly openLog: { readonly machineTime: number };
     readonly view: GroupView;
@@ -131,15 +131,15 @@ export interface ToHost {
   };
 }
 
-/** What the main thread is sent. */
+/** Messages to the main thread. */
 export interface ToMain {
   readonly posts: {
     readonly events: PackedEvents;
-    /** The node of a replica that leads: a state that does not name it yet cannot tell. Before the event that names the replica. */
+    /** Node id of the leader's replica, which the state may not have yet. Sent before the event that names the replica. */
     readonly leaderNamed: { readonly replicaId: number; readonly nodeId: string };
-    /** What is new of the cluster. */
+    /** The cluster view, sent when it changes. */
     readonly cluster: ClusterView;
-    /** The node is reached now; whoever looks for others can begin. */
+    /** The node is listening, so discovery can start. */
     readonly listening: DiscoveringNode;
     readonly knownToAll: number;
     readonly goOn: null;
@@ -159,7 +159,7 @@ export interface ToMain {
   };
 }
 
-/** A line of the log of the process. */
+/** One log line. */
 export interface LogLine {
   readonly level: "debug" | "info" | "warn" | "error";
   readonly fields: object;
@@ -170,9 +170,9 @@ export interface LogLine {
 
 /** Commands of one turn of the event loop. */
 export interface PackedProposals {
-  /** One behind the other. */
+  /** The commands, concatenated. */
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Of each command: its length, its term, its ticket, and 1 when it comes from outside. */
+  /** For each command: its length, its term, its ticket, and 1 if it comes from outside. */
   readonly numbers: Float64Array<ArrayBuffer>;
 }
 
@@ -193,7 +193,7 @@ export function packProposals(proposals: readonly Proposal[]): PackedProposals {
   return { bytes, numbers };
 }
 
-/** The commands, as views of what was packed. */
+/** Unpacks commands as views of the packed bytes. */
 export function unpackProposals({ bytes, numbers }: PackedProposals): Proposal[] {
   const proposals: Proposal[] = [];
   let from = 0;
@@ -211,19 +211,19 @@ export function unpackProposals({ bytes, numbers }: PackedProposals): Proposal[]
   return proposals;
 }
 
-/** State changes, and how far they go. */
+/** Packed state changes and the applied position that they lead to. */
 export interface PackedSave {
   readonly appliedIndex: number;
   readonly generation: number;
-  /** All keys, one behind the other: one text is copied many times faster than as many as there are rows. */
+  /** All keys, concatenated. Copying one string is many times faster than copying one per row. */
   readonly keys: string;
-  /** All values, one behind the other. */
+  /** All values, concatenated. */
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Of each row: the length of its key, and of its value, -1 for null. */
+  /** For each row: the length of its key and of its value, -1 for null. */
   readonly lengths: Int32Array<ArrayBuffer>;
 }
 
-/** What a state host saves. */
+/** State changes to save, with their applied position. */
 export interface Save extends AppliedPosition {
   readonly changes: StateChanges;
 }
@@ -242,7 +242,7 @@ export function packSave({ appliedIndex, generation, changes }: Save): PackedSav
   return { appliedIndex, generation, keys: keys.join(""), bytes, lengths };
 }
 
-/** The changes; values are views of what was packed. */
+/** Unpacks state changes. The values are views of the packed bytes. */
 export function unpackSave(packed: PackedSave): Save {
   const { appliedIndex, generation, bytes, lengths } = packed;
   const keys: string[] = [];
@@ -259,12 +259,12 @@ export function unpackSave(packed: PackedSave): Save {
   return { appliedIndex, generation, changes: { keys, values } };
 }
 
-/** Events of a log, the bytes of their batches one behind the other. */
+/** Log events, with the bytes of their batches concatenated. */
 export interface PackedEvents {
   /** The bytes of committed batches are empty here. */
   readonly events: readonly LogEvent[];
   readonly bytes: Uint8Array<ArrayBuffer>;
-  /** Of each event; 0 for one without a batch. */
+  /** Batch length of each event; 0 for an event without a batch. */
   readonly lengths: Int32Array<ArrayBuffer>;
 }
 
@@ -278,7 +278,7 @@ export function packEvents(events: readonly LogEvent[]): PackedEvents {
   return { events: bare, bytes: joined(parts), lengths };
 }
 
-/** The events; batches are views of what was packed. */
+/** Unpacks events. The batches are views of the packed bytes. */
 export function unpackEvents({ events, bytes, lengths }: PackedEvents): LogEvent[] {
   let from = 0;
   return events.map((event, at) => {
@@ -290,7 +290,7 @@ export function unpackEvents({ events, bytes, lengths }: PackedEvents): LogEvent
   });
 }
 
-/** All of them in memory of their own. */
+/** Concatenates the parts into a new buffer. */
 function joined(parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> {
   let size = 0;
   for (const part of parts) size += part.length;

@@ -1,12 +1,14 @@
 /**
- * ThreadRing is a ring of records in memory that two threads share: one writes, the other reads. A message between threads takes the system
- * five times as long to make, carry and hand out as a record takes here, and ten times where a thread has to be woken for it.
+ * Shared-memory transport between two threads: ThreadRing, a ring buffer of records; RingPort, which combines two rings with a message
+ * port; and the encoding of the most frequent messages as records. Creating, sending and dispatching a thread message takes five times as
+ * long as a record, and ten times if the thread must be woken.
  *
- * A single-producer, single-consumer ring after L. Lamport, "Proving the Correctness of Multiprocess Programs" (IEEE TSE 3(2), 1977): each side
- * moves only its own position, behind what it has written or read. The reader also says whether it looks by itself; who writes
- * for one that does not has to wake it. Both sides first say, then look, in the one order that Atomics have, so a record is not left lying.
+ * ThreadRing is a single-producer, single-consumer ring after L. Lamport, "Proving the Correctness of Multiprocess Programs" (IEEE TSE
+ * 3(2), 1977): each side advances only its own position, after writing or reading. The reader also publishes whether it is polling; if it
+ * is not, the writer must wake it. Both sides store before they load, and Atomics are sequentially consistent, so no record is missed.
  *
- * Invariants: a record is whole before it can be seen; what is read is a copy; a record that does not fit is refused, never half written.
+ * Invariants: a record is complete before it is visible; reads return copies; a record that does not fit is rejected, never partly
+ * written.
  */
 
 import type { TransferListItem } from "node:worker_threads";
@@ -17,44 +19,44 @@ import type { Scheduler } from "../../util/scheduler.ts";
 import type { ChannelPort } from "./channel.ts";
 import type { PackedEvents, ToHost, ToMain } from "./records.ts";
 
-/** What crosses as one. */
+/** One record in a ring. */
 export interface RingRecord {
-  /** A small whole number that says what it is. */
+  /** Type tag, a small integer. */
   readonly kind: number;
-  /** A whole number from 0 on that goes along. */
+  /** A non-negative integer that is passed through, for ordering. */
   readonly order: number;
   readonly numbers: Float64Array<ArrayBuffer>;
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
 
-/** Words of 8 bytes. Large enough for some crowds of commands; what is larger pollutes the caches of both sides. */
+/** Capacity in words of 8 bytes. Enough for several batches of commands; a larger ring would pollute the CPU caches of both sides. */
 const WORDS = 16 * 1024;
 const MASK = WORDS - 1;
-/** A record takes a quarter at most, so that there is room for it again soon. */
+/** A record takes at most a quarter of the ring, so that space for it frees up soon. */
 const RECORD_WORDS_MAX = WORDS / 4;
 const WORD_BYTES = 8;
 /** Kind, order, count of numbers, count of bytes. */
 const HEADER_WORDS = 4;
-/** In the place of a kind: the rest of the ring is empty, the next record is at its beginning. */
+/** Replaces a kind: the rest of the ring is empty, and the next record is at its start. */
 const SKIP = -1;
 
-/** Cells before the words, each in a cache line of its own. Positions count words and wrap around at 2^32. */
+/** Control cells precede the words, each in its own cache line. Positions count words and wrap around at 2^32. */
 const CELLS_IN_LINE = 16;
 const WRITTEN = 0;
 const READ = CELLS_IN_LINE;
-const LOOKS = 2 * CELLS_IN_LINE;
+const POLLING = 2 * CELLS_IN_LINE;
 const CELLS_BYTES = 3 * CELLS_IN_LINE * Int32Array.BYTES_PER_ELEMENT;
 
-/** One direction between two threads. Each thread makes one of the same memory. */
+/** One direction between two threads. Each thread creates an instance on the same memory. */
 export class ThreadRing {
   readonly buffer: SharedArrayBuffer;
   readonly #cells: Int32Array;
   readonly #words: Float64Array;
   readonly #bytes: Uint8Array;
-  /** Of the side that this thread is. */
+  /** This thread's write or read position. */
   #position = 0;
 
-  /** Without `buffer` it gets new memory, for the other thread too. */
+  /** Without `buffer`, allocates new memory to share with the other thread. */
   constructor(buffer: SharedArrayBuffer = new SharedArrayBuffer(CELLS_BYTES + WORDS * WORD_BYTES)) {
     this.buffer = buffer;
     this.#cells = new Int32Array(buffer, 0, CELLS_BYTES / Int32Array.BYTES_PER_ELEMENT);
@@ -62,16 +64,16 @@ export class ThreadRing {
     this.#bytes = new Uint8Array(buffer, CELLS_BYTES, WORDS * WORD_BYTES);
   }
 
-  // ------------------------------------------------------------------ the side that writes
+  // ------------------------------------------------------------------ writer
 
-  /** Writes a record; false when it is too large, or there is no room for it now. */
+  /** Writes a record. Returns false if it is too large or the ring is too full. */
   tryWrite({ kind, order, numbers, bytes }: RingRecord): boolean {
     const words = wordsOf(numbers.length, bytes.length);
     if (words > RECORD_WORDS_MAX) return false;
     const at = this.#position & MASK;
     const skipped = WORDS - at < words ? WORDS - at : 0;
-    const taken = (this.#position - Atomics.load(this.#cells, READ)) >>> 0;
-    if (taken + skipped + words > WORDS) return false;
+    const used = (this.#position - Atomics.load(this.#cells, READ)) >>> 0;
+    if (used + skipped + words > WORDS) return false;
     if (skipped > 0) this.#words[at] = SKIP;
     const from = skipped > 0 ? 0 : at;
     this.#words[from] = kind;
@@ -85,23 +87,23 @@ export class ThreadRing {
     return true;
   }
 
-  /** Whether the reader has to be woken for what was written. True once for each time it stopped to look. */
+  /** Returns true if the writer must wake the reader: once each time the reader has stopped polling. */
   mustWake(): boolean {
     return (
-      Atomics.load(this.#cells, LOOKS) === 0 &&
-      Atomics.compareExchange(this.#cells, LOOKS, 0, 1) === 0
+      Atomics.load(this.#cells, POLLING) === 0 &&
+      Atomics.compareExchange(this.#cells, POLLING, 0, 1) === 0
     );
   }
 
-  // ------------------------------------------------------------------ the side that reads
+  // ------------------------------------------------------------------ reader
 
-  /** What goes along with the next record; null when there is none. */
+  /** Returns the `order` of the next record; null if there is none. */
   nextOrder(): number | null {
     const at = this.#next();
     return at === null ? null : (this.#words[at + 1] ?? 0);
   }
 
-  /** Takes the next record. */
+  /** Removes and returns the next record. */
   read(): RingRecord {
     const at = this.#next();
     invariant(at !== null, "a record is read that is not there");
@@ -115,12 +117,12 @@ export class ThreadRing {
     return { kind, order, numbers, bytes };
   }
 
-  /** The reader looks by itself from now on, or no more. Who says so looks once more. */
-  looks(isLooking: boolean): void {
-    Atomics.store(this.#cells, LOOKS, isLooking ? 1 : 0);
+  /** Publishes whether the reader is polling. After passing false, the reader must check the ring once more. */
+  looks(isPolling: boolean): void {
+    Atomics.store(this.#cells, POLLING, isPolling ? 1 : 0);
   }
 
-  /** Where the next record begins, past what was skipped. */
+  /** Returns the position of the next record, after any skipped space; null if there is none. */
   #next(): number | null {
     if (Atomics.load(this.#cells, WRITTEN) === this.#position) return null;
     const at = this.#position & MASK;
@@ -134,81 +136,80 @@ function wordsOf(numbers: number, bytes: number): number {
   return HEADER_WORDS + numbers + Math.ceil(bytes / WORD_BYTES);
 }
 
-// RingPort is one end of the way between two threads: a port, and rings beside it for what comes often and is small. To who sends and
-// takes it is one port.
+// RingPort is one end of the connection between two threads: a message port, plus rings for small, frequent messages. Senders and
+// receivers see a single port.
 //
-// Invariants: what is sent is taken in that order, each message in a macrotask of its own, or at least none before a former one; a message that fits no ring
-// goes by the port; one in a ring is not left lying while this thread sleeps, whatever a listener throws.
+// Invariants: messages are delivered in the order sent, normally each in its own macrotask; a message that fits no ring goes through the
+// port; no record stays unread while this thread sleeps, even if a listener throws.
 
-/** What a message is in a ring. */
+/** A message encoded for a ring. */
 export interface RingForm {
   readonly kind: number;
   readonly numbers: Float64Array<ArrayBuffer>;
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
 
-/** The way out of a thread. */
+/** The outgoing ring and its encoder. */
 interface RingOut {
   readonly ring: ThreadRing;
-  /** A message as it is in the ring; null when it goes by the port. */
+  /** Encodes a message for the ring; returns null if it must go through the port. */
   readonly encode: (message: unknown) => RingForm | null;
 }
 
-/** The way in. */
+/** The incoming ring and its decoder. */
 interface RingIn {
   readonly ring: ThreadRing;
   readonly decode: (form: RingForm) => unknown;
 }
 
-/** What an end stands on. */
 interface RingPortOptions {
-  /** Nothing else is sent through it. */
+  /** Must not be used for any other messages. */
   readonly port: ChannelPort;
   /** To the other thread. */
   readonly out: RingOut;
-  /** From there. */
+  /** From the other thread. */
   readonly in: RingIn;
   readonly scheduler: Pick<Scheduler, "setImmediate">;
 }
 
-/** What goes by the port: how many records were written before it, and the message. */
-type Parcel = readonly [written: number, message: unknown];
+/** A port message, with the number of records that were written before it. */
+type PortMessage = readonly [written: number, message: unknown];
 
-/** One end. */
+/** One end of the connection. */
 export class RingPort implements ChannelPort {
-  /** Looks into the ring while a thread's loop turns, so nobody has to wake it. */
+  /** Checks the ring while the thread busy-polls, so that the writer need not wake it. */
   readonly watch: PollWatch;
   readonly #options: RingPortOptions;
   #listener: (message: unknown) => void = () => {};
-  /** Messages that went by the port, and records. */
+  /** Number of port messages and records sent. */
   #posted = 0;
   #written = 0;
-  /** The same of what was taken. */
-  #postsTaken = 0;
-  #recordsTaken = 0;
-  /** Messages that came by the port and are not taken yet: none, but when a listener threw. */
-  readonly #parcels: Parcel[] = [];
-  #isTurning = false;
-  #isAsked = false;
+  /** Number of port messages and records delivered. */
+  #postsDelivered = 0;
+  #recordsDelivered = 0;
+  /** Port messages that are not yet delivered. Empty unless a listener threw. */
+  readonly #portMessages: PortMessage[] = [];
+  #isBusyPolling = false;
+  #isPollScheduled = false;
 
   constructor(options: RingPortOptions) {
     this.#options = options;
     this.watch = {
       began: () => {
-        this.#isTurning = true;
+        this.#isBusyPolling = true;
         options.in.ring.looks(true);
       },
       turned: () => {
-        if (this.#hasNext()) this.#take();
+        if (this.#hasNext()) this.#deliverNext();
       },
       ended: () => {
-        this.#isTurning = false;
-        this.#rest();
+        this.#isBusyPolling = false;
+        this.#stopPolling();
       },
     };
-    options.port.on("message", (parcel) => {
-      if (parcel === null) this.#look();
-      else this.#arrived(parcel as Parcel);
+    options.port.on("message", (portMessage) => {
+      if (portMessage === null) this.#poll();
+      else this.#arrived(portMessage as PortMessage);
     });
   }
 
@@ -224,108 +225,111 @@ export class RingPort implements ChannelPort {
       if (out.ring.mustWake()) port.postMessage(null);
       return;
     }
-    const parcel: Parcel = [this.#written, message];
-    port.postMessage(parcel, transfer);
-    // Not before: it throws at what cannot be copied, and records would wait for what never comes.
+    const portMessage: PortMessage = [this.#written, message];
+    port.postMessage(portMessage, transfer);
+    // Count only after posting, which throws for a value that cannot be cloned. Later records would otherwise wait for a message that
+    // never arrives.
     this.#posted += 1;
   }
 
-  /** A message came by the port. What was written before it is in the ring. */
-  #arrived(parcel: Parcel): void {
-    this.#parcels.push(parcel);
-    while (this.#parcels.length > 0) this.#take();
-    // A record may have waited for this.
-    if (!this.#isTurning && this.#hasNext()) this.#ask();
+  /** Handles a port message. The records written before it are already in the ring. */
+  #arrived(portMessage: PortMessage): void {
+    this.#portMessages.push(portMessage);
+    while (this.#portMessages.length > 0) this.#deliverNext();
+    // A record may have been waiting for this message.
+    if (!this.#isBusyPolling && this.#hasNext()) this.#schedulePoll();
   }
 
-  /** Takes what is next in the order in which it was sent. It is taken even if the listener throws. */
-  #take(): void {
-    const [parcel] = this.#parcels;
-    if (parcel === undefined || this.#recordsTaken < parcel[0]) return this.#takeRecord();
-    const [written, message] = parcel;
+  /** Delivers the next message in send order. It is consumed even if the listener throws. */
+  #deliverNext(): void {
+    const [portMessage] = this.#portMessages;
+    if (portMessage === undefined || this.#recordsDelivered < portMessage[0])
+      return this.#deliverRecord();
+    const [written, message] = portMessage;
     invariant(
-      this.#recordsTaken === written,
+      this.#recordsDelivered === written,
       "a record was taken before a message that came first",
     );
-    this.#parcels.shift();
-    this.#postsTaken += 1;
-    this.#give(message);
+    this.#portMessages.shift();
+    this.#postsDelivered += 1;
+    this.#callListener(message);
   }
 
-  #takeRecord(): void {
+  #deliverRecord(): void {
     const { ring, decode } = this.#options.in;
     const record = ring.read();
-    invariant(record.order <= this.#postsTaken, "a record overtakes a message of the port");
-    this.#recordsTaken += 1;
-    this.#give(decode(record));
+    invariant(record.order <= this.#postsDelivered, "a record overtakes a message of the port");
+    this.#recordsDelivered += 1;
+    this.#callListener(decode(record));
   }
 
-  #give(message: unknown): void {
+  #callListener(message: unknown): void {
     try {
       this.#listener(message);
     } catch (error) {
-      // A process may go on after that; what is behind it must not be left lying.
-      this.#ask();
+      // The process may survive the error, so the following messages must still be delivered.
+      this.#schedulePoll();
       throw error;
     }
   }
 
-  /** Whether there is something whose turn has come. */
+  /** Returns true if the next message in send order is available. */
   #hasNext(): boolean {
-    if (this.#parcels.length > 0) return true;
+    if (this.#portMessages.length > 0) return true;
     const order = this.#options.in.ring.nextOrder();
-    return order !== null && order <= this.#postsTaken;
+    return order !== null && order <= this.#postsDelivered;
   }
 
-  /** Takes what is next; the rest after the event loop has had its turn. */
-  #look(): void {
-    if (this.#hasNext()) this.#take();
-    if (this.#hasNext()) this.#ask();
-    else this.#rest();
+  /** Delivers the next message, and schedules the rest for the next iteration of the event loop. */
+  #poll(): void {
+    if (this.#hasNext()) this.#deliverNext();
+    if (this.#hasNext()) this.#schedulePoll();
+    else this.#stopPolling();
   }
 
-  #ask(): void {
-    if (this.#isAsked) return;
-    this.#isAsked = true;
+  #schedulePoll(): void {
+    if (this.#isPollScheduled) return;
+    this.#isPollScheduled = true;
     this.#options.in.ring.looks(true);
     this.#options.scheduler.setImmediate(() => {
-      this.#isAsked = false;
-      this.#look();
+      this.#isPollScheduled = false;
+      this.#poll();
     });
   }
 
-  /** This thread looks no more by itself, if nothing makes it look. */
-  #rest(): void {
-    if (this.#isTurning || this.#isAsked) return;
+  /** Stops polling, unless the thread is busy-polling or a poll is scheduled. */
+  #stopPolling(): void {
+    if (this.#isBusyPolling || this.#isPollScheduled) return;
     this.#options.in.ring.looks(false);
-    // Between the last look and that word something may have come.
-    if (this.#hasNext()) this.#ask();
+    // A record may have arrived between the last check and clearing the flag.
+    if (this.#hasNext()) this.#schedulePoll();
   }
 }
 
-// What goes between the main thread and that of the Raft host by rings: what each commit needs. The rest goes by messages.
+// Encoding of the messages that every commit needs as ring records. All other messages between the main thread and the Raft host's thread
+// go through the port.
 
 /** Kinds of records. */
 const PROPOSE = 1;
 const APPLIED = 2;
 const EVENTS = 3;
 
-/** Kinds of events; others are rare, and none of a record's. */
+/** Kinds of events in a record. Other events are rare and go through the port. */
 const COMMITTED = 1;
 const SAVED = 2;
-/** Instead of a count of tickets: the commands are not this node's. */
+/** Replaces the ticket count if the commands are not this node's. */
 const NO_TICKETS = -1;
 
 const NO_BYTES = new Uint8Array(0);
 
-/** As far as it matters here. */
+/** The fields of a channel packet that the encoders read. */
 interface Post {
   readonly type: string;
   readonly name?: string;
   readonly body?: unknown;
 }
 
-/** To the host's thread go proposals, and how far the state is. Null: it goes by the port. */
+/** Encodes proposals and the applied position for the host's thread. Returns null for other messages, which go through the port. */
 export function encodeToHost(message: unknown): RingForm | null {
   const { type, name, body } = message as Post;
   if (type !== "post") return null;
@@ -338,7 +342,7 @@ export function encodeToHost(message: unknown): RingForm | null {
   return { kind: APPLIED, numbers: Float64Array.of(appliedIndex, generation), bytes: NO_BYTES };
 }
 
-/** What {@link encodeToHost} was given. */
+/** Inverse of {@link encodeToHost}. */
 export function decodeToHost({ kind, numbers, bytes }: RingForm): unknown {
   if (kind === PROPOSE) return { type: "post", name: "propose", body: { numbers, bytes } };
   invariant(kind === APPLIED, () => `a record of kind ${kind} for the host`);
@@ -346,7 +350,7 @@ export function decodeToHost({ kind, numbers, bytes }: RingForm): unknown {
   return { type: "post", name: "applied", body: { appliedIndex, generation } };
 }
 
-/** To the main thread goes what was committed, and what was saved. Null: it goes by the port. */
+/** Encodes `committed` and `saved` events for the main thread. Returns null for other messages, which go through the port. */
 export function encodeToMain(message: unknown): RingForm | null {
   const { type, name, body } = message as Post;
   if (type !== "post" || name !== "events") return null;
@@ -355,7 +359,7 @@ export function encodeToMain(message: unknown): RingForm | null {
   return numbers && { kind: EVENTS, numbers, bytes: packed.bytes };
 }
 
-/** What {@link encodeToMain} was given. */
+/** Inverse of {@link encodeToMain}. */
 export function decodeToMain({ kind, numbers, bytes }: RingForm): unknown {
   invariant(kind === EVENTS, () => `a record of kind ${kind} for the main thread`);
   return { type: "post", name: "events", body: packedOf(numbers, bytes) };

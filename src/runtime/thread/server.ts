@@ -1,8 +1,8 @@
 /**
- * ThreadServer serves a Raft host to the main thread, in the thread where the host runs: it hands the events of the log over, takes
- * proposals and saves, and answers what is asked of the cluster.
+ * ThreadServer runs in the Raft host's thread and serves the host to the main thread: it forwards log events, receives proposals and
+ * saves, and handles cluster calls. ThreadMirror sends the cluster status.
  *
- * Invariant: it never waits for the main thread in a way that would keep the log from going on.
+ * Invariant: it never waits for the main thread in a way that would stall the log.
  */
 
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
@@ -25,29 +25,28 @@ import {
   unpackSave,
 } from "./records.ts";
 
-/** What it serves, and to whom. */
 interface ThreadServerOptions {
   readonly host: NodeHost;
   readonly group: ThreadGroup;
   readonly line: ThreadChannel<ToMain, ToHost>;
   readonly cells: ThreadCells;
-  /** Null on a node that is alone: nobody could lead in its place. */
+  /** Null on a standalone node, where no other node could take over. */
   readonly watch: HostWatch | null;
 }
 
-/** Everything the main thread may ask once the host is open. */
+/** Handles the main thread's posts and calls once the host is open. */
 export class ThreadServer implements LogSink {
   readonly posts: Omit<PostHandlers<ToHost>, "candidates">;
   readonly calls: Omit<CallHandlers<ToHost>, "open">;
   readonly #options: ThreadServerOptions;
-  readonly #show: ThreadMirror;
+  readonly #mirror: ThreadMirror;
   /** Generation of the state that the main thread reads. */
   #readGeneration: number;
   #isStopped = false;
 
   constructor(options: ThreadServerOptions) {
     this.#options = options;
-    this.#show = new ThreadMirror(options);
+    this.#mirror = new ThreadMirror(options);
     const { ranges, generation } = options.host.groupStore;
     this.#readGeneration = generation;
     ranges.isFormerRead = () => this.#readGeneration !== options.host.groupStore.generation;
@@ -55,7 +54,7 @@ export class ThreadServer implements LogSink {
     this.calls = this.#makeCalls();
   }
 
-  /** What the main thread has to know before it can begin. */
+  /** Returns the information that the main thread needs to start. */
   opened(): OpenedHost {
     const { host } = this.#options;
     const { limits, log, groupStore, cluster } = host;
@@ -63,7 +62,7 @@ export class ThreadServer implements LogSink {
     return { position: log.position, limits, replicaId, isCluster: cluster !== null };
   }
 
-  /** Events of the log go over. */
+  /** Forwards log events to the main thread. */
   onEvents(events: readonly LogEvent[]): void {
     const { line, group, host } = this.#options;
     group.told(events);
@@ -73,15 +72,15 @@ export class ThreadServer implements LogSink {
       const nodeId = host.nodeIdOf(replicaId);
       if (nodeId !== null) line.post("leaderNamed", { replicaId, nodeId });
     }
-    // What it reads of time and contact is not older than what it is told.
+    // Refresh first, so that the clock and lease that the main thread reads are no older than the events.
     this.refresh();
     const packed = packEvents(events);
     line.post("events", packed, [packed.bytes.buffer, packed.lengths.buffer]);
-    // Behind the event: what is told of it here is not older.
-    if (events.some(({ type }) => type === "leaderKnown")) this.#show.now();
+    // Send the view after the event, so that it is no older than the event.
+    if (events.some(({ type }) => type === "leaderKnown")) this.#mirror.now();
   }
 
-  /** Tells the main thread the time, and for how long it may count on a majority. */
+  /** Publishes the log clock and the remaining leader lease to the main thread. */
   refresh(): void {
     const { host, group, cells } = this.#options;
     if (this.#isStopped) return;
@@ -120,7 +119,7 @@ export class ThreadServer implements LogSink {
       view: (view) => {
         group.show(view);
         host.membersChanged(view.members);
-        this.#show.now();
+        this.#mirror.now();
       },
       publish: () => {
         host.publish();
@@ -142,7 +141,7 @@ export class ThreadServer implements LogSink {
         group.show(view);
         await host.start(group);
         watch?.start();
-        return this.#show.start();
+        return this.#mirror.start();
       },
       readIndex: () => log.readIndex(),
       flushed: async () => {
@@ -179,7 +178,7 @@ export class ThreadServer implements LogSink {
       },
       stop: async () => {
         watch?.stop();
-        this.#show.stop();
+        this.#mirror.stop();
         await host.stop();
         this.#isStopped = true;
         return null;
@@ -191,7 +190,7 @@ export class ThreadServer implements LogSink {
     };
   }
 
-  /** What throws here is a broken invariant: the node stops. */
+  /** An error here is a broken invariant, so the node stops. */
   #guarded(work: () => void): void {
     try {
       work();
@@ -201,35 +200,34 @@ export class ThreadServer implements LogSink {
   }
 }
 
-// ThreadMirror keeps the main thread informed of what the thread of the Raft host knows of the cluster: see thread-cluster.ts.
+// ThreadMirror sends the host's view of the cluster to the main thread; see cluster.ts.
 
-/** What it shows, and to whom. */
 interface ThreadMirrorOptions {
   readonly host: Pick<NodeHost, "admin" | "cluster" | "replica">;
   readonly group: Pick<ClusterGroup, "members">;
   readonly line: ThreadChannel<ToMain, ToHost>;
 }
 
-/** What changes without a word (configuration, connections, addresses) is looked at this often, in ms. */
+/** Polling interval for changes that have no event (configuration, connections, addresses), in ms. */
 const CHECK_INTERVAL_MS = 50;
 
-/** Shows one cluster. */
+/** Mirrors the status of one cluster. */
 class ThreadMirror {
   readonly #options: ThreadMirrorOptions;
   #timer: NodeJS.Timeout | null = null;
   #isStarted = false;
-  #shown = "";
+  #lastSent = "";
 
   constructor(options: ThreadMirrorOptions) {
     this.#options = options;
   }
 
-  /** The host has been started. What there is to be seen then; what is new is shown from now on. */
+  /** Called once the host has started. Returns the current view and starts sending changes. */
   start(): ClusterView {
     this.#isStarted = true;
     const view = this.#view();
-    this.#shown = JSON.stringify(view);
-    // A node that is alone has nothing that changes without an event.
+    this.#lastSent = JSON.stringify(view);
+    // On a standalone node, nothing changes without an event.
     if (this.#options.host.cluster !== null) {
       this.#timer = setInterval(() => {
         this.now();
@@ -239,17 +237,17 @@ class ThreadMirror {
     return view;
   }
 
-  /** Shows what is new at once. */
+  /** Sends the view now, if it has changed. */
   now(): void {
     if (!this.#isStarted) return;
     const view = this.#view();
     const text = JSON.stringify(view);
-    if (text === this.#shown) return;
-    this.#shown = text;
+    if (text === this.#lastSent) return;
+    this.#lastSent = text;
     this.#options.line.post("cluster", view);
   }
 
-  /** The host is about to stop. Idempotent. */
+  /** Stops sending, before the host stops. Idempotent. */
   stop(): void {
     this.#isStarted = false;
     if (this.#timer !== null) clearInterval(this.#timer);

@@ -1,9 +1,9 @@
 /**
- * ThreadHost is a Raft host in a thread of its own, seen from the main thread: while a user's function keeps the main thread busy,
- * the log goes on, and so does this node's part in the elections.
+ * ThreadHost is the main thread's handle on a Raft host in its own thread. While a user's function blocks the main thread, the log keeps
+ * running and the node still takes part in elections.
  *
- * Order at the end: the log stops, the host gives the database back, the thread ends, the database is closed here, the directory is given
- * back. Here it is opened before the thread has it, too (see `openShared`).
+ * Shutdown order: the log stops, the host releases the database, the thread ends, the main thread closes the database, and the directory
+ * is released. The main thread also opens the database before the host's thread does (see `openShared`).
  */
 import type { HostAdmin } from "../../api/cluster.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
@@ -31,30 +31,29 @@ import { GroupMirror, HostThread, type ThreadData } from "./host-thread.ts";
 import { ThreadLog } from "./log.ts";
 import type { OpenedHost, ToHost, ToMain } from "./records.ts";
 
-/** What a thread host is made of. */
 export interface ThreadHostOptions extends Omit<ThreadData, "cells" | "rings" | "dataDir"> {
-  /** Held by this process; given back at the end. */
+  /** Locked by this process; released when the host ends. */
   readonly directory: DataDir;
-  /** How long another process may have the database open, in ms. */
+  /** How long to wait for another process to close the database, in ms. */
   readonly lockTimeoutMs: number;
   readonly logger: Logger;
-  /** Where other nodes may be; begun by the thread, once it listens. */
+  /** Discovery sources; started once the host's thread is listening. */
   readonly discoveries: Discoveries | undefined;
 }
 
-/** The main thread says that it is alive so often, in ms. */
-const ALIVE_MS = 100;
+/** Interval of the main thread's heartbeat, in ms. */
+const HEARTBEAT_MS = 100;
 
-/** What is there once the host is open. */
+/** Parts of an open host. */
 interface OpenParts {
   readonly thread: HostThread;
   readonly log: ThreadLog;
-  /** Only read here: the thread writes. */
+  /** Read-only here; the host's thread writes. */
   readonly database: KeyValueStore;
   readonly opened: OpenedHost;
 }
 
-/** A Raft host in a thread of its own. */
+/** A Raft host in its own thread. */
 export class ThreadHost implements RaftHost {
   readonly log: ThreadLog;
   readonly limits: Limits;
@@ -63,9 +62,9 @@ export class ThreadHost implements RaftHost {
   readonly admin: HostAdmin;
   readonly #options: ThreadHostOptions & HostDependencies;
   readonly #parts: OpenParts;
-  readonly #beat: NodeJS.Timeout;
+  readonly #heartbeat: NodeJS.Timeout;
   readonly #cluster: ThreadCluster;
-  #show: GroupMirror | null = null;
+  #mirror: GroupMirror | null = null;
   #elsewhere: RemoteDefinitions | null = null;
   #stopping: Promise<void> | null = null;
 
@@ -90,23 +89,22 @@ export class ThreadHost implements RaftHost {
         return this.#cluster.info();
       },
     };
-    this.#beat = setInterval(() => {
+    this.#heartbeat = setInterval(() => {
       cells.alive();
-    }, ALIVE_MS);
-    this.#beat.unref();
+    }, HEARTBEAT_MS);
+    this.#heartbeat.unref();
   }
 
   /**
-   * Starts the thread and opens the host in it, or nothing. The directory is given back when that fails.
-   *
-   * @throws {PackageIncompleteError} when there is no file to start a thread from, as after bundling.
+   * Starts the thread and opens the host in it. On failure, closes everything and releases the directory.
+   * @throws {PackageIncompleteError} if the thread's entry file is missing, as after bundling.
    */
   static async open(options: ThreadHostOptions & HostDependencies): Promise<ThreadHost> {
     const { directory, releasing } = options;
     let thread: HostThread | null = null;
     let database: KeyValueStore | null = null;
     try {
-      // It loads its files while the database is checked and opened here.
+      // Start the thread first, so that it loads its modules while the database is checked and opened here.
       thread = new HostThread(options);
       database = await openShared(directory, options);
       const opened = await thread.line.call("open", null);
@@ -148,14 +146,14 @@ export class ThreadHost implements RaftHost {
     const { catalog, nodeId } = this.#options;
     const { line } = thread;
     thread.map.update(group.members());
-    const show = new GroupMirror({ group, catalog, line });
-    this.#show = show;
+    const mirror = new GroupMirror({ group, catalog, line });
+    this.#mirror = mirror;
     thread.group = group;
-    thread.show = show;
+    thread.show = mirror;
     if (opened.isCluster) this.#cluster.membersChanged(group.members());
-    this.#cluster.take(await line.call("start", show.view()));
+    this.#cluster.take(await line.call("start", mirror.view()));
     if (!opened.isCluster) return;
-    show.start();
+    mirror.start();
     this.#elsewhere = {
       versionsOf: (name) => remoteVersions(name, { nodeId, group }),
       prepare: (workflow, input, { timeoutMs, abortSignal }) =>
@@ -167,7 +165,7 @@ export class ThreadHost implements RaftHost {
     const { thread, opened } = this.#parts;
     thread.map.update(members);
     if (opened.isCluster) this.#cluster.membersChanged(members);
-    this.#show?.now();
+    this.#mirror?.now();
   }
 
   leaderChanged(told: LeaderTold, tell: () => void): void {
@@ -175,7 +173,7 @@ export class ThreadHost implements RaftHost {
   }
 
   publish(): void {
-    this.#show?.now();
+    this.#mirror?.now();
     this.#parts.thread.line.post("publish", null);
   }
 
@@ -213,7 +211,7 @@ export class ThreadHost implements RaftHost {
   }
 
   abandon(): void {
-    this.#silence();
+    this.#stopSending();
     this.end().catch((error: unknown) => {
       this.#options.logger.debug({ err: error }, "an abandoned node did not stop in order");
     });
@@ -221,32 +219,32 @@ export class ThreadHost implements RaftHost {
 
   async #stop(): Promise<void> {
     const { thread } = this.#parts;
-    // Else the host would stop without the last state, and the next opening would apply all of that again.
+    // Otherwise the host would stop without the latest state, and the next start would apply those entries again.
     this.log.hurry();
     try {
       await thread.unlessGone(thread.line.call("stop", null));
     } finally {
-      this.#silence();
+      this.#stopSending();
     }
   }
 
-  #silence(): void {
+  #stopSending(): void {
     this.log.close();
-    this.#show?.stop();
-    clearInterval(this.#beat);
+    this.#mirror?.stop();
+    clearInterval(this.#heartbeat);
   }
 }
 
-/** Calls to leaders elsewhere, by way of the host's thread. */
+/** Returns a link to remote leaders that goes through the host's thread. */
 function linkOver(line: ThreadChannel<ToHost, ToMain>): LeaderLink {
   return {
     forward: async (leaderReplicaId, command, abortSignal) => {
       try {
-        // A copy: a view would take along everything around it.
+        // Copy, because posting a view would clone its whole buffer.
         const call = { leaderReplicaId, command: command.slice() };
         return await line.call("forward", call, abortSignal);
       } catch {
-        // The caller waits no more, or the thread has ended.
+        // The caller has aborted, or the thread has ended.
         return { type: "unknown" };
       }
     },
@@ -255,7 +253,7 @@ function linkOver(line: ThreadChannel<ToHost, ToMain>): LeaderLink {
   };
 }
 
-/** Messages about steps, by way of the host's thread. */
+/** Returns a link for step messages that goes through the host's thread. */
 function stepLinkOver(line: ThreadChannel<ToHost, ToMain>): StepLink {
   return {
     ask: async (replicaId, method, payload) => {
@@ -271,7 +269,7 @@ function stepLinkOver(line: ThreadChannel<ToHost, ToMain>): StepLink {
 
 function adminOver(line: ThreadChannel<ToHost, ToMain>): Omit<HostAdmin, "info"> {
   return {
-    // Checked here already: only plain values can cross.
+    // Validate here, because only plain values can be sent to the thread.
     remove: async (nodeId, options) => {
       const callTimeout = removalTimeout(nodeId, options);
       await line.call("remove", { nodeId, options: { callTimeout } });

@@ -1,4 +1,7 @@
-/** NodeGuard is the RunGuard of a real process: a watch of its turns, and what is known of its earlier lives. */
+/**
+ * Crash-loop guard: keeps a run that hangs or kills the process from doing so after every restart. NodeGuard is the RunGuard of a real
+ * process. It combines a TurnWatch with the BootRecords of earlier process instances.
+ */
 
 import {
   closeSync,
@@ -15,20 +18,20 @@ import type { Logger } from "../../util/logger.ts";
 import type { RunGuard, WatchedTurns } from "../../workflow/execution/run-guard.ts";
 import { TurnWatch, type TurnWatchData } from "./turn-watch.ts";
 
-/** What it is made of. */
+/** Options of a NodeGuard. */
 interface NodeGuardOptions {
-  /** Held by this process already. */
+  /** Already locked by this process. */
   readonly dataDir: string;
   readonly nodeId: string;
   /** In ms. */
   readonly turnTimeoutMs: number;
   readonly onStuckTurn: "report" | "exit";
   readonly logger: Logger;
-  /** Nothing is told on stderr. */
+  /** If true, nothing is written to stderr. */
   readonly isSilent: boolean;
-  /** Of the line on stderr. @defaultValue "json" */
+  /** Format of the line on stderr. @defaultValue "json" */
   readonly logFormat?: "text" | "json" | undefined;
-  /** The thread of the Raft host looks at {@link NodeGuard.turns}. @defaultValue false */
+  /** True if the Raft host's thread checks {@link NodeGuard.turns}. @defaultValue false */
   readonly isSeenByHost?: boolean | undefined;
 }
 
@@ -37,31 +40,31 @@ const SUSPICIONS = {
   uncleanEnd: "the process ended while its function was being brought back",
 } as const;
 
-const NOT_KEPT =
+const RECORDS_FAILED =
   "which runs took the process with them could not be read or written down; such a run may do it once more";
 
 /** Guards one node. */
 export class NodeGuard implements RunGuard {
-  readonly #book: BootRecords;
+  readonly #records: BootRecords;
   readonly #watch: TurnWatch;
   readonly #options: NodeGuardOptions;
-  /** An end of the process behind this moment says nothing about what begins now. */
+  /** End of the recovery period. A crash after this time says nothing about the runs that are loaded now. */
   readonly #recoveringUntil = performance.now() + UNCLEAN_WITHIN_MS;
 
   constructor(options: NodeGuardOptions) {
     this.#options = options;
     const { nodeId, logger } = options;
-    this.#book = new BootRecords(resolve(options.dataDir), Date.now(), (error) => {
-      logger.warn({ nodeId, err: error }, NOT_KEPT);
+    this.#records = new BootRecords(resolve(options.dataDir), Date.now(), (error) => {
+      logger.warn({ nodeId, err: error }, RECORDS_FAILED);
     });
     this.#watch = new TurnWatch({
       ...options,
-      suspectsPath: this.#book.suspectsPath,
+      suspectsPath: this.#records.suspectsPath,
       onReturned: () => {
         this.#returned();
       },
     });
-    if (this.#book.isRecovering) {
+    if (this.#records.isRecovering) {
       logger.warn(
         { nodeId },
         "the node ended uncleanly twice within a minute; runs come back one at a time",
@@ -69,13 +72,13 @@ export class NodeGuard implements RunGuard {
     }
   }
 
-  /** For the thread that looks at the turns. */
+  /** Data for the thread that checks the turns. */
   get turns(): TurnWatchData {
     return this.#watch.data;
   }
 
   get isRecovering(): boolean {
-    return this.#book.isRecovering && performance.now() < this.#recoveringUntil;
+    return this.#records.isRecovering && performance.now() < this.#recoveringUntil;
   }
 
   turnBegan(turns: WatchedTurns): void {
@@ -87,31 +90,31 @@ export class NodeGuard implements RunGuard {
   }
 
   suspicionOf(run: RunName): string | null {
-    const why = this.#book.suspicionOf(run);
+    const why = this.#records.suspicionOf(run);
     return why === undefined ? null : SUSPICIONS[why];
   }
 
   acquit(run: RunName): void {
-    this.#book.acquit(run);
+    this.#records.acquit(run);
   }
 
   isAccused(run: RunName): boolean {
-    return this.#book.isAccused(run);
+    return this.#records.isAccused(run);
   }
 
   hydrating(run: RunName | null): void {
-    this.#book.hydrating(run);
+    this.#records.hydrating(run);
   }
 
-  /** The life ends in order. Idempotent. */
+  /** Records a clean shutdown. Idempotent. */
   async close(): Promise<void> {
     await this.#watch.close();
-    this.#book.close();
+    this.#records.close();
   }
 
   #returned(): void {
     const { turnTimeoutMs, logger } = this.#options;
-    for (const { workflowId, runNumber } of this.#book.returned()) {
+    for (const { workflowId, runNumber } of this.#records.returned()) {
       logger.warn(
         { workflowId, runNumber, turnTimeoutMs },
         "a turn took longer than turnTimeout; nothing else could happen meanwhile",
@@ -120,118 +123,121 @@ export class NodeGuard implements RunGuard {
   }
 }
 
-// BootRecords is what a node knows of its earlier lives, in two files beside the database: `LIFE`, which is there while the node lives
-// and so after an unclean end too, and `SUSPECTS`, the runs that are not to be executed until somebody retries them.
+// BootRecords is what a node knows about its earlier process instances, in two files next to the database. `LIFE` exists while the node
+// runs, and therefore also after an unclean shutdown. `SUSPECTS` lists the runs that must not execute until they are retried.
 //
-// They need to outlive the process, not the machine: a run takes the process with it. Losing them costs a second hang, so no failure of
-// theirs (no room, no file handle, no right) is the end of a node: it is told, and the node goes on with what it knows.
+// The files must survive the process, but not the machine, because a run only takes down the process. Losing them costs one more hang, so
+// an I/O error (disk full, no file handle, no permission) never stops the node: it is reported, and the node continues with what it knows.
 
 /** Why a run is suspect. */
 type Suspicion = "stuckTurn" | "uncleanEnd";
 
-/** A run that is not to be executed. */
+/** A run that must not be executed. */
 interface Suspect extends RunName {
   readonly why: Suspicion;
 }
 
-interface Life {
+interface BootRecord {
   /** Wall clock in ms since 1970. */
   readonly startedAt: number;
-  /** The life before ended uncleanly too. */
+  /** True if the previous process instance also ended uncleanly. */
   readonly afterUnclean: boolean;
-  /** The run that was being brought back. */
+  /** The run that was being hydrated. */
   readonly hydrating: RunName | null;
-  /** The run that was being brought back when the life before ended, and has not come back since. */
+  /** The run that was being hydrated when the previous instance died, and has not hydrated successfully since. */
   readonly accused: RunName | null;
 }
 
-/** Two unclean ends within so long make the next start careful. */
+/** Two unclean shutdowns within this time make the next start hydrate runs one at a time. */
 const UNCLEAN_WITHIN_MS = 60_000;
-/** The file is written over in place, always as long: ids of 256 bytes, escaped, fit. */
-const BOOT_ID_BYTES = 2048;
+/** The file is overwritten in place with a fixed length, which fits escaped ids of 256 bytes. */
+const BOOT_RECORD_BYTES = 2048;
 
-/** The files of one node. */
+/** The `LIFE` and `SUSPECTS` files of one node. */
 export class BootRecords {
-  /** The node has ended uncleanly twice within a minute. */
+  /** True if the node has shut down uncleanly twice within a minute. */
   readonly isRecovering: boolean;
   readonly suspectsPath: string;
-  readonly #lifePath: string;
+  readonly #bootRecordPath: string;
   readonly #onFailure: (error: unknown) => void;
-  #life: Life;
-  /** Null when it could not be opened. */
+  #record: BootRecord;
+  /** Null if the file could not be opened. */
   readonly #file: number | null;
   #suspects: Map<string, Suspect>;
   #isClosed = false;
 
-  /** Begins a life in a data directory that is ours alone. `nowMs` is the wall clock; `onFailure` is told what could not be read or written. */
+  /**
+   * Records a new process instance in a data directory that this process has locked. `nowMs` is the wall clock; `onFailure` receives read
+   * and write errors.
+   */
   constructor(dataDir: string, nowMs: number, onFailure: (error: unknown) => void = () => {}) {
-    this.#lifePath = join(dataDir, "LIFE");
+    this.#bootRecordPath = join(dataDir, "LIFE");
     this.suspectsPath = join(dataDir, "SUSPECTS");
     this.#onFailure = onFailure;
-    const previous = this.#tried(() => readBootRecord(this.#lifePath));
-    this.#suspects = bySuspect(this.#tried(() => readSuspects(this.suspectsPath)) ?? []);
+    const previous = this.#attempt(() => readBootRecord(this.#bootRecordPath));
+    this.#suspects = bySuspect(this.#attempt(() => readSuspects(this.suspectsPath)) ?? []);
     const hydrating = previous?.hydrating ?? null;
     const accused = previous?.accused ?? null;
-    // Once may be chance: whoever killed the process cannot have known. Twice in a row it is the run.
+    // One crash during a run's hydration may be a coincidence, such as an external kill. After two in a row, blame the run.
     const isGuilty = hydrating !== null && isSame(hydrating, accused);
     if (isGuilty) this.#add({ ...hydrating, why: "uncleanEnd" });
     const wasShort = previous !== null && Math.abs(nowMs - previous.startedAt) < UNCLEAN_WITHIN_MS;
     this.isRecovering = wasShort && previous.afterUnclean;
-    this.#life = {
+    this.#record = {
       startedAt: nowMs,
       afterUnclean: previous !== null,
       hydrating: null,
       accused: isGuilty ? null : (hydrating ?? accused),
     };
-    this.#file = this.#tried(() => openSync(this.#lifePath, "w"));
-    this.#write(this.#life);
+    this.#file = this.#attempt(() => openSync(this.#bootRecordPath, "w"));
+    this.#write(this.#record);
   }
 
-  /** What is held against a run; undefined for nothing. */
+  /** Returns why a run is suspect; undefined if it is not. */
   suspicionOf(run: RunName): Suspicion | undefined {
     return this.#suspects.size === 0 ? undefined : this.#suspects.get(nameOf(run))?.why;
   }
 
-  /** Names the run that is being brought back; null when none is. */
+  /** Records the run that is being hydrated, or null for none. */
   hydrating(run: RunName | null): void {
     if (this.#isClosed) return;
-    const { hydrating: before, accused } = this.#life;
+    const { hydrating: before, accused } = this.#record;
     const name = run === null ? null : { workflowId: run.workflowId, runNumber: run.runNumber };
-    // The one before has come back, whatever was held against it.
+    // The previous run has hydrated successfully, which clears any accusation against it.
     const isCleared = before !== null && isSame(before, accused);
-    this.#life = { ...this.#life, hydrating: name, accused: isCleared ? null : accused };
-    this.#write(this.#life);
+    this.#record = { ...this.#record, hydrating: name, accused: isCleared ? null : accused };
+    this.#write(this.#record);
   }
 
-  /** The last unclean end came while this run was being brought back. */
+  /** Returns true if the last unclean shutdown happened while this run was being hydrated. */
   isAccused(run: RunName): boolean {
-    return isSame(run, this.#life.accused);
+    return isSame(run, this.#record.accused);
   }
 
-  /** Nothing is held against the run any more. */
+  /** Removes the run from the suspects. */
   acquit(run: RunName): void {
     if (this.#suspects.size > 0 && this.#suspects.delete(nameOf(run))) this.#save();
   }
 
-  /** Forgets what was written down in this life: those turns have returned after all. Gives their runs. */
+  /** Removes the suspects that the watch thread recorded in this process, because their turns did return. Returns those runs. */
   returned(): readonly Suspect[] {
-    const written = this.#tried(() => readSuspects(this.suspectsPath)) ?? [];
+    const written = this.#attempt(() => readSuspects(this.suspectsPath)) ?? [];
     this.#save();
     return written.filter((run) => !this.#suspects.has(nameOf(run)));
   }
 
-  /** Ends the life in order. Idempotent. */
+  /** Records a clean shutdown. Idempotent. */
   close(): void {
     if (this.#isClosed) return;
     this.abandon();
-    this.#tried(() => rmSync(this.#lifePath, { force: true }));
+    this.#attempt(() => rmSync(this.#bootRecordPath, { force: true }));
   }
 
-  /** Lets go of the files as they are, as the death of the process does. */
+  /** Closes the file without removing it, as if the process had died. */
   abandon(): void {
     this.#isClosed = true;
     const file = this.#file;
-    if (file !== null) this.#tried(() => closeSync(file));
+    if (file !== null) this.#attempt(() => closeSync(file));
   }
 
   #add(suspect: Suspect): void {
@@ -241,7 +247,7 @@ export class BootRecords {
 
   #save(): void {
     const lines = [...this.#suspects.values()].map((suspect) => `${JSON.stringify(suspect)}\n`);
-    this.#tried(() => {
+    this.#attempt(() => {
       if (lines.length === 0) {
         rmSync(this.suspectsPath, { force: true });
         return;
@@ -252,14 +258,16 @@ export class BootRecords {
     });
   }
 
-  #write(life: Life): void {
+  #write(record: BootRecord): void {
     const file = this.#file;
     if (file === null) return;
-    this.#tried(() => writeSync(file, `${JSON.stringify(life).padEnd(BOOT_ID_BYTES)}\n`, 0));
+    this.#attempt(() =>
+      writeSync(file, `${JSON.stringify(record).padEnd(BOOT_RECORD_BYTES)}\n`, 0),
+    );
   }
 
-  /** What the work gives; null when it has failed. */
-  #tried<Result>(work: () => Result): Result | null {
+  /** Returns the result of `work`; reports an error and returns null if it throws. */
+  #attempt<Result>(work: () => Result): Result | null {
     try {
       return work();
     } catch (error) {
@@ -281,8 +289,8 @@ function bySuspect(suspects: readonly Suspect[]): Map<string, Suspect> {
   return new Map(suspects.map((suspect) => [nameOf(suspect), suspect]));
 }
 
-/** Null after a clean end. One that cannot be read was being written when the process died. */
-function readBootRecord(path: string): Life | null {
+/** Returns null after a clean shutdown. An unreadable record was being written when the process died. */
+function readBootRecord(path: string): BootRecord | null {
   const text = readText(path);
   if (text === null) return null;
   const read = parsed(text);
@@ -300,7 +308,7 @@ function readSuspects(path: string): Suspect[] {
   for (const line of (readText(path) ?? "").split("\n")) {
     const read = parsed(line);
     const run = runOf(read);
-    // The last line may have been cut by the end of the process.
+    // The last line may have been truncated when the process died.
     if (run === null) continue;
     suspects.push({ ...run, why: read?.["why"] === "uncleanEnd" ? "uncleanEnd" : "stuckTurn" });
   }

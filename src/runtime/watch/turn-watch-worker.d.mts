@@ -1,9 +1,9 @@
 /** Types of turn-watch-worker.mjs. */
 import type { TurnWatchData } from "./turn-watch.ts";
 
-/** Looks at the turns of one node whenever it is told to. */
+/** Checks the turns of one node each time `look` is called. */
 export declare class TurnLook {
-  /** Time between two looks, in ms. */
+  /** Interval between checks, in ms. */
   readonly pollMs: number;
   constructor(data: TurnWatchData);
   look(): void;

@@ -1,29 +1,29 @@
 /**
- * Looks, from time to time, at the turn that the main thread says it is in. One that stays the same for longer than the timeout hangs the
- * process: it is written down and told, because the main thread can do neither. The thread of a Raft host does this beside its work; where
- * there is none, this file is a thread of its own.
+ * Periodically checks which turn the main thread is in. A turn that lasts longer than the timeout hangs the process, so it is recorded and
+ * reported from here; the main thread can do neither. The Raft host's thread runs these checks if there is one. Otherwise this file runs
+ * as its own thread.
  *
- * Plain JavaScript, so that the same file runs from the sources and from the built package. The layout of the shared cells is
- * that of turn-watch.ts.
+ * Plain JavaScript, so that the same file runs from the sources and from the built package. turn-watch.ts defines the layout of the shared
+ * cells.
  */
 import { closeSync, fsyncSync, openSync, writeSync } from "node:fs";
 import { createRequire } from "node:module";
 import { workerData } from "node:worker_threads";
 
-const FIRST_PROCESS = 1;
-/** What a process killed by SIGKILL is said to have exited with. */
+const INIT_PID = 1;
+/** Conventional exit code of a process killed by SIGKILL. */
 const KILLED_CODE = 137;
 
-/** Looks at the turns of one node whenever it is told to. */
+/** Checks the turns of one node each time `look` is called. */
 export class TurnLook {
-  /** Time between two looks, in ms. */
+  /** Interval between checks, in ms. */
   pollMs;
   #data;
   #cells;
   #names;
   #seen = 0;
   #seenForMs = 0;
-  #lookedAt = performance.now();
+  #checkedAt = performance.now();
 
   constructor(data) {
     const { shared, layout, turnTimeoutMs } = data;
@@ -33,7 +33,7 @@ export class TurnLook {
     this.pollMs = Math.min(500, Math.max(5, turnTimeoutMs / 20));
   }
 
-  /** Waits for the next look in a thread that has nothing else to do. False when there is to be none. */
+  /** Blocks a dedicated thread until the next check. Returns false if the watch has been stopped. */
   sleep() {
     return Atomics.wait(this.#cells, this.#data.layout.stop, 0, this.pollMs) === "timed-out";
   }
@@ -41,9 +41,9 @@ export class TurnLook {
   look() {
     const { layout, turnTimeoutMs } = this.#data;
     const now = performance.now();
-    // While the whole process was stopped, or the machine slept, no time has passed for the turn.
-    const passed = Math.min(now - this.#lookedAt, 2 * this.pollMs);
-    this.#lookedAt = now;
+    // Time during which the whole process was stopped or the machine slept does not count towards the turn.
+    const passed = Math.min(now - this.#checkedAt, 2 * this.pollMs);
+    this.#checkedAt = now;
     const turn = Atomics.load(this.#cells, layout.turn);
     if (turn === 0 || turn !== this.#seen) {
       this.#seen = turn;
@@ -62,13 +62,13 @@ export class TurnLook {
     const [length, low, high] = names.slice(from, from + 3);
     const runNumber = low + high * 2 ** 16;
     const workflowId = String.fromCharCode(...names.slice(from + 3, from + 3 + length));
-    // What was read belongs to this turn only if it is still under way.
+    // The name belongs to this turn only if the turn is still in progress.
     if (Atomics.load(this.#cells, layout.turn) !== turn) return;
     const suspect = { workflowId, runNumber, why: "stuckTurn" };
     let err = null;
     try {
       const file = openSync(suspectsPath, "a");
-      // A line of an earlier life may have been cut: behind its rest this one could not be read.
+      // Start with a newline, because an earlier process may have left a truncated line.
       writeSync(file, `\n${JSON.stringify(suspect)}\n`);
       fsyncSync(file);
       closeSync(file);
@@ -95,18 +95,18 @@ export class TurnLook {
         const isText = this.#data.logFormat === "text";
         writeSync(stderr, `${isText ? textOf(line) : JSON.stringify(line)}\n`);
       } catch {
-        // Whoever reads stderr has gone, or does not keep up. The process is ended all the same, and other turns are watched.
+        // The reader of stderr is gone or too slow. Still kill the process if requested, and keep watching other turns.
       }
     }
-    // Nothing else ends a process whose main thread takes no more signals.
+    // Only SIGKILL ends a process whose main thread cannot handle signals.
     if (onStuckTurn === "exit") {
       process.kill(process.pid, "SIGKILL");
-      if (process.pid === FIRST_PROCESS) exitFromWithin();
+      if (process.pid === INIT_PID) exitFromWithin();
     }
   }
 }
 
-/** The line in the format of host/logging.ts, which this file cannot import. */
+/** Formats the line like host/logging.ts, which this file cannot import. */
 function textOf({ level: _level, pid: _pid, name: _name, time, msg, ...fields }) {
   const clock = `${new Date(time).toTimeString().slice(0, 8)}.${String(time % 1000).padStart(3, "0")}`;
   const pairs = Object.entries(fields).map(([key, value]) => {
@@ -120,8 +120,8 @@ function textOf({ level: _level, pid: _pid, name: _name, time, msg, ...fields })
 }
 
 /**
- * The first process of a container takes no SIGKILL from inside it. Its main thread can be made to exit by itself in the midst of
- * whatever JavaScript it runs.
+ * Process 1 of a container ignores SIGKILL from inside the container. The inspector can make its main thread exit in the middle of any
+ * JavaScript.
  */
 function exitFromWithin() {
   const { Session } = createRequire(import.meta.url)("node:inspector");

@@ -1,9 +1,9 @@
 /**
- * TurnWatch has another thread look at the turns of this node, so that one that never returns is noticed: that of the Raft host, or one of
- * its own, whose start takes 35 ms of processor time. The main thread says in shared memory which run's turn it is in. That is two stores for each turn; the name of a run is written when it has its first
- * turn, into one of a number of places that are used in turn.
+ * TurnWatch detects a turn that never returns, by having another thread check this node's turns: the Raft host's thread, or a dedicated
+ * one, which takes 35 ms of CPU time to start. The main thread publishes the current turn in shared memory, with two stores per turn. A
+ * run's name is written at its first turn, into one of a fixed number of slots that are reused round-robin.
  *
- * Invariant: the cell `place` says where the name of the run is whose turn has the number in the cell `turn`; 0 is no turn.
+ * Invariant: the cell `place` holds the name slot of the run whose turn number is in the cell `turn`; 0 means no turn.
  */
 import { Worker } from "node:worker_threads";
 import { NAME_BYTES_MAX } from "../../model/limits.ts";
@@ -11,27 +11,26 @@ import type { Logger } from "../../util/logger.ts";
 import type { WatchedTurns } from "../../workflow/execution/run-guard.ts";
 import { standardError } from "../host/logging.ts";
 
-/** What it is made of. */
 export interface TurnWatchOptions {
-  /** A turn that takes longer is taken for one that never returns, in ms. */
+  /** A turn that takes longer than this counts as stuck, in ms. */
   readonly turnTimeoutMs: number;
-  /** `exit`: the process is ended by SIGKILL; nothing else could. */
+  /** `exit` kills the process with SIGKILL, the only way to end it. */
   readonly onStuckTurn: "report" | "exit";
-  /** Where the thread appends the run of such a turn. */
+  /** File to which the thread appends the run of a stuck turn. */
   readonly suspectsPath: string;
   readonly nodeId: string;
-  /** The thread tells nothing on stderr. */
+  /** If true, the thread writes nothing to stderr. */
   readonly isSilent: boolean;
-  /** Of the line on stderr. @defaultValue "json" */
+  /** Format of the line on stderr. @defaultValue "json" */
   readonly logFormat?: "text" | "json" | undefined;
   readonly logger: Logger;
-  /** A turn that had been written down has returned after all. */
+  /** Called when a turn that was recorded as stuck returns. */
   readonly onReturned: () => void;
-  /** The thread of the Raft host looks at {@link TurnWatch.data}. @defaultValue false */
+  /** True if the Raft host's thread checks {@link TurnWatch.data}. @defaultValue false */
   readonly isSeenByHost?: boolean | undefined;
 }
 
-/** What the thread has to know that looks at the turns. */
+/** Data for the thread that checks the turns. */
 export interface TurnWatchData
   extends Pick<
     TurnWatchOptions,
@@ -39,27 +38,27 @@ export interface TurnWatchData
   > {
   readonly shared: SharedArrayBuffer;
   readonly layout: Readonly<Record<string, number>>;
-  /** Where it tells of them; null for nowhere. */
+  /** File descriptor for reports; null for none. */
   readonly stderr: number | null;
 }
 
-/** Names that are kept in shared memory; a power of two. More runs than that take the places from each other. */
-const PLACES = 1024;
+/** Number of name slots in shared memory; a power of two. With more runs, slots are overwritten. */
+const SLOTS = 1024;
 const CELLS = 4;
-/** Places of the numbers in shared memory; the worker is told of them. */
+/** Layout of the shared memory, which is passed to the worker. */
 const LAYOUT = {
-  /** Number of the turn under way, 0 for none. */
+  /** Number of the turn in progress; 0 for none. */
   turn: 0,
   place: 1,
-  /** Number of the turn that was written down last. */
+  /** Number of the last turn that was recorded as stuck. */
   marked: 2,
-  /** Not 0: the thread ends. */
+  /** Non-zero stops the thread. */
   stop: 3,
   cells: CELLS,
   namesOffset: CELLS * 4,
-  /** Of one name: its length, the run number in two parts, and its text, which has no more characters than bytes of UTF-8. */
+  /** Size of a slot: the name's length, the run number in two parts, and the text, which has no more characters than UTF-8 bytes. */
   nameSize: 3 + NAME_BYTES_MAX,
-  places: PLACES,
+  places: SLOTS,
 };
 const TURN_MAX = 2 ** 31 - 1;
 const HEAP_MEBIBYTES = 16;
@@ -67,13 +66,13 @@ const WORD = 2 ** 16;
 
 /** Watches the turns of one node. */
 export class TurnWatch {
-  readonly #shared = new SharedArrayBuffer(LAYOUT.namesOffset + 2 * PLACES * LAYOUT.nameSize);
+  readonly #shared = new SharedArrayBuffer(LAYOUT.namesOffset + 2 * SLOTS * LAYOUT.nameSize);
   readonly #cells = new Int32Array(this.#shared, 0, LAYOUT.cells);
-  readonly #names = new Uint16Array(this.#shared, LAYOUT.namesOffset, PLACES * LAYOUT.nameSize);
-  /** Whose name is in each place. */
-  readonly #owners = new Float64Array(PLACES);
+  readonly #names = new Uint16Array(this.#shared, LAYOUT.namesOffset, SLOTS * LAYOUT.nameSize);
+  /** Watch id of the run whose name is in each slot. */
+  readonly #owners = new Float64Array(SLOTS);
   readonly #onReturned: () => void;
-  /** For the thread that looks at the turns. */
+  /** Data for the thread that checks the turns. */
   readonly data: TurnWatchData;
   readonly #worker: Worker | null;
   #turn = 0;
@@ -92,24 +91,24 @@ export class TurnWatch {
       suspectsPath,
       nodeId,
       logFormat: options.logFormat,
-      // It must not wait for whoever reads it, before it ends the process.
+      // Non-blocking, so that a slow reader cannot keep the thread from killing the process.
       stderr: isSilent ? null : standardError().fd,
     };
     this.#worker = isSeenByHost === true ? null : startWorker(this.data, options.logger);
   }
 
-  /** A turn of a run begins. */
+  /** Called when a turn of a run starts. */
   began(turns: WatchedTurns): void {
     const cells = this.#cells;
     const { watchId } = turns;
-    if (watchId === 0 || this.#owners[watchId % PLACES] !== watchId) this.#write(turns);
-    cells[LAYOUT.place] = turns.watchId % PLACES;
+    if (watchId === 0 || this.#owners[watchId % SLOTS] !== watchId) this.#write(turns);
+    cells[LAYOUT.place] = turns.watchId % SLOTS;
     this.#turn = this.#turn === TURN_MAX ? 1 : this.#turn + 1;
     this.#isInTurn = true;
     Atomics.store(cells, LAYOUT.turn, this.#turn);
   }
 
-  /** It has returned. Idempotent. */
+  /** Called when the turn has returned. Idempotent. */
   ended(): void {
     if (!this.#isInTurn) return;
     this.#isInTurn = false;
@@ -117,7 +116,7 @@ export class TurnWatch {
     if (this.#cells[LAYOUT.marked] !== this.#marked) this.#returned();
   }
 
-  /** Ends the thread. Idempotent. */
+  /** Stops the thread. Idempotent. */
   async close(): Promise<void> {
     Atomics.store(this.#cells, LAYOUT.stop, 1);
     Atomics.notify(this.#cells, LAYOUT.stop);
@@ -134,10 +133,10 @@ export class TurnWatch {
     const { workflowId, runNumber } = turns.run;
     this.#lastId += 1;
     turns.watchId = this.#lastId;
-    const place = this.#lastId % PLACES;
-    this.#owners[place] = this.#lastId;
+    const slot = this.#lastId % SLOTS;
+    this.#owners[slot] = this.#lastId;
     const names = this.#names;
-    const from = place * LAYOUT.nameSize;
+    const from = slot * LAYOUT.nameSize;
     const length = Math.min(workflowId.length, NAME_BYTES_MAX);
     names[from] = length;
     names[from + 1] = runNumber % WORD;
@@ -146,7 +145,7 @@ export class TurnWatch {
   }
 }
 
-/** Null when there can be no thread: then nobody notices, and that is told. */
+/** Starts the watch thread. If it cannot start, logs a warning and returns null; stuck turns are then not detected. */
 function startWorker(watchedTurns: TurnWatchData, logger: Logger): Worker | null {
   const failed = (error: unknown): null => {
     const text =
@@ -157,7 +156,7 @@ function startWorker(watchedTurns: TurnWatchData, logger: Logger): Worker | null
   try {
     const worker = new Worker(new URL("./turn-watch-worker.mjs", import.meta.url), {
       workerData: { watchedTurns },
-      // Loaders, inspectors and agents of the main thread are of no use there, also those that NODE_OPTIONS names.
+      // The thread needs none of the main thread's loaders, inspectors or agents, including those in NODE_OPTIONS.
       execArgv: [],
       env: {},
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MEBIBYTES },
