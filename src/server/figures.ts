@@ -257,7 +257,7 @@ export class ClusterFigures {
       const sample = await this.#takeSample();
       this.#samples = [...this.#samples, sample].slice(-SAMPLES_MAX);
     } catch (error) {
-      core.logger.debug({ err: error }, "no figures of the cluster: the node closes");
+      core.logger.debug({ err: error }, "cluster sample skipped: the node is closing");
     } finally {
       this.#isSampling = false;
     }

@@ -115,7 +115,7 @@ export class Tokens {
     try {
       if ((await this.#versionNow()) !== this.#version) await this.#read();
     } catch (error) {
-      this.#logger.error({ err: error }, "the file of tokens cannot be read: the old ones hold");
+      this.#logger.error({ err: error }, "cannot read the tokens file; keeping the old tokens");
     }
   }
 
