@@ -1,4 +1,4 @@
-/** ApiClient sends requests to the HTTP API of a node, and turns what goes wrong into exit codes. */
+/** Client for the HTTP API of a node. It maps failures to exit codes. */
 import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ProblemAnswer, ResultAnswer } from "../server/answers.ts";
@@ -7,48 +7,48 @@ import { pathPart } from "../util/path-part.ts";
 import { CommandError, EXIT, type ExitCode } from "./command-error.ts";
 import { type AddressFlags, type ServerAddresses, serverAddresses } from "./server-address.ts";
 
-/** Flags of every command that asks a server. */
+/** Flags of every command that calls a server. */
 export interface ServerFlags extends AddressFlags {
   readonly tokenFile?: string | undefined;
 }
 
-/** Parameters behind the question mark; those that are undefined are left out, and one with a list is sent several times. */
+/** Query parameters. Undefined ones are omitted, and a list is sent as a repeated parameter. */
 export type Parameters = Readonly<
   Record<string, string | number | boolean | readonly string[] | undefined>
 >;
 
-/** A request. */
+/** Options of a request. */
 export interface ApiRequest {
   readonly query?: Parameters | undefined;
-  /** Makes it a POST. */
+  /** If set, the request is a POST. */
   readonly body?: object | undefined;
-  /** Takes away what stands at the path. @defaultValue false */
+  /** Sends a DELETE. @defaultValue false */
   readonly isDelete?: true | undefined;
-  /** The same key does the same thing once. */
+  /** Idempotency key: requests with the same key take effect once. */
   readonly key?: string | undefined;
   readonly accept?: string | undefined;
-  /** After so many ms nobody waits any more; null waits for ever. */
+  /** Timeout in ms; null for none. */
   readonly timeoutMs?: number | null | undefined;
 }
 
-/** Lines of a run that are read until the run has ended. */
+/** JSON lines of a run to follow until the run ends. */
 export interface FollowedLines<T> {
   readonly workflowId: string;
   readonly runNumber: number;
-  /** Path below that of the run. */
+  /** Path segments after the run's path. */
   readonly parts: readonly string[];
   /** Position of the first line. */
   readonly from: number | string | undefined;
   readonly positionOf: (line: T) => number;
-  /** Pause before a lost connection is opened again, in ms. @defaultValue 1000 */
+  /** Delay before reconnecting, in ms. @defaultValue 1000 */
   readonly reconnectMs?: number | undefined;
 }
 
 const TIMEOUT_MS = 60_000;
-/** Attempts in a row that reach no node before a command gives up. */
+/** A command gives up after this many consecutive attempts that reach no node. */
 const RECONNECTS_MAX = 60;
 
-/** Errors of the network after which no server has seen the request. */
+/** Network errors that guarantee that no server received the request. */
 const UNSENT: ReadonlyMap<string, string> = new Map([
   ["ECONNREFUSED", "connection refused"],
   ["ENOTFOUND", "there is no such host"],
@@ -78,7 +78,7 @@ class BrokenAnswerError extends CommandError {
   }
 }
 
-/** Asks one cluster. */
+/** Sends requests to one cluster, trying its addresses in order. */
 export class ApiClient {
   readonly #addresses: ServerAddresses;
   readonly #token: string | null;
@@ -88,7 +88,7 @@ export class ApiClient {
     this.#token = token;
   }
 
-  /** Finds out whom to ask; nothing is sent yet. @throws {CommandError} */
+  /** Resolves the addresses and the token, without sending a request. @throws {CommandError} */
   static async open(flags: ServerFlags): Promise<ApiClient> {
     const { env } = process;
     const addresses = await serverAddresses(flags, env);
@@ -102,18 +102,18 @@ export class ApiClient {
     return new ApiClient(addresses, sent);
   }
 
-  /** The first address at which a server answers, whatever it says. @throws {CommandError} when none does. */
+  /** Returns the first address at which a server responds, with any status. @throws {CommandError} if none does. */
   async reached(): Promise<URL> {
-    const { url } = await this.#fetched((base) => new URL("live", base), {});
+    const { url } = await this.#fetchFirst((base) => new URL("live", base), {});
     return new URL(".", url);
   }
 
-  /** Where it asks, one after the other. */
+  /** The server addresses, in the order in which they are tried. */
   get addresses(): readonly string[] {
     return this.#addresses.urls.map(({ href }) => href);
   }
 
-  /** The answer as JSON; undefined when there is none. @throws {CommandError} */
+  /** Sends a request and returns the parsed JSON response; undefined if it has no body. @throws {CommandError} */
   async ask<T>(path: string, request: ApiRequest = {}): Promise<T> {
     const response = await this.#send(path, request);
     const text = await response.text().catch((error: unknown) => {
@@ -122,7 +122,7 @@ export class ApiClient {
     return (text === "" ? undefined : JSON.parse(text)) as T;
   }
 
-  /** The lines of an answer that comes piece by piece, each read as JSON. @throws {CommandError} */
+  /** Yields each line of a streamed response, parsed as JSON. @throws {CommandError} */
   async *lines<T>(path: string, query: Parameters): AsyncGenerator<T, void, undefined> {
     const accept = "application/x-ndjson; heartbeat=true";
     const { body } = await this.#send(path, { query, accept, timeoutMs: null });
@@ -152,8 +152,8 @@ export class ApiClient {
           yield line;
         }
         if (hasEnded) return;
-        // A proxy can end a broken response as if it were complete. Only a response that began
-        // after the end of the run is known to have all lines.
+        // A proxy can end a broken response as if it were complete. Only a response that started after the run ended is known to have all
+        // lines.
         const result = await this.ask<ResultAnswer>(runPath(workflowId, "result"), {
           query: { run },
         });
@@ -161,7 +161,7 @@ export class ApiClient {
         failures = 0;
       } catch (error) {
         const isLost = error instanceof CommandError && error.exitCode === EXIT.unreached;
-        // A response that broke off came from a node that was reached.
+        // An interrupted response means that a node was reached, so the count restarts.
         failures = error instanceof BrokenAnswerError ? 1 : failures + 1;
         if (!isLost || failures > RECONNECTS_MAX) throw error;
         if (failures === 1) process.stderr.write("Connection lost, reconnecting.\n");
@@ -171,11 +171,13 @@ export class ApiClient {
   }
 
   async #send(path: string, request: ApiRequest): Promise<Response> {
-    return answered(await this.#fetched((base) => urlOf(base, path, request.query), request));
+    return checkResponse(
+      await this.#fetchFirst((base) => urlOf(base, path, request.query), request),
+    );
   }
 
-  /** The answer of the first address at which there is one. */
-  async #fetched(urlAt: (base: URL) => URL, request: ApiRequest): Promise<Response> {
+  /** Tries each address in order and returns the first response. */
+  async #fetchFirst(urlAt: (base: URL) => URL, request: ApiRequest): Promise<Response> {
     const tried: string[] = [];
     for (const base of this.#addresses.urls) {
       try {
@@ -183,7 +185,7 @@ export class ApiClient {
       } catch (error) {
         const { text, isUnsent } = reasonOf(error);
         tried.push(`${base.href.replace(/\/$/, "")} (${text})`);
-        // Another node may do it a second time, if this one has done it.
+        // This node may have applied the change, so a retry on another node could apply it twice.
         if (!isUnsent && (request.body !== undefined || request.isDelete === true)) {
           const message = `${tried.join(", ")}: nobody knows whether it was done`;
           throw new CommandError(message, EXIT.unreached);
@@ -217,17 +219,17 @@ export class ApiClient {
   }
 }
 
-/** The path of a run and what stands below it. @throws {CommandError} for an empty id. */
+/** Returns the path of a run or of one of its subresources. @throws {CommandError} for an empty id. */
 export function runPath(workflowId: string, ...parts: readonly string[]): string {
   return pathOf("runs", workflowId, ...parts);
 }
 
-/** The path of anything that has a name or an id in it. @throws {CommandError} for an empty one. */
+/** Builds a path from segments, encoding each. @throws {CommandError} for an empty segment. */
 export function pathOf(...parts: readonly string[]): string {
   return parts.map((part) => `/${partOf(part)}`).join("");
 }
 
-/** The path of a schedule and what stands below it. @throws {CommandError} for an empty id. */
+/** Returns the path of a schedule or of one of its subresources. @throws {CommandError} for an empty id. */
 export function schedulePath(scheduleId: string, ...parts: readonly string[]): string {
   return ["/schedules", ...[scheduleId, ...parts].map(partOf)].join("/");
 }
@@ -246,7 +248,7 @@ function urlOf(base: URL, path: string, query: Parameters = {}): URL {
   return url;
 }
 
-async function answered(response: Response): Promise<Response> {
+async function checkResponse(response: Response): Promise<Response> {
   const type = response.headers.get("content-type") ?? "";
   if (response.ok && (response.status === 204 || /json/.test(type))) return response;
   if (!type.startsWith("application/problem+json")) {
@@ -255,7 +257,7 @@ async function answered(response: Response): Promise<Response> {
   }
   const { code, detail, status, issues = [] } = (await response.json()) as ProblemAnswer;
   const lines = issues.map(({ path, message }) => `\n  ${path || "the whole"}: ${message}`);
-  // A path that the server does not know is no run that is missing.
+  // An unknown route must not be reported as a missing run.
   const isUnknown = code === "ERR_REQUEST_REFUSED" && (status === 404 || status === 405);
   const exitCode = EXIT_BY_CODE.get(code) ?? EXIT_BY_STATUS.get(status) ?? EXIT.refused;
   const text = isUnknown ? "This node does not know the command: it is older" : detail;

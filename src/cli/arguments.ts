@@ -1,4 +1,4 @@
-/** Values on the command line: JSON, or `-` for JSON on stdin. */
+/** Parses command-line arguments: JSON values (`-` reads stdin), idempotency keys, numbers and durations. */
 import { buffer } from "node:stream/consumers";
 import type { Value } from "../server/answers.ts";
 import { durationOfText } from "../util/duration.ts";
@@ -9,10 +9,10 @@ import { CommandError, EXIT } from "./command-error.ts";
 const SHOWN_MAX = 60;
 
 /**
- * The value of an argument; undefined when it is not given.
+ * Parses a JSON argument; returns undefined if it is omitted.
  *
- * @throws {CommandError} when it is not JSON, or has an integer that would be rounded.
- * @throws {InvalidArgumentError} when stdin is not UTF-8.
+ * @throws {CommandError} if it is not JSON, or has an integer that would be rounded.
+ * @throws {InvalidArgumentError} if stdin is not UTF-8.
  */
 export async function givenJson(
   given: string | undefined,
@@ -22,7 +22,7 @@ export async function givenJson(
   const refuse = (expected: string, found: string): never => {
     throw new CommandError(`${field}: expected ${expected}, found ${found}`, EXIT.usage);
   };
-  // Node has decoded the arguments already, so the replacement is the only trace of an invalid byte.
+  // Node has already decoded the arguments, so the replacement character is the only trace of an invalid byte.
   if (given.includes(REPLACEMENT)) {
     const at = positionIn(given, given.indexOf(REPLACEMENT));
     refuse("UTF-8", `an invalid byte at ${at} (write \\ufffd if you mean that character)`);
@@ -37,21 +37,19 @@ export async function givenJson(
   return refuse(`JSON, such as '{"cents":5}' or '"text"'`, found);
 }
 
-/** A key for the header idempotency-key. @throws {CommandError} */
+/** Validates a value for the `idempotency-key` header. @throws {CommandError} */
 export function checkKey(key: string | undefined): string | undefined {
   if (key === undefined || /^[\x21-\x7e]{1,256}$/.test(key)) return key;
   const expected = "1 to 256 letters, digits and signs of ASCII without blanks";
   throw new CommandError(`--key: expected ${expected}, found ${key || "none"}`, EXIT.usage);
 }
 
-// Numbers on the command line.
-
-/** A number; undefined when it is not given. @throws {CommandError} naming the flag and what was found. */
+/** Parses a number; returns undefined if it is omitted. @throws {CommandError} naming the flag and the value. */
 export function givenNumber(given: string | undefined, flag: string): number | undefined {
   return given === undefined ? undefined : checked(given, flag, "a number", Number.isFinite);
 }
 
-/** A whole number from `min` on; undefined when it is not given. @throws {CommandError} naming the flag and what was found. */
+/** Parses an integer of at least `min`; returns undefined if it is omitted. @throws {CommandError} naming the flag and the value. */
 export function givenWhole(given: string, flag: string, min: number): number;
 export function givenWhole(
   given: string | undefined,
@@ -68,7 +66,7 @@ export function givenWhole(
   return checked(given, flag, expected, (value) => Number.isSafeInteger(value) && value >= min);
 }
 
-/** A duration such as `1 min` or `1m30s` in the form that the server takes. Any other text is passed on, and refused there. */
+/** Converts a duration such as `1 min` or `1m30s` to the server's format. Other text is passed on for the server to refuse. */
 export function givenDuration(given: string): string;
 export function givenDuration(given: string | undefined): string | undefined;
 export function givenDuration(given: string | undefined): string | undefined {

@@ -1,4 +1,4 @@
-/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `fork` and `rerun`: what is done to runs from outside. */
+/** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `fork` and `rerun`: commands that change runs. */
 import type { ForkRunRequest, StartedAnswer } from "../server/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { givenJson, givenWhole } from "./arguments.ts";
@@ -8,15 +8,15 @@ import { printStarted } from "./run.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
 import { oneLine } from "./table.ts";
 
-/** What they are given. */
+/** Flags of the commands that change runs. */
 export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly reason?: string | undefined;
-  /** Of the workflow, for `fork` and `rerun`. */
+  /** Only for `fork` and `rerun`. */
   readonly workflowVersion?: string | undefined;
 }
 
-/** What `fork` is given. */
+/** Flags of `fork`. */
 export interface ForkFlags extends ChangeFlags {
   readonly from?: string | undefined;
   readonly input?: string | undefined;
@@ -25,7 +25,7 @@ export interface ForkFlags extends ChangeFlags {
   readonly queued?: boolean | undefined;
 }
 
-/** What is said of a run after each. */
+/** Text printed for a run after each command. */
 const DONE = {
   cancel: "asked to cancel",
   terminate: "has ended",
@@ -34,10 +34,10 @@ const DONE = {
   retry: "asked to try again",
 } as const;
 
-/** One of them; each is a path of the API, too. */
+/** Name of a command, which is also the last segment of its API path. */
 export type Change = keyof typeof DONE;
 
-/** Changes runs one after the other. Those that cannot be changed do not keep the others from it. @throws {CommandError} */
+/** Changes runs one after the other. A run that cannot be changed does not stop the others. @throws {CommandError} */
 export async function change(
   what: Change,
   workflowIds: readonly string[],
@@ -53,19 +53,19 @@ export async function change(
   });
 }
 
-/** Starts runs that have ended again. @throws {CommandError} */
+/** Starts ended runs again. @throws {CommandError} */
 export async function rerun(workflowIds: readonly string[], flags: ChangeFlags): Promise<void> {
   await startEach("rerun", { workflowIds, body: { version: versionOf(flags) } }, flags);
 }
 
-/** Has new runs go on from where others have failed. @throws {CommandError} */
+/** Forks runs, by default from where they failed. @throws {CommandError} */
 export async function fork(workflowIds: readonly string[], flags: ForkFlags): Promise<void> {
   const { from, id: workflowId, signals } = flags;
   if (workflowId !== undefined && workflowIds.length > 1) {
     throw new CommandError("--id: expected one run beside it, found several", EXIT.usage);
   }
   const body: ForkRunRequest = {
-    // Keys have a colon.
+    // Digits alone are an event index: operation keys contain a colon.
     from: from !== undefined && /^\d+$/.test(from) ? Number(from) : from,
     workflowId,
     version: versionOf(flags),
@@ -106,7 +106,7 @@ async function forEach(
     try {
       await act(client, workflowId);
     } catch (error) {
-      // Without a node the others would fail, too.
+      // If no node is reachable, the remaining runs would fail too.
       if (!(error instanceof CommandError) || error.exitCode === EXIT.unreached) throw error;
       failures.push(error);
       if (flags.json) {

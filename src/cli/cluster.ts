@@ -1,4 +1,4 @@
-/** `raftwork cluster info` and `raftwork workflows`: who is there, and what they run. */
+/** `raftwork cluster info`, `remove`, `transfer` and `leave`, and `raftwork workflows`. */
 import type {
   ClusterAnswer,
   LeftAnswer,
@@ -114,22 +114,20 @@ function memberRow(member: MemberAnswer, cluster: AnyClusterAnswer): Cell[] {
   ];
 }
 
-// `raftwork cluster remove`, `transfer` and `leave`: who is a member of the cluster, and who leads.
-
-/** What they are given. */
+/** Flags of `cluster remove`, `transfer` and `leave`. */
 export interface MemberFlags extends ServerFlags, OutputFlags {
-  /** Time that steps get to end before, such as 30s. */
+  /** Time that running steps get to finish first, such as 30s. */
   readonly drain?: string | undefined;
 }
 
-/** Removes a node for ever. @throws {CommandError} */
+/** Removes a node from the cluster permanently. @throws {CommandError} */
 export async function removeMember(nodeId: string, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   await client.ask(pathOf("cluster", "members", nodeId), { isDelete: true });
   write(flags, { nodeId, removed: true }, `${oneLine(nodeId)}  is no member any more`);
 }
 
-/** Has another node lead, the named one if there is a name. @throws {CommandError} */
+/** Transfers leadership to the named node, or to any other voter. @throws {CommandError} */
 export async function transfer(to: string | undefined, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const body = { to, drain: givenDuration(flags.drain) };
@@ -140,7 +138,7 @@ export async function transfer(to: string | undefined, flags: MemberFlags): Prom
   write(flags, answer, `${oneLine(answer.leaderNodeId)}  leads`);
 }
 
-/** Takes the node that is asked out of its cluster. @throws {CommandError} */
+/** Makes the node that receives the request leave its cluster. @throws {CommandError} */
 export async function leave(flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   if (client.addresses.length > 1) {

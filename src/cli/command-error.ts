@@ -1,4 +1,4 @@
-/** How commands end. */
+/** Exit codes, and the error that ends a command. */
 
 /** Exit codes. docs/guide/command-line.md explains each. */
 export const EXIT = {
@@ -15,7 +15,7 @@ export const EXIT = {
 /** One of the exit codes. */
 export type ExitCode = (typeof EXIT)[keyof typeof EXIT];
 
-/** Ends a command. The message is all that is printed; it may hold users' text. */
+/** Ends a command with an exit code. Only the message is printed; it may contain user text. */
 export class CommandError extends Error {
   readonly exitCode: ExitCode;
 

@@ -1,4 +1,4 @@
-/** Commands that ask the HTTP server of a node. The file of each is loaded when it is called. */
+/** Declares the commands that call a node's HTTP server, and `context`. A command's implementation is imported when it runs. */
 import { type Command, Option } from "commander";
 import type { ServerFlags } from "./api-client.ts";
 import type { Change, ChangeFlags, ForkFlags } from "./changes.ts";
@@ -14,7 +14,7 @@ import type { ResultFlags, RunFlags } from "./run.ts";
 import type { ScheduleChange, ScheduleFlags } from "./schedules.ts";
 import type { StreamFlags } from "./stream.ts";
 
-/** Adds all of them. */
+/** Adds the commands for runs, workflows, queues and the cluster. */
 export function addRunCommands(raftwork: Command): void {
   addLists(raftwork);
   addReads(raftwork);
@@ -24,10 +24,10 @@ export function addRunCommands(raftwork: Command): void {
   addQueues(raftwork);
 }
 
-/** Adds the flags that say which runs are meant. */
-function selectsRuns(command: Command): Command {
+/** Adds the flags that filter runs. */
+function withRunFilters(command: Command): Command {
   const gather = (term: string, before: readonly string[] = []): string[] => [...before, term];
-  return asksServer(command)
+  return withServerFlags(command)
     .option("-s, --status <status>", "running, failed …, several with commas between")
     .option("-w, --workflow <name>", "of this workflow, such as order or order@3")
     .option("-p, --prefix <text>", "whose workflow id begins with it")
@@ -41,26 +41,26 @@ function selectsRuns(command: Command): Command {
 }
 
 function addLists(raftwork: Command): void {
-  selectsRuns(raftwork.command("list").description("list runs, the newest first"))
+  withRunFilters(raftwork.command("list").description("list runs, the newest first"))
     .option("-n, --limit <count>", "so many of them", "100")
     .addOption(new Option("-a, --all", "all of them").conflicts("limit"))
     .option("-q, --quiet", "print ids only")
     .option("-0, --null", "print ids only, for xargs -0")
-    .addOption(watches("show them anew each second"))
+    .addOption(watchOption("show them anew each second"))
     .action(async (flags: ListFlags) => {
       const { list } = await import("./list.ts");
       await list(flags);
     });
-  selectsRuns(raftwork.command("count").description("count runs"))
+  withRunFilters(raftwork.command("count").description("count runs"))
     .option("--by <what>", "apart, by status, workflow or attribute:name")
     .option("--watch", "count them anew each second")
     .action(async (flags: CountFlags) => {
       const { count } = await import("./list.ts");
       await count(flags);
     });
-  asksServer(raftwork.command("workflows").description("list workflows with their versions"))
+  withServerFlags(raftwork.command("workflows").description("list workflows with their versions"))
     .option("-q, --quiet", "print names only")
-    .addOption(watches("show them anew each second"))
+    .addOption(watchOption("show them anew each second"))
     .action(async (flags: ServerFlags & OutputFlags) => {
       const { workflows } = await import("./cluster.ts");
       await workflows(flags);
@@ -68,9 +68,9 @@ function addLists(raftwork: Command): void {
   const cluster = raftwork
     .command("cluster")
     .description("see and change the nodes of the cluster");
-  asksServer(cluster.command("info").description("list the members and how they stand"))
+  withServerFlags(cluster.command("info").description("list the members and how they stand"))
     .option("-q, --quiet", "print ids of nodes only")
-    .addOption(watches("show them anew each second"))
+    .addOption(watchOption("show them anew each second"))
     .action(async (flags: ServerFlags & OutputFlags) => {
       const { clusterInfo } = await import("./cluster.ts");
       await clusterInfo(flags);
@@ -84,13 +84,13 @@ const DRAIN = [
 ] as const;
 
 function addMembers(cluster: Command): void {
-  asksServer(
+  withServerFlags(
     cluster.command("remove <node>").description("remove a node for ever, dead or alive"),
   ).action(async (nodeId: string, flags: MemberFlags) => {
     const { removeMember } = await import("./cluster.ts");
     await removeMember(nodeId, flags);
   });
-  asksServer(
+  withServerFlags(
     cluster
       .command("transfer [node]")
       .description("have this node lead, or whichever other one is furthest"),
@@ -100,7 +100,7 @@ function addMembers(cluster: Command): void {
       const { transfer } = await import("./cluster.ts");
       await transfer(to, flags);
     });
-  asksServer(
+  withServerFlags(
     cluster.command("leave").description("take the node at --url out of its cluster and close it"),
   )
     .option(...DRAIN)
@@ -111,19 +111,24 @@ function addMembers(cluster: Command): void {
 }
 
 /** Adds the flags of commands that concern one run. */
-function ofRun(command: Command): Command {
-  return asksServer(command).option("--run <number>", "that run of the id (default: the newest)");
+function withRunFlags(command: Command): Command {
+  return withServerFlags(command).option(
+    "--run <number>",
+    "that run of the id (default: the newest)",
+  );
 }
 
 function addReads(raftwork: Command): void {
-  ofRun(raftwork.command("describe <id>").description("show where a run stands, and its timeline"))
+  withRunFlags(
+    raftwork.command("describe <id>").description("show where a run stands, and its timeline"),
+  )
     .option("--no-timeline", "without the timeline")
     .option("--watch", "show it anew each second")
     .action(async (id: string, flags: DescribeFlags) => {
       const { describe } = await import("./describe.ts");
       await describe(id, flags);
     });
-  ofRun(raftwork.command("history <id>").description("list the events of a run"))
+  withRunFlags(raftwork.command("history <id>").description("list the events of a run"))
     .option("--from <index>", "from this event on")
     .option("-n, --last <count>", "the last ones only")
     .option("-f, --follow", "go on until the run has ended")
@@ -131,7 +136,7 @@ function addReads(raftwork: Command): void {
       const { history } = await import("./history.ts");
       await history(id, flags);
     });
-  ofRun(
+  withRunFlags(
     raftwork
       .command("stream <id> <name>")
       .description("print what the steps of a run write to a stream"),
@@ -142,7 +147,7 @@ function addReads(raftwork: Command): void {
       const { stream } = await import("./stream.ts");
       await stream(id, name, flags);
     });
-  ofRun(raftwork.command("result <id>").description("wait for a run and print its result"))
+  withRunFlags(raftwork.command("result <id>").description("wait for a run and print its result"))
     .option("--timeout <length>", "wait no longer than 30s, or 0")
     .action(async (id: string, flags: ResultFlags) => {
       const { result } = await import("./run.ts");
@@ -151,7 +156,7 @@ function addReads(raftwork: Command): void {
 }
 
 function addRun(raftwork: Command): void {
-  asksServer(
+  withServerFlags(
     raftwork
       .command("run <workflow> [input]")
       .description(
@@ -190,13 +195,15 @@ function addRun(raftwork: Command): void {
 
 function addMessages(raftwork: Command): void {
   const key = ["--key <key>", "the same key is taken once, however often it is sent"] as const;
-  ofRun(raftwork.command("signal <id> <name> [payload]").description("send a signal with JSON"))
+  withRunFlags(
+    raftwork.command("signal <id> <name> [payload]").description("send a signal with JSON"),
+  )
     .option(...key)
     .action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
       const { signal } = await import("./messages.ts");
       await signal({ workflowId, name, value }, flags);
     });
-  ofRun(
+  withRunFlags(
     raftwork.command("update <id> <name> [input]").description("change a run, print its answer"),
   )
     .option(...key)
@@ -204,7 +211,7 @@ function addMessages(raftwork: Command): void {
       const { update } = await import("./messages.ts");
       await update({ workflowId, name, value }, flags);
     });
-  ofRun(
+  withRunFlags(
     raftwork.command("query <id> <name> [input]").description("ask a run, print its answer"),
   ).action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
     const { query } = await import("./messages.ts");
@@ -212,7 +219,7 @@ function addMessages(raftwork: Command): void {
   });
 }
 
-/** What follows the name of a message. */
+/** Arguments after the name of a signal, update or query. */
 type Rest = [value: string | undefined, flags: MessageFlags];
 
 const CHANGES: ReadonlyArray<readonly [Change, string]> = [
@@ -225,7 +232,7 @@ const CHANGES: ReadonlyArray<readonly [Change, string]> = [
 
 function addChanges(raftwork: Command): void {
   for (const [what, description] of CHANGES) {
-    const command = ofRun(raftwork.command(`${what} <id...>`).description(description));
+    const command = withRunFlags(raftwork.command(`${what} <id...>`).description(description));
     if (what !== "resume" && what !== "retry") command.option("--reason <text>", "why");
     command
       .option("-q, --quiet", "print ids only")
@@ -234,7 +241,7 @@ function addChanges(raftwork: Command): void {
         await change(what, ids, flags);
       });
   }
-  ofRun(
+  withRunFlags(
     raftwork
       .command("fork <id...>")
       .description(
@@ -252,7 +259,7 @@ function addChanges(raftwork: Command): void {
       const { fork } = await import("./changes.ts");
       await fork(ids, flags);
     });
-  ofRun(
+  withRunFlags(
     raftwork
       .command("rerun <id...>")
       .description("start runs that have ended again, with the same id and input"),
@@ -267,7 +274,7 @@ function addChanges(raftwork: Command): void {
 
 function addQueues(raftwork: Command): void {
   const queue = raftwork.command("queue").description("see and change queues of runs");
-  asksServer(queue.command("describe <name>").description("show how many runs wait and go on"))
+  withServerFlags(queue.command("describe <name>").description("show how many runs wait and go on"))
     .option("--watch", "show it anew each second")
     .action(async (name: string, flags: ServerFlags & OutputFlags) => {
       const { describeQueue } = await import("./queue.ts");
@@ -277,14 +284,16 @@ function addQueues(raftwork: Command): void {
     ["pause", "have no run of a queue begin until it is resumed"],
     ["resume", "have runs of a queue begin again"],
   ] as const) {
-    asksServer(queue.command(`${what} <name>`).description(description)).action(
+    withServerFlags(queue.command(`${what} <name>`).description(description)).action(
       async (name: string, flags: ServerFlags & OutputFlags) => {
         const { pauseQueue } = await import("./queue.ts");
         await pauseQueue(what, name, flags);
       },
     );
   }
-  asksServer(queue.command("limit <name>").description("set limits in place of those in the code"))
+  withServerFlags(
+    queue.command("limit <name>").description("set limits in place of those in the code"),
+  )
     .option("--concurrency <count>", "runs at a time")
     .option("--rate <rate>", "runs that begin in a time, such as 100/1m")
     .option("--key-concurrency <count>", "runs of one key at a time")
@@ -296,7 +305,7 @@ function addQueues(raftwork: Command): void {
     });
 }
 
-// `raftwork schedule` and the commands below it.
+// `raftwork schedule` and its subcommands.
 
 const SCHEDULE_CHANGES: ReadonlyArray<readonly [ScheduleChange, string]> = [
   ["pause", "have a schedule start no runs until it is resumed"],
@@ -304,32 +313,32 @@ const SCHEDULE_CHANGES: ReadonlyArray<readonly [ScheduleChange, string]> = [
   ["delete", "end a schedule; runs under way go on"],
 ];
 
-/** Adds them. */
+/** Adds the `schedule` commands. */
 export function addScheduleCommands(raftwork: Command): void {
   const schedule = raftwork
     .command("schedule")
     .description("see and change what starts runs at certain times");
-  asksServer(schedule.command("list").description("list schedules with their next times"))
+  withServerFlags(schedule.command("list").description("list schedules with their next times"))
     .option("-q, --quiet", "print ids only")
-    .addOption(watches("show them anew each second"))
+    .addOption(watchOption("show them anew each second"))
     .action(async (flags: ScheduleFlags) => {
       const { listSchedules } = await import("./schedules.ts");
       await listSchedules(flags);
     });
-  asksServer(
+  withServerFlags(
     schedule.command("describe <schedule>").description("show its next times and newest runs"),
   ).action(async (id: string, flags: ScheduleFlags) => {
     const { describeSchedule } = await import("./schedules.ts");
     await describeSchedule(id, flags);
   });
-  asksServer(schedule.command("trigger <schedule>").description("start a run now"))
+  withServerFlags(schedule.command("trigger <schedule>").description("start a run now"))
     .option("-q, --quiet", "print the workflow id only")
     .action(async (id: string, flags: ScheduleFlags) => {
       const { triggerSchedule } = await import("./schedules.ts");
       await triggerSchedule(id, flags);
     });
   for (const [what, description] of SCHEDULE_CHANGES) {
-    const command = asksServer(
+    const command = withServerFlags(
       schedule.command(`${what} <schedule>`).description(description),
     ).option("-q, --quiet", "print the id only");
     if (what === "pause") command.option("--reason <text>", "why");
@@ -340,11 +349,9 @@ export function addScheduleCommands(raftwork: Command): void {
   }
 }
 
-// Commands on where servers are: `open` shows the page of one, `context` gives them names.
-
-/** Adds all of them. */
+/** Adds `open`, which shows a server's page, and `context`, which manages names for servers. */
 export function addPlaceCommands(raftwork: Command): void {
-  asksServer(raftwork.command("open [id]").description("open the page in a browser, at a run"))
+  withServerFlags(raftwork.command("open [id]").description("open the page in a browser, at a run"))
     .option("--run <number>", "that run of the id (default: the newest)")
     .option("--print", "print the address only")
     .action(async (workflowId: string | undefined, flags: OpenFlags) => {
@@ -388,10 +395,8 @@ function addContext(context: Command): void {
     });
 }
 
-// Flags of every command that asks a server.
-
-/** Adds them. */
-function asksServer(command: Command): Command {
+/** Adds the flags of every command that calls a server. */
+function withServerFlags(command: Command): Command {
   return command
     .option(
       "--url <address>",
@@ -403,7 +408,7 @@ function asksServer(command: Command): Command {
     .option("--json", "print JSON, one object a line");
 }
 
-/** `--watch` of a command that also prints ids only, once. */
-function watches(description: string): Option {
+/** Returns `--watch` for a command that also has `--quiet` or `--null`, with which it conflicts. */
+function watchOption(description: string): Option {
   return new Option("--watch", description).conflicts(["quiet", "null"]);
 }

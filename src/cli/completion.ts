@@ -1,4 +1,4 @@
-/** Completion in shells: what commander knows of the commands, and workflow ids from a node. */
+/** Shell completion: commands and flags from commander, workflow ids and names from a node. */
 import { type RootCommand, script } from "@bomb.sh/tab";
 import tab from "@bomb.sh/tab/commander";
 import type { Command } from "commander";
@@ -7,15 +7,15 @@ import { ApiClient } from "./api-client.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
 const SHELLS = ["bash", "zsh", "fish", "powershell"];
-/** Nobody waits longer for an id, in ms. */
+/** Timeout of a request for completions, in ms. */
 const TIMEOUT_MS = 200;
 const IDS_MAX = 50;
-/** Shells would take other ids apart. */
+/** Only these ids are offered: shells would split or expand others. */
 const PLAIN = /^[\w.,:@%+=/-]+$/;
 
 /**
- * The script of the library declares global read-only constants, so it cannot be loaded twice, and it repeats the part of a word before
- * a colon. Bash splits words at colons and passes only the last part as $2, which is all that a completion replaces.
+ * Replaces the library's script, which declares global read-only constants, so it cannot be loaded twice, and repeats the part of a word
+ * before a colon. Bash splits words at colons and passes only the last part as $2, which is all that a completion replaces.
  */
 const BASH = `__raftwork_complete() {
   local line=\${COMP_LINE:0:COMP_POINT} words value rest
@@ -32,7 +32,7 @@ const BASH = `__raftwork_complete() {
 complete -F __raftwork_complete raftwork
 `;
 
-/** Prints what a shell has to load. @throws {CommandError} */
+/** Prints the completion script for a shell. @throws {CommandError} */
 export function printCompletion(shell: string): void {
   if (!SHELLS.includes(shell)) {
     const expected = `one of ${SHELLS.join(", ")}`;
@@ -42,7 +42,7 @@ export function printCompletion(shell: string): void {
   else script(shell, "raftwork", "raftwork");
 }
 
-/** Adds the command that shells call for each completion; `words` are those of the line so far. */
+/** Adds the command that shells call for each completion; `words` is the line typed so far. */
 export async function addCompletion(raftwork: Command, words: readonly string[]): Promise<void> {
   const completion: RootCommand = tab(raftwork);
   const found = { id: await idsFor(words), workflow: await workflowsFor(words) };
@@ -65,18 +65,18 @@ async function idsFor(words: readonly string[]): Promise<string[]> {
   const prefix = words.at(-1) ?? "";
   if (words.length < 2 || words[0] === "run" || prefix.startsWith("-")) return [];
   const query = { prefix: prefix === "" ? undefined : prefix, limit: IDS_MAX };
-  const answer = await quickly<RunsAnswer>(words, "/runs", query);
+  const answer = await tryRequest<RunsAnswer>(words, "/runs", query);
   return (answer?.runs ?? []).map(({ workflowId }) => workflowId).filter((id) => PLAIN.test(id));
 }
 
 async function workflowsFor(words: readonly string[]): Promise<string[]> {
   if (words[0] !== "run" || words.length < 2) return [];
-  const answer = await quickly<WorkflowsAnswer>(words, "/workflows", {});
+  const answer = await tryRequest<WorkflowsAnswer>(words, "/workflows", {});
   return (answer?.workflows ?? []).map(({ name }) => name).filter((name) => PLAIN.test(name));
 }
 
-/** An answer that comes in time; null for none, because nobody who presses a key wants to read why. */
-async function quickly<T>(
+/** Returns the response, or null on a timeout or any other error: completion must not print errors. */
+async function tryRequest<T>(
   words: readonly string[],
   path: string,
   query: Readonly<Record<string, string | number | undefined>>,

@@ -20,7 +20,7 @@ interface Row {
   readonly from: string;
 }
 
-/** Prints each option that is given, with the place that it comes from. */
+/** Prints each configured option with its source. */
 export async function printConfig(given: ConfigFlags, isJson: boolean): Promise<void> {
   const { found, warnings } = await readConfig(given);
   warnings.forEach(warn);
@@ -41,7 +41,7 @@ export async function printConfig(given: ConfigFlags, isJson: boolean): Promise<
 /**
  * Checks the options, the files that they name, and the data directory, without changing anything.
  *
- * @throws {InvalidArgumentError} when a node would not start with them.
+ * @throws {InvalidArgumentError} if a node would not start with them.
  */
 export async function checkConfig(given: ConfigFlags): Promise<void> {
   const { options, server, found, warnings } = await readConfig(given);
@@ -88,7 +88,7 @@ function shown(value: unknown): string {
   return asTerminalText(typeof value === "string" ? value : JSON.stringify(value));
 }
 
-/** Columns with two blanks between them. */
+/** Aligns rows in columns separated by two spaces. */
 function columns(rows: ReadonlyArray<readonly string[]>): string[] {
   const widths =
     rows[0]?.map((_, at) => Math.max(...rows.map((row) => row[at]?.length ?? 0))) ?? [];

@@ -9,7 +9,7 @@ import { urlsOf } from "./server-address.ts";
 import { oneLine, tableLines } from "./table.ts";
 
 const HEADINGS = [{ name: "CONTEXT" }, { name: "USED" }, { name: "URL" }, { name: "TOKEN FILE" }];
-/** A name has to be easy to type, and never looks like a flag. */
+/** A name must be easy to type and must not look like a flag. */
 const NAME = /^[\w.@][\w.@-]{0,63}$/;
 
 /** Prints all contexts. @throws {CommandError} */
@@ -35,7 +35,7 @@ export async function listContexts({ json }: OutputFlags): Promise<void> {
   writeLines(tableLines(HEADINGS, rows, new Screen()));
 }
 
-/** Adds a context, or changes the one of this name. @throws {CommandError} */
+/** Adds a context, or replaces the one with this name. @throws {CommandError} */
 export async function addContext(name: string, { url, tokenFile }: ServerFlags): Promise<void> {
   if (!NAME.test(name)) {
     const expected = "a name of letters, digits, dots and hyphens";
@@ -56,7 +56,7 @@ export async function addContext(name: string, { url, tokenFile }: ServerFlags):
   );
 }
 
-/** Has commands ask the server of a context when they name none; without a name they do so no more. @throws {CommandError} */
+/** Sets the default context, or clears it if `name` is undefined. @throws {CommandError} */
 export async function useContext(name: string | undefined): Promise<void> {
   const known = await readContexts(process.env);
   if (name !== undefined) contextNamed(known, name, "context use");
@@ -65,7 +65,7 @@ export async function useContext(name: string | undefined): Promise<void> {
   process.stderr.write(`Commands ask ${where}.\n`);
 }
 
-/** Forgets a context. @throws {CommandError} */
+/** Removes a context. @throws {CommandError} */
 export async function removeContext(name: string): Promise<void> {
   const known = await readContexts(process.env);
   contextNamed(known, name, "context remove");

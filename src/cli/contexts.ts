@@ -1,4 +1,4 @@
-/** Contexts are names for servers, in a file of whoever uses the command: the address of each, and the file with its token. */
+/** A context is a name for a server: its address and its token file. Contexts are stored in a per-user file. */
 import { mkdir, readFile, rename, writeFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
@@ -8,29 +8,29 @@ import { CommandError, EXIT } from "./command-error.ts";
 
 /** One server, or several nodes of one cluster. */
 export interface ServerContext {
-  /** Addresses with commas between, as `--url` takes them. */
+  /** Comma-separated addresses, as for `--url`. */
   readonly url: string;
-  /** Absolute path; undefined where no token is needed. */
+  /** Absolute path; undefined if no token is needed. */
   readonly tokenFile?: string | undefined;
 }
 
-/** What the file has. */
+/** Contents of the contexts file. */
 export interface Contexts {
-  /** The one that commands use which name none; null for none. */
+  /** Name of the default context; null if there is none. */
   readonly current: string | null;
   readonly contexts: Readonly<Record<string, ServerContext>>;
 }
 
 type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Where the file is: below the folder for settings of this user. */
+/** Returns the path of the contexts file in the user's configuration directory. */
 export function contextsFile(environment: Environment): string {
   const { XDG_CONFIG_HOME: given, APPDATA: windows } = environment;
   const folder = given || (process.platform === "win32" && windows) || join(homedir(), ".config");
   return join(folder, "raftwork", "contexts.yaml");
 }
 
-/** Reads the file; without one there are no contexts. @throws {CommandError} when it cannot be read. */
+/** Reads the contexts file; a missing file means no contexts. @throws {CommandError} if it cannot be read. */
 export async function readContexts(environment: Environment): Promise<Contexts> {
   const file = contextsFile(environment);
   let text = "";
@@ -50,7 +50,7 @@ export async function readContexts(environment: Environment): Promise<Contexts> 
   }
 }
 
-/** Writes the file: as a whole or not at all. */
+/** Writes the contexts file atomically. */
 export async function writeContexts(environment: Environment, contexts: Contexts): Promise<void> {
   const file = contextsFile(environment);
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
@@ -58,7 +58,7 @@ export async function writeContexts(environment: Environment, contexts: Contexts
   await rename(`${file}.new`, file);
 }
 
-/** The context of a name. @throws {CommandError} when there is none. */
+/** Returns the context with this name. @throws {CommandError} if there is none. */
 export function contextNamed({ contexts }: Contexts, name: string, from: string): ServerContext {
   const found = Object.hasOwn(contexts, name) ? contexts[name] : undefined;
   if (found !== undefined) return found;

@@ -1,4 +1,4 @@
-/** `raftwork describe`: where a run stands, drawn on a time axis, with its variables. */
+/** `raftwork describe`: prints the status of a run, its timeline and its variables. */
 import stringWidth from "string-width";
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
@@ -13,7 +13,7 @@ import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, type Style } from "./screen.ts";
 import { cutText, oneLine, tableLines } from "./table.ts";
 
-/** What `describe` is given. */
+/** Flags of `describe`. */
 export interface DescribeFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly timeline: boolean;
@@ -29,12 +29,12 @@ export async function describe(workflowId: string, flags: DescribeFlags): Promis
     const run = await client.ask<RunAnswer>(runPath(workflowId), { query: { run: flags.run } });
     if (flags.json) return { lines: jsonLines([run]) };
     if (!flags.timeline) return { lines: [...headLines(run, screen), ...valueLines(run, screen)] };
-    // A new run may have taken the id while somebody watches.
+    // With `--watch`, a new run may have taken over the id.
     if (run.runNumber !== shown) events.length = 0;
     shown = run.runNumber;
     const query = { run: run.runNumber, from: events.length };
-    const news = client.lines<HistoryEventAnswer>(runPath(workflowId, "history"), query);
-    for await (const event of news) events.push(event);
+    const newEvents = client.lines<HistoryEventAnswer>(runPath(workflowId, "history"), query);
+    for await (const event of newEvents) events.push(event);
     return {
       lines: [...headLines(run, screen), ...drawn(run, events, screen), ...valueLines(run, screen)],
     };
@@ -50,7 +50,7 @@ function headLines(run: RunAnswer, screen: Screen): string[] {
   const id = screen.paint("strong", oneLine(workflowId));
   const lines = [`${id}  run ${runNumber}  ${workflow}  ${screen.paint(style, status)}`];
   lines.push(screen.paint(style, oneLine(text)));
-  // An error may have several lines, which say where it came from.
+  // An error may span several lines that show its origin.
   const why = run.blockedBy ?? cause;
   if (why !== null)
     lines.push(
@@ -84,18 +84,18 @@ function valueLines(run: RunAnswer, screen: Screen): string[] {
   return run.areValuesHidden ? [...lines, "", cutText(hidden, screen.width ?? 80)] : lines;
 }
 
-// Draws a timeline in characters: `█` a step at work, `x` an attempt that failed, `-` the time until
-// the next one, `·` a wait. Variables are bands with their values.
+// The timeline as text: `█` is a running step, `x` a failed attempt, `-` the delay before a retry, `·` a wait. Variables are bands that
+// show their values.
 
-/** Columns of a drawing that goes to no terminal. */
+/** Width of the timeline if the output is not a terminal. */
 const WIDTH_DEFAULT = 100;
 const NAME_WIDTH_MAX = 28;
 const AXIS_WIDTH_MIN = 20;
 const FOLD_WIDTH = 6;
 const FIGURE_WIDTH = 12;
 
-const SIGNS: Readonly<Record<Look, string>> = { work: "█", failed: "x", delay: "-", wait: "·" };
-/** What is drawn over what, the last one on top. */
+const SYMBOLS: Readonly<Record<Look, string>> = { work: "█", failed: "x", delay: "-", wait: "·" };
+/** Drawing order: later ones are drawn on top. */
 const ORDER: readonly Look[] = ["wait", "delay", "work", "failed"];
 const STYLES = new Map<string, Style>([
   ["x", "bad"],
@@ -103,7 +103,7 @@ const STYLES = new Map<string, Style>([
   ["·", "soft"],
 ]);
 
-/** The lines of a drawing; none when nothing has happened yet. */
+/** Returns the lines of a timeline; none if nothing has happened yet. */
 export function timelineLines(timeline: Timeline, screen: Screen): string[] {
   const { rows, variables } = timeline;
   if (rows.length + variables.length === 0) return [];
@@ -128,7 +128,7 @@ function nameOf({ name, count }: TimelineRow): string {
   return count === 1 ? oneLine(name) : `${oneLine(name)} x${count}`;
 }
 
-/** Times since the start stand where they are, lengths of folded time have a `~`. */
+/** Returns the axis labels: times since the start at their positions, and lengths of folded time with a `~`. */
 function figureLine({ figures }: Axis, width: number): string {
   let line = "";
   for (const { at, text, isLength } of figures) {
@@ -146,9 +146,9 @@ function barLine({ bars }: TimelineRow, axis: Axis, width: number): string {
     for (const bar of bars) {
       if (bar.look !== look) continue;
       const from = Math.min(width - 1, Math.floor(axis.place(bar.from)));
-      // What took no time is still seen.
+      // Every bar is at least one column wide.
       const to = Math.max(from + 1, Math.min(width, Math.round(axis.place(bar.to))));
-      line.fill(SIGNS[look], from, to);
+      line.fill(SYMBOLS[look], from, to);
     }
   }
   return line.join("").trimEnd();
@@ -160,13 +160,13 @@ function bandLine({ bands }: VariableRow, axis: Axis, width: number): string {
   for (const { from, to, value } of bands) {
     const at = Math.min(width - 1, Math.floor(axis.place(from)));
     const end = to === null ? width : Math.floor(axis.place(to));
-    // A value that was there for less than a column is not seen.
+    // Skip a value that lasted for less than one column.
     if (end <= at && to !== null) continue;
-    const room = end - at - 1;
+    const available = end - at - 1;
     const text = typeof value === "string" ? value : valueText(value, width);
-    const shown = room < 1 ? "" : cutText(oneLine(text), room);
+    const shown = available < 1 ? "" : cutText(oneLine(text), available);
     line += `${" ".repeat(Math.max(0, at - taken))}|${shown}`;
-    line += to === null ? "" : "─".repeat(Math.max(0, room - stringWidth(shown)));
+    line += to === null ? "" : "─".repeat(Math.max(0, available - stringWidth(shown)));
     taken = end;
   }
   return line;

@@ -1,4 +1,4 @@
-/** `raftwork history`: the events of a run, one a line. */
+/** `raftwork history`: prints the events of a run, one per line. */
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
 import { eventText } from "../view/event-text.ts";
 import { operationName, placedName } from "../view/operation-name.ts";
@@ -10,7 +10,7 @@ import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
 import { type Cell, Table } from "./table.ts";
 
-/** What `history` is given. */
+/** Flags of `history`. */
 export interface HistoryFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly from?: string | undefined;
@@ -18,7 +18,7 @@ export interface HistoryFlags extends ServerFlags, OutputFlags {
   readonly follow?: boolean | undefined;
 }
 
-/** Events whose widths the columns take. */
+/** The column widths are computed from this many events. */
 const FIRST = 500;
 const HEADINGS = [
   { name: "#", isFigure: true },
@@ -32,13 +32,13 @@ export async function history(workflowId: string, flags: HistoryFlags): Promise<
   const from = givenWhole(flags.from, "--from", 0);
   const last = givenWhole(flags.last, "--last", 1);
   const client = await ApiClient.open(flags);
-  // With the number, so that all answers are of one run.
+  // Resolve the run number first, so that all responses are about the same run.
   const query = { run: flags.run };
   const run = await client.ask<RunAnswer>(runPath(workflowId), { query });
   const { runNumber } = run;
   const path = runPath(workflowId, "history");
   const limit = last === undefined ? FIRST : undefined;
-  // As lines, so that the node does not build one large answer.
+  // Request JSON lines, so that the node does not build one large response.
   const first: HistoryEventAnswer[] = [];
   const firstQuery = { run: runNumber, from, last, limit };
   for await (const event of client.lines<HistoryEventAnswer>(path, firstQuery)) first.push(event);
@@ -55,7 +55,7 @@ export async function history(workflowId: string, flags: HistoryFlags): Promise<
   if (run.areValuesHidden) process.stderr.write("This server shows values to admins only.\n");
 }
 
-/** Prints events in columns whose widths the first ones have set, or as JSON. */
+/** Prints events as JSON, or in columns whose widths the first events determine. */
 class Printer {
   readonly #table: Table | null;
   readonly #startedAt: number;
@@ -85,7 +85,7 @@ class Printer {
   }
 }
 
-/** The value of a variable stands in a column of its own, and so do attributes. */
+/** Describes an event. Values of variables and attributes are omitted, because they have their own column. */
 function whatOf(event: HistoryEventAnswer): string {
   if (event.type === "AttributesSet") return "attributes set";
   if (event.type !== "Checkpoint" || event.key === null) return eventText(event);

@@ -1,4 +1,4 @@
-/** `raftwork list`: runs, the newest first. */
+/** `raftwork list` and `raftwork count`: list runs, newest first, or count them. */
 import type { RunCountsAnswer, RunRow, RunsAnswer } from "../server/answers.ts";
 import { durationOfText, parseDuration } from "../util/duration.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
@@ -11,7 +11,7 @@ import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, type Style, writeIds } from "./screen.ts";
 import { type Cell, tableLines } from "./table.ts";
 
-/** Which runs are meant. */
+/** Flags that filter runs. */
 interface SelectionFlags {
   readonly status?: string | undefined;
   readonly workflow?: string | undefined;
@@ -21,13 +21,13 @@ interface SelectionFlags {
   readonly since?: string | undefined;
 }
 
-/** What `list` is given. */
+/** Flags of `list`. */
 export interface ListFlags extends ServerFlags, OutputFlags, SelectionFlags {
   readonly limit: string;
   readonly all?: boolean | undefined;
 }
 
-/** Runs of one answer, at most. */
+/** Maximum number of runs per request. */
 const PAGE = 1000;
 const HEADINGS = ["WORKFLOW ID", "WORKFLOW", "STATUS", "STARTED", "STANDS"].map((name) => ({
   name,
@@ -48,7 +48,7 @@ export async function list(flags: ListFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   if (flags.quiet || flags.null) {
     const { runs, notes } = await find(client, query, countMax);
-    // An id may have several runs, and is one to the command that reads it.
+    // An id may have several runs. Print it once, so that the next command in a pipe acts on it once.
     const ids = new Set(runs.map(({ workflowId }) => workflowId));
     writeIds([...ids], flags.null === true);
     for (const note of notes) process.stderr.write(`${note}\n`);
@@ -64,15 +64,15 @@ export async function list(flags: ListFlags): Promise<void> {
   }, flags.watch);
 }
 
-/** The style in which a run's status is written. */
+/** Returns the style of a run's status. */
 export function styleOf(mark: Mark): Style {
   return STYLES[mark];
 }
 
-/** What selects these runs in a request. @throws {CommandError} */
+/** Converts the filter flags to query parameters. @throws {CommandError} */
 export function queryOf(flags: SelectionFlags): Parameters {
   const { status, workflow, prefix, attribute, needsLook, since } = flags;
-  // Names may have an @ of their own.
+  // The name itself may contain an @.
   const [, name = workflow, version] = /^(.*)@(\d+)$/.exec(workflow ?? "") ?? [];
   return {
     status,
@@ -85,7 +85,7 @@ export function queryOf(flags: SelectionFlags): Parameters {
   };
 }
 
-/** `2h` is two hours ago, anything else a time. */
+/** A duration such as `2h` means that long ago. Anything else is parsed as a time. */
 function timeOf(since: string): number {
   const length = durationOfText(since.toLowerCase());
   const time =
@@ -95,7 +95,7 @@ function timeOf(since: string): number {
   throw new CommandError(`--since: expected ${expected}, found ${since}`, EXIT.usage);
 }
 
-/** Up to `countMax` runs, of as many pages as that takes. */
+/** Fetches up to `countMax` runs, page by page. */
 async function find(
   client: ApiClient,
   query: Parameters,
@@ -129,9 +129,7 @@ function rowOf(run: RunRow, now: number): Cell[] {
   ];
 }
 
-// `raftwork count`: how many runs there are, also by their groups.
-
-/** What `count` is given. */
+/** Flags of `count`. */
 export interface CountFlags extends ServerFlags, OutputFlags, SelectionFlags {
   readonly by?: string | undefined;
 }

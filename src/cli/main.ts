@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The `raftwork` command. The file of a command is loaded when it is called. */
+/** Entry point of the `raftwork` command. A command's implementation is imported when it runs. */
 import { Command, CommanderError, Option } from "commander";
 import { flagOf, OPTION_KINDS } from "../config/option-kinds.ts";
 import { RaftworkError } from "../errors/index.ts";
@@ -9,10 +9,10 @@ import { CommandError, EXIT } from "./command-error.ts";
 import { addPlaceCommands, addRunCommands, addScheduleCommands } from "./commands.ts";
 import type { TokenFlags } from "./token.ts";
 
-/** What a command that reads the configuration is given. */
+/** Flags of a command that reads the configuration. */
 export interface ConfigFlags {
   readonly file: string | undefined;
-  /** By path of the option. */
+  /** Values by option path. */
   readonly flags: Readonly<Record<string, string>>;
 }
 
@@ -25,14 +25,14 @@ function withConfig(command: Command): Command {
   return command;
 }
 
-/** The flags of a command that were given. */
+/** Returns the configuration flags that were passed to a command. */
 function configFlags(command: Command): ConfigFlags {
-  const given = command.opts<Record<string, string>>();
+  const values = command.opts<Record<string, string>>();
   const flags = [...OPTION_KINDS.keys()].flatMap((path) => {
-    const value = given[new Option(`${flagOf(path)} <value>`).attributeName()];
+    const value = values[new Option(`${flagOf(path)} <value>`).attributeName()];
     return value === undefined ? [] : [[path, value] as const];
   });
-  return { file: given["config"], flags: Object.fromEntries(flags) };
+  return { file: values["config"], flags: Object.fromEntries(flags) };
 }
 
 function program(): Command {
@@ -91,10 +91,10 @@ function program(): Command {
   return raftwork;
 }
 
-/** Runs what the command line says. */
+/** Parses the command line and runs the command. */
 async function main(): Promise<void> {
   const raftwork = program();
-  // Shells call `raftwork complete -- WORDS` when somebody presses the tabulator.
+  // Shells call `raftwork complete -- WORDS` when the user presses Tab.
   const [, , command, , ...words] = process.argv;
   handleOutputErrors(command);
   if (command === "complete") {
@@ -108,8 +108,8 @@ async function main(): Promise<void> {
 const STREAMING: ReadonlySet<string | undefined> = new Set(["list", "history", "stream"]);
 
 /**
- * A reader that closes its pipe, as `head` does, is no failure. Commands that only read end then. All others finish their work without
- * output, and a node keeps running.
+ * A closed pipe, as with `head`, is not a failure. Commands that only read then exit. All others finish their work without output, and a
+ * node keeps running.
  */
 function handleOutputErrors(command: string | undefined): void {
   process.stderr.on("error", () => {});
@@ -124,7 +124,7 @@ function handleOutputErrors(command: string | undefined): void {
 
 main().catch((error: unknown) => {
   if (error instanceof CommanderError) {
-    // Commander has said it already; help and version are no failures.
+    // Commander has already printed the message. Help and version are not failures.
     process.exitCode = error.exitCode === 0 ? 0 : EXIT.usage;
   } else if (error instanceof CommandError) {
     process.stderr.write(`${asTerminalText(error.message)}\n`);

@@ -6,17 +6,17 @@ import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
 import { oneLine } from "./table.ts";
 
-/** What they are given. */
+/** Flags of `signal`, `update` and `query`. */
 export interface MessageFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly key?: string | undefined;
 }
 
-/** A message as it stands on the command line. */
+/** The command-line arguments of a message. */
 export interface GivenMessage {
   readonly workflowId: string;
   readonly name: string;
-  /** JSON, or `-`. */
+  /** JSON, or `-` for stdin. */
   readonly value: string | undefined;
 }
 
@@ -31,17 +31,17 @@ export async function signal(message: GivenMessage, flags: MessageFlags): Promis
   else writeLines([`${oneLine(workflowId)}  got signal ${oneLine(name)}`]);
 }
 
-/** Sends an update and prints its answer. @throws {CommandError} with exit code 1 when its handler fails. */
+/** Sends an update and prints its result. @throws {CommandError} with exit code 1 if the handler fails. */
 export async function update(message: GivenMessage, flags: MessageFlags): Promise<void> {
-  await ask(message, flags, "updates");
+  await callHandler(message, flags, "updates");
 }
 
-/** Asks a run and prints its answer. @throws {CommandError} with exit code 1 when its handler fails. */
+/** Queries a run and prints the result. @throws {CommandError} with exit code 1 if the handler fails. */
 export async function query(message: GivenMessage, flags: MessageFlags): Promise<void> {
-  await ask(message, flags, "queries");
+  await callHandler(message, flags, "queries");
 }
 
-async function ask(
+async function callHandler(
   { workflowId, name, value }: GivenMessage,
   flags: MessageFlags,
   kind: "updates" | "queries",
@@ -53,7 +53,7 @@ async function ask(
     query: { run: flags.run },
     body,
     key: checkKey(flags.key),
-    // A handler may take its time.
+    // A handler may run for a long time.
     timeoutMs: null,
   });
   if (flags.json) writeLines(jsonLines([answer]));

@@ -1,16 +1,16 @@
-/** `raftwork open`: shows the page of the server in a browser, or says where it is. */
+/** `raftwork open`: prints the URL of the server's page and opens it in a browser. */
 import { spawn } from "node:child_process";
 import { ApiClient, type ServerFlags } from "./api-client.ts";
 import { writeLines } from "./screen.ts";
 
-/** What it is given. */
+/** Flags of `open`. */
 export interface OpenFlags extends ServerFlags {
   readonly run?: string | undefined;
   /** Prints the address only. */
   readonly print?: boolean | undefined;
 }
 
-/** Opens the page, at a run when one is named. The address is printed all the same. @throws {CommandError} */
+/** Opens the page, at a run if one is named. The URL is always printed. @throws {CommandError} */
 export async function open(workflowId: string | undefined, flags: OpenFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const url = await client.reached();
@@ -23,7 +23,7 @@ export async function open(workflowId: string | undefined, flags: OpenFlags): Pr
   process.stderr.write("No browser can be opened here: open the address in one yourself.\n");
 }
 
-/** What opens an address on this machine; null where there is no screen. */
+/** Returns the command that opens a URL on this machine; null if there is no display. */
 export function browserCommand(
   { BROWSER: named, DISPLAY: x11, WAYLAND_DISPLAY: wayland }: NodeJS.ProcessEnv,
   platform: NodeJS.Platform,
@@ -34,7 +34,7 @@ export function browserCommand(
   return x11 || wayland ? ["xdg-open"] : null;
 }
 
-/** Whether the command began. It goes on by itself: some browsers stay until they are closed. */
+/** Resolves to true if the command started. The child is detached, because some browsers do not exit until they are closed. */
 function starts([command = "", ...first]: readonly string[], url: string): Promise<boolean> {
   return new Promise((resolve) => {
     const child = spawn(command, [...first, url], { detached: true, stdio: "ignore" });

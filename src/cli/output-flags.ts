@@ -1,11 +1,11 @@
-/** Flags that say what a command prints. */
+/** Flags that select a command's output format. */
 export interface OutputFlags {
-  /** JSON, one object a line. */
+  /** JSON, one object per line. */
   readonly json?: boolean | undefined;
   /** Ids only. */
   readonly quiet?: boolean | undefined;
-  /** The same with a zero byte behind each. */
+  /** Ids only, each followed by a zero byte. */
   readonly null?: boolean | undefined;
-  /** A new answer each second. */
+  /** Refreshes the output every second. */
   readonly watch?: boolean | undefined;
 }

@@ -8,13 +8,13 @@ import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
 import { oneLine, tableLines } from "./table.ts";
 
-/** Limits as the command line has them: numbers, and rates such as `100/1m`. */
+/** Flags of `queue limit`: numbers, and rates such as `100/1m`. */
 export interface LimitFlags extends ServerFlags, OutputFlags {
   readonly concurrency?: string | undefined;
   readonly rate?: string | undefined;
   readonly keyConcurrency?: string | undefined;
   readonly keyRate?: string | undefined;
-  /** Those of the code hold again. */
+  /** Restores the limits defined in the code. */
   readonly reset?: boolean | undefined;
 }
 
@@ -24,7 +24,7 @@ const HEADINGS = [
   { name: "RUNNING", isFigure: true },
 ] as const;
 
-/** Prints how a queue stands. @throws {CommandError} */
+/** Prints the status of a queue. @throws {CommandError} */
 export async function describeQueue(name: string, flags: ServerFlags & OutputFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const screen = new Screen();
@@ -32,9 +32,9 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
     const queue = await client.ask<QueueAnswer>(pathOf("queues", name));
     if (flags.json) return { lines: jsonLines([queue]) };
     const { waiting, running, isPaused, limits, areLimitsSet, keys } = queue;
-    const begun = `${waiting} wait, ${running} have begun`;
+    const counts = `${waiting} wait, ${running} have begun`;
     const notes = [
-      isPaused ? `${begun}; the queue is paused` : begun,
+      isPaused ? `${counts}; the queue is paused` : counts,
       limits === null ? "no limits" : limitsText(limits) + (areLimitsSet ? " (set by hand)" : ""),
     ];
     const rows = (keys ?? []).map((one) => [one.key ?? "", `${one.waiting}`, `${one.running}`]);
@@ -42,7 +42,7 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
   }, flags.watch);
 }
 
-/** Has a queue stand still, or go on. @throws {CommandError} */
+/** Pauses or resumes a queue. @throws {CommandError} */
 export async function pauseQueue(
   what: "pause" | "resume",
   name: string,
@@ -50,7 +50,7 @@ export async function pauseQueue(
 ): Promise<void> {
   const client = await ApiClient.open(flags);
   await client.ask(pathOf("queues", name, what), { body: {} });
-  tell(name, what === "pause" ? "stands still" : "goes on", flags);
+  printDone(name, what === "pause" ? "stands still" : "goes on", flags);
 }
 
 /** Sets the limits of a queue. @throws {CommandError} */
@@ -58,10 +58,10 @@ export async function limitQueue(name: string, flags: LimitFlags): Promise<void>
   const limits = flags.reset === true ? null : limitsOf(flags);
   const client = await ApiClient.open(flags);
   await client.ask(pathOf("queues", name, "limits"), { body: { limits } });
-  tell(name, limits === null ? "has the limits of the code" : "has these limits", flags);
+  printDone(name, limits === null ? "has the limits of the code" : "has these limits", flags);
 }
 
-function tell(name: string, done: string, { json }: OutputFlags): void {
+function printDone(name: string, done: string, { json }: OutputFlags): void {
   writeLines(json ? jsonLines([{ name, done: true }]) : [`${oneLine(name)}  ${done}`]);
 }
 

@@ -1,4 +1,4 @@
-/** `raftwork run`: starts a run, and with `--wait` prints its result. */
+/** `raftwork run` starts a run; `raftwork result` and `run --wait` wait for a run and print its result. */
 import type { ResultAnswer, StartedAnswer, StartRunRequest, Value } from "../server/answers.ts";
 import { parseDuration } from "../util/duration.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -8,7 +8,7 @@ import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
 import { oneLine } from "./table.ts";
 
-/** What `run` is given. */
+/** Flags of `run`. */
 export interface RunFlags extends ServerFlags, OutputFlags {
   readonly id?: string | undefined;
   readonly wait?: boolean | undefined;
@@ -29,7 +29,7 @@ export async function run(
   flags: RunFlags,
 ): Promise<void> {
   const { id: workflowId, ifRunning, ifClosed, runTimeout, startDelay, wait } = flags;
-  // Names may have an @ of their own.
+  // The name itself may contain an @.
   const [, name = workflow, version] = /^(.+)@(\d+)$/.exec(workflow) ?? [];
   const valuesOf = async (
     given: string | undefined,
@@ -53,7 +53,7 @@ export async function run(
   const client = await ApiClient.open(flags);
   const started = await client.ask<StartedAnswer>("/runs", { body });
   if (wait) {
-    // The id may be one that the server has made.
+    // Print the id that the server generated.
     if (workflowId === undefined) process.stderr.write(`${oneLine(started.workflowId)}\n`);
     const waitMs = Number.POSITIVE_INFINITY;
     const { workflowId: id, runNumber } = started;
@@ -66,7 +66,7 @@ export async function run(
   } else printStarted(started, flags);
 }
 
-/** Says which run there is now, and whether it is new. */
+/** Prints the run, and whether it was started or already existed. */
 export function printStarted(answer: StartedAnswer, { json, quiet }: OutputFlags): void {
   const { workflowId, runNumber, started } = answer;
   if (json) writeLines(jsonLines([answer]));
@@ -77,19 +77,17 @@ export function printStarted(answer: StartedAnswer, { json, quiet }: OutputFlags
   }
 }
 
-// `raftwork result`: waits for a run and prints what it returned.
-
-/** What `result` is given. */
+/** Flags of `result`. */
 export interface ResultFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
-  /** How long to wait; without it until the run has ended. */
+  /** How long to wait; by default until the run ends. */
   readonly timeout?: string | undefined;
 }
 
-/** How long one request waits, in ms: less than proxies do. */
+/** Wait time of one request, in ms. It is shorter than proxy timeouts. */
 const WAIT_MS = 25_000;
 
-/** Prints the result of a run. @throws {CommandError} with exit code 1 when it has none. */
+/** Prints the result of a run. @throws {CommandError} with exit code 1 if the run ended without one. */
 export async function result(workflowId: string, flags: ResultFlags): Promise<void> {
   const { timeout, run } = flags;
   const waitMs =
@@ -100,18 +98,18 @@ export async function result(workflowId: string, flags: ResultFlags): Promise<vo
   await printResult(client, { workflowId, run, waitMs, isJson: flags.json === true });
 }
 
-/** Waits for the end of a run and prints its result. @throws {CommandError} with exit code 1 when it has none. */
+/** Waits for a run to end and prints its result. @throws {CommandError} with exit code 1 if the run ended without one. */
 async function printResult(
   client: ApiClient,
-  asked: {
+  request: {
     readonly workflowId: string;
     readonly run: string | number | undefined;
     readonly waitMs: number;
     readonly isJson: boolean;
   },
 ): Promise<void> {
-  const { workflowId, run, isJson } = asked;
-  const endsAt = Date.now() + asked.waitMs;
+  const { workflowId, run, isJson } = request;
+  const endsAt = Date.now() + request.waitMs;
   let answer: ResultAnswer;
   do {
     const wait = Math.max(0, Math.min(WAIT_MS, endsAt - Date.now()));
@@ -132,7 +130,7 @@ async function printResult(
   if (!isJson && value !== undefined) writeLines(jsonLines([value]));
 }
 
-/** A plain number is one of ms. */
+/** A bare number is in ms. */
 function asLength(text: string): `${number}ms` {
   return (/^\d+$/.test(text) ? `${text}ms` : givenDuration(text)) as `${number}ms`;
 }

@@ -1,4 +1,4 @@
-/** `raftwork schedule`: what starts runs at certain times. */
+/** `raftwork schedule`: lists, describes, triggers and changes schedules. */
 import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "../server/answers.ts";
 import { lengthText, timesText } from "../view/words.ts";
 import { ApiClient, type ServerFlags, schedulePath } from "./api-client.ts";
@@ -6,24 +6,24 @@ import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeIds, writeLines } from "./screen.ts";
 import { type Cell, oneLine, tableLines } from "./table.ts";
 
-/** What the commands are given. */
+/** Flags of the `schedule` commands. */
 export interface ScheduleFlags extends ServerFlags, OutputFlags {
   readonly reason?: string | undefined;
 }
 
 const HEADINGS = ["SCHEDULE", "WORKFLOW", "TIMES", "NEXT", "STANDS"].map((name) => ({ name }));
 const RUN_HEADINGS = [{ name: "SCHEDULED FOR" }, { name: "STARTED" }, { name: "WORKFLOW ID" }];
-/** Schedules of one answer. */
+/** Number of schedules per request. */
 const PAGE = 100;
 
-/** What is said of a schedule after each change. */
+/** Text printed for a schedule after each command. */
 const DONE = {
   pause: "starts no runs until it is resumed",
   resume: "goes on with its next time",
   delete: "is deleted; runs under way go on",
 } as const;
 
-/** A change; but for `delete` each is a path of the API, too. */
+/** Name of a command. Except for `delete`, it is also the last segment of the API path. */
 export type ScheduleChange = keyof typeof DONE;
 
 /** Lists all schedules. @throws {CommandError} */

@@ -1,16 +1,16 @@
-/** Screen is where commands write: it knows whether that is a terminal, how wide it is, and whether it has colours. */
+/** Command output: terminal detection, width, colours, and the `--watch` loop. */
 import { styleText } from "node:util";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 
-/** How a piece of text is to look. */
+/** Style of a piece of text. */
 export type Style = "plain" | "soft" | "strong" | "good" | "look" | "bad";
 
-/** What a command shows at one moment. */
+/** The output of a command at one moment. */
 export interface Frame {
-  /** For stdout; users' text in them is safe already. */
+  /** Lines for stdout. User text in them is already escaped. */
   readonly lines: readonly string[];
-  /** What people should know about it, for stderr. */
+  /** Remarks for the user, written to stderr. */
   readonly notes?: readonly string[] | undefined;
 }
 
@@ -25,26 +25,26 @@ const FORMATS = {
 /** Time between two frames of `--watch`, in ms. */
 const WATCH_MS = 1000;
 
-/** The place where a command writes. */
+/** The terminal, pipe or file that a command writes to. */
 export class Screen {
-  /** Columns of the terminal; null when it is none, so that nothing is cut. */
+  /** Width of the terminal in columns; null if stdout is not a terminal, so that nothing is truncated. */
   readonly width: number | null;
   readonly #hasColors: boolean;
 
   constructor({ stdout }: Pick<NodeJS.Process, "stdout"> = process) {
     const isTerminal = stdout.isTTY;
     this.width = isTerminal ? stdout.columns || 80 : null;
-    // Node looks at NO_COLOR, FORCE_COLOR and TERM itself.
+    // Node checks NO_COLOR, FORCE_COLOR and TERM itself.
     this.#hasColors = isTerminal && stdout.getColorDepth() > 1;
   }
 
-  /** The text as it looks on a terminal with colours. */
+  /** Applies a style, if the terminal supports colours. */
   paint(style: Style, text: string): string {
     if (!this.#hasColors || style === "plain" || text === "") return text;
     return styleText(FORMATS[style], text, { validateStream: false });
   }
 
-  /** Shows a frame, with `isWatching` a new one each second until the command is interrupted. */
+  /** Prints a frame. With `isWatching`, prints a new one every second until the command is interrupted. */
   async show(frame: () => Promise<Frame>, isWatching = false): Promise<void> {
     if (!isWatching) {
       const { lines, notes = [] } = await frame();
@@ -59,7 +59,7 @@ export class Screen {
       const { lines, notes = [] } = await frame();
       const rows = (process.stdout.rows || 24) - notes.length - 1;
       const shown = [...lines.slice(0, rows), ...notes.map(asTerminalText)];
-      // To the upper left, each line to its end, then what is left below.
+      // Move the cursor home, clear the rest of each line, then clear the screen below.
       process.stdout.write(`\u001b[H${shown.map((line) => `${line}\u001b[K\n`).join("")}\u001b[J`);
       await new Promise((resolve) => setTimeout(resolve, WATCH_MS));
     }
@@ -71,14 +71,14 @@ export function writeLines(lines: readonly string[]): void {
   if (lines.length > 0) process.stdout.write(`${lines.join("\n")}\n`);
 }
 
-/** Objects as JSON, one a line. What could steer a terminal is escaped, which JSON reads as the same text. */
+/** Returns one line of JSON per object. Terminal control characters are escaped, which does not change the parsed value. */
 export function jsonLines(objects: readonly unknown[]): string[] {
   return objects.map((one) => asTerminalText(JSON.stringify(one)));
 }
 
-/** Ids, one a line, or each with a zero byte behind it for `xargs -0`. */
+/** Writes ids one per line, or each followed by a zero byte for `xargs -0`. */
 export function writeIds(ids: readonly string[], hasZeros: boolean): void {
   if (hasZeros) process.stdout.write(ids.map((id) => `${id}\0`).join(""));
-  // Other programs get ids as they are; people do not.
+  // Ids are escaped only for a terminal; other programs get them unchanged.
   else writeLines(process.stdout.isTTY ? ids.map(asTerminalText) : ids);
 }

@@ -1,42 +1,42 @@
-/** Where commands look for a server. */
+/** Resolves the address of the server that a command calls. */
 import { resolve } from "node:path";
 import { expandHome } from "../runtime/host/written-options.ts";
 import { notedServer } from "../server/server-note.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import { contextNamed, readContexts } from "./contexts.ts";
 
-/** Flags that name a server; one of them at a time. */
+/** Flags that select a server. They are mutually exclusive. */
 export interface AddressFlags {
-  /** Addresses with commas between. */
+  /** Comma-separated addresses. */
   readonly url?: string | undefined;
-  /** Name that `raftwork context add` has given. */
+  /** Name of a context created with `raftwork context add`. */
   readonly context?: string | undefined;
-  /** That of a node on this machine. */
+  /** Data directory of a node on this machine. */
   readonly dataDir?: string | undefined;
 }
 
-/** Addresses of one cluster, and who named them. */
+/** Addresses of one cluster, and their source. */
 export interface ServerAddresses {
-  /** With a slash at the end. They are tried in this order. */
+  /** URLs with a trailing slash, in the order in which they are tried. */
   readonly urls: readonly URL[];
-  /** `--url`, `RAFTWORK_URL`, `raftwork.yaml:4`; null when nobody did. */
+  /** Source, such as `--url`, `RAFTWORK_URL` or `raftwork.yaml:4`; null for the default address. */
   readonly from: string | null;
-  /** File with the token for them, where a context has one. */
+  /** Token file of the context, if it has one. */
   readonly tokenFile?: string | undefined;
 }
 
-/** What serve() takes when nobody says anything else. */
+/** Defaults of `serve()`. */
 const HOST_DEFAULT = "127.0.0.1";
 const PORT_DEFAULT = 7480;
-/** Options of the server of which one is enough to look for it by the configuration. */
+/** Options that determine the address. The first one that is set is reported as its source. */
 const OPTIONS = ["server.publicUrl", "server.port", "server.host", "server.basePath"];
 
 /**
- * The first place that names an address decides: a flag, a variable, the context in use, the node of
- * the data directory here, then the configuration with which `raftwork start` would open a server.
+ * Returns the addresses from the first source that has one: a flag, an environment variable, the current context, the configured data
+ * directory, then the configuration with which `raftwork start` would open a server.
  *
- * @throws {CommandError} when it is none.
- * @throws {InvalidArgumentError} when the configuration cannot be read.
+ * @throws {CommandError} if the address is invalid.
+ * @throws {InvalidArgumentError} if the configuration cannot be read.
  */
 export async function serverAddresses(
   flags: AddressFlags,
@@ -92,7 +92,7 @@ async function ofConfiguration(
   const from = named === undefined ? null : (found.get(named)?.from ?? null);
   const { publicUrl, certFile, basePath = "/", host = HOST_DEFAULT, port = PORT_DEFAULT } = server;
   if (publicUrl !== undefined) return addresses(publicUrl, from);
-  // A server that listens everywhere is here, too.
+  // A server that listens on all interfaces is also reachable over loopback.
   const near = host === "0.0.0.0" || host === "::" ? HOST_DEFAULT : host;
   const scheme = certFile === undefined ? "http" : "https";
   const shown = near.includes(":") ? `[${near}]` : near;
@@ -103,7 +103,7 @@ function addresses(given: string, from: string | null): ServerAddresses {
   return { urls: urlsOf(given, from ?? "default"), from };
 }
 
-/** Addresses with commas between. @throws {CommandError} when one is none. */
+/** Parses comma-separated addresses. @throws {CommandError} if one is invalid. */
 export function urlsOf(given: string, from: string): URL[] {
   return given.split(",").map((one) => urlOf(one.trim(), from));
 }
@@ -114,7 +114,7 @@ function urlOf(text: string, from: string): URL {
   const hasLogin = url !== null && url.username + url.password !== "";
   if (url === null || text === "" || hasLogin || !/^https?:$/.test(url.protocol)) {
     const expected = "an address such as http://10.0.0.1:7480, several with commas between";
-    // A password in it is not repeated.
+    // Do not print an address that may contain a password.
     const found = hasLogin ? "one with a login" : text || "none";
     throw new CommandError(`${from}: expected ${expected}, found ${found}`, EXIT.usage);
   }

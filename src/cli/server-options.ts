@@ -1,4 +1,4 @@
-/** Options of the HTTP server as the configuration has them: with files in place of their contents. */
+/** Converts the server configuration, which names files, to `serve` options, which hold their contents. */
 import { readFile } from "node:fs/promises";
 import { describeValue } from "../api/options.ts";
 import type { ServerConfig } from "../config/index.ts";
@@ -7,14 +7,14 @@ import { checkServeOptions, type ServeOptions } from "../server/serve-options.ts
 import { fileText } from "../util/file-text.ts";
 
 /**
- * The options for `serve`; null when there is to be no server.
+ * Returns the options for `serve`; null if the server is disabled.
  *
  * @throws {InvalidArgumentError} naming the option.
  */
 export async function serveOptionsOf(config: ServerConfig): Promise<ServeOptions | null> {
   const { listen = true, certFile, keyFile, tls, ...plain } = config;
   if (!listen) return null;
-  // What is no choice of theirs is refused by the check.
+  // The cast is safe: `checkServeOptions` refuses invalid values.
   const options = { ...plain, tls: await tlsOf({ certFile, keyFile, tls }) } as ServeOptions;
   checkServeOptions(options);
   return options;

@@ -15,7 +15,7 @@ import { serveOptionsOf } from "./server-options.ts";
 /** Opens the node; it stays open until SIGTERM or SIGINT. */
 export async function start(module: string, given: ConfigFlags): Promise<void> {
   const { options, server, warnings } = await readConfig(given);
-  // Before the node opens: a warning may explain why it does not.
+  // Log the warnings first: one of them may explain why the node fails to open.
   const { logger } = checkOptions(options, process.env);
   for (const warning of warnings) logger.warn({ warning }, "check this option");
   const served = await serveOptionsOf(server);
@@ -30,7 +30,7 @@ export async function start(module: string, given: ConfigFlags): Promise<void> {
   process.stdout.write(`${asTerminalText(runtime.nodeId)} is up: ${count}.${where}\n`);
 }
 
-/** Opens the server; without it the node is not what was asked for, and closes. */
+/** Opens the server and returns its URL. If that fails, closes the node. */
 async function urlOf(runtime: WorkflowRuntime, options: ServeOptions): Promise<string> {
   try {
     return (await serve(runtime, options)).url;
@@ -40,7 +40,7 @@ async function urlOf(runtime: WorkflowRuntime, options: ServeOptions): Promise<s
   }
 }
 
-/** @throws {InvalidArgumentError} when the module exports none. */
+/** Imports a module and returns its workflows. @throws {InvalidArgumentError} if it exports none. */
 async function workflowsOf(module: string): Promise<AnyWorkflow[]> {
   const exported = (await import(pathToFileURL(resolve(module)).href)) as Record<string, unknown>;
   const workflows = workflowsIn(exported);
@@ -52,11 +52,11 @@ async function workflowsOf(module: string): Promise<AnyWorkflow[]> {
   return workflows;
 }
 
-/** Every workflow definition among the exports, also in arrays, and in an object that is the default: CommonJS has one. */
+/** Returns every workflow definition among the exports, including those in arrays and in a default export object, as with CommonJS. */
 export function workflowsIn({ default: main, ...named }: Record<string, unknown>): AnyWorkflow[] {
   const isWorkflow = (one: unknown): one is AnyWorkflow => definitionDetails(one) !== undefined;
   const isGroup = typeof main === "object" && main !== null && !isWorkflow(main);
   const inMain = isGroup ? Object.values(main) : [main];
-  // What is exported under two names is one definition.
+  // A definition exported under two names counts once.
   return [...new Set([...Object.values(named), ...inMain].flat())].filter(isWorkflow);
 }

@@ -1,15 +1,15 @@
-/** `raftwork stream`: what the steps of a run write while they work. */
+/** `raftwork stream`: prints what the steps of a run write to a stream. */
 import type { RunAnswer, StreamPartAnswer } from "../server/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
 
-/** What `stream` is given. */
+/** Flags of `stream`. */
 export interface StreamFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly from?: string | undefined;
-  /** False ends at what is there. */
+  /** If false, stops after the parts that already exist. */
   readonly follow: boolean;
 }
 
@@ -17,7 +17,7 @@ export interface StreamFlags extends ServerFlags, OutputFlags {
 export async function stream(workflowId: string, name: string, flags: StreamFlags): Promise<void> {
   const { run, from, follow, json } = flags;
   const client = await ApiClient.open(flags);
-  // With the number, so that both answers are of one run.
+  // Resolve the run number first, so that all responses are about the same run.
   const found = await client.ask<RunAnswer>(runPath(workflowId), { query: { run } });
   if (found.areValuesHidden) process.stderr.write("This server shows values to admins only.\n");
   const { runNumber } = found;
@@ -34,7 +34,7 @@ export async function stream(workflowId: string, name: string, flags: StreamFlag
   printer.end();
 }
 
-/** Prints texts as they are, so that tokens make sentences, and anything else as JSON, one a line. */
+/** Prints strings without separators, so that tokens form sentences, and other chunks as JSON, one per line. */
 class ChunkPrinter {
   #isInLine = false;
 
@@ -44,7 +44,7 @@ class ChunkPrinter {
       const key = asTerminalText(step);
       process.stderr.write(`${key} is tried again: what it has written so far is void.\n`);
     } else if (typeof chunk === "string") {
-      // Other programs get texts as they are; people do not.
+      // Text is escaped only for a terminal; other programs get it unchanged.
       process.stdout.write(process.stdout.isTTY ? asTerminalText(chunk) : chunk);
       if (chunk !== "") this.#isInLine = !chunk.endsWith("\n");
     } else if (chunk !== undefined) {
@@ -53,7 +53,7 @@ class ChunkPrinter {
     }
   }
 
-  /** Ends the line. */
+  /** Ends an unfinished line. */
   end(): void {
     if (this.#isInLine) process.stdout.write("\n");
     this.#isInLine = false;

@@ -1,34 +1,34 @@
-/** Tables in plain text: columns with two blanks between them, no boxes. */
+/** Plain-text tables: columns separated by two spaces, without borders. */
 import stringWidth from "string-width";
 import { asTerminalText } from "../util/terminal-text.ts";
 import type { Screen, Style } from "./screen.ts";
 
-/** A cell that has a look of its own. */
+/** A cell with its own style. */
 export interface StyledCell {
   readonly text: string;
   readonly style: Style;
 }
 
-/** Users' text may be in it as it is. */
+/** A cell may contain raw user text; the table escapes it. */
 export type Cell = string | StyledCell;
 
-/** A heading; figures stand at the right of their column. */
+/** A column heading. Numeric columns (`isFigure`) are right-aligned. */
 export interface Heading {
   readonly name: string;
   readonly isFigure?: true | undefined;
 }
 
 const GAP = "  ";
-/** The last column gets at least so much, however wide the others are. */
+/** Minimum width of the last column, however wide the others are. */
 const LAST_WIDTH_MIN = 10;
-/** No other column is cut to less than this. */
+/** Minimum width to which any other column is narrowed. */
 const WIDTH_MIN = 4;
-/** Share of a terminal that the first column keeps when the table is too wide. */
+/** Share of the terminal width that the first column keeps when the table is too wide. */
 const FIRST_SHARE = 0.4;
 
 type Rows = ReadonlyArray<readonly Cell[]>;
 
-/** A table whose columns are as wide as its first rows need; rows that come later keep to that. */
+/** A table whose column widths are set by its first rows. Later rows use the same widths. */
 export class Table {
   readonly #headings: readonly Heading[];
   readonly #widths: readonly number[];
@@ -44,7 +44,7 @@ export class Table {
     this.#isCut = this.#widths.map((width, at) => width !== needed[at]);
   }
 
-  /** The headings. */
+  /** Returns the heading line. */
   head(): string {
     return this.#line(
       this.#headings.map(({ name }, at) => ({
@@ -54,36 +54,33 @@ export class Table {
     );
   }
 
-  /** One row. */
+  /** Returns the line of one row. */
   row(cells: readonly Cell[]): string {
     return this.#line(cells);
   }
 
   #line(cells: readonly Cell[]): string {
-    // A later row may be wider than its columns. It can use what the terminal has to spare.
+    // A later row may be wider than its columns. It can use the terminal's spare width.
     let left = this.#screen.width ?? Number.POSITIVE_INFINITY;
     let spare = Math.max(0, left - leastWidth(this.#widths));
     const parts = cells.map((cell, at) => {
       const isLast = at === cells.length - 1;
       const width = this.#widths[at] ?? 0;
-      const room = isLast ? Math.max(left, 1) : width + (this.#isCut[at] ? 0 : spare);
-      const text = (at === 0 ? cutMiddle : cutText)(cellText(cell), room);
+      const available = isLast ? Math.max(left, 1) : width + (this.#isCut[at] ? 0 : spare);
+      const text = (at === 0 ? cutMiddle : cutText)(cellText(cell), available);
       const taken = Math.max(width, stringWidth(text));
       left -= taken + GAP.length;
       spare -= taken - width;
-      const blanks = " ".repeat(taken - stringWidth(text));
+      const padding = " ".repeat(taken - stringWidth(text));
       const painted = this.#screen.paint(typeof cell === "string" ? "plain" : cell.style, text);
-      if (this.#headings[at]?.isFigure) return blanks + painted;
-      return isLast ? painted : painted + blanks;
+      if (this.#headings[at]?.isFigure) return padding + painted;
+      return isLast ? painted : painted + padding;
     });
     return parts.join(GAP).trimEnd();
   }
 }
 
-/**
- * All lines of a table. If it is too wide for the terminal, columns that are empty or the same in
- * all rows are left out, until it fits.
- */
+/** Returns all lines of a table. If it is too wide for the terminal, drops columns that are empty or identical in all rows until it fits. */
 export function tableLines(headings: readonly Heading[], rows: Rows, screen: Screen): string[] {
   const dropped = screen.width === null ? [] : droppedColumns(headings, rows, screen.width);
   const kept = <T>(all: readonly T[]): T[] => all.filter((_, at) => !dropped.includes(at));
@@ -99,7 +96,7 @@ function droppedColumns(headings: readonly Heading[], rows: Rows, widthMax: numb
   if (excess <= 0) return [];
   const others = [...headings.keys()].slice(1).reverse();
   const empty = others.filter((at) => rows.every((row) => cellText(row[at]) === "-"));
-  // The last column is the content, and a value that warns is worth its room.
+  // Keep the last column, which has the main content, and columns that show a warning.
   const repeated = others.slice(1).filter((at) => {
     const [first] = rows;
     const cell = first?.[at];
@@ -125,12 +122,12 @@ function totalWidth(widths: readonly number[]): number {
   return widths.reduce((sum, width) => sum + width + GAP.length, -GAP.length);
 }
 
-/** Width of a table whose last column is cut as far as it may be. */
+/** Returns the width of a table whose last column is at its minimum. */
 function leastWidth(widths: readonly number[]): number {
   return totalWidth([...widths.slice(0, -1), Math.min(widths.at(-1) ?? 0, LAST_WIDTH_MIN)]);
 }
 
-/** Narrows the first column to its share, then the widest ones, until the last column has room. */
+/** Narrows the first column to its share, then the widest ones, until the last column fits. */
 function narrowed(needed: readonly number[], widthMax: number): number[] {
   const [first = 0, ...others] = needed;
   const firstMax = Math.max(
@@ -146,12 +143,12 @@ function narrowed(needed: readonly number[], widthMax: number): number[] {
   return widths;
 }
 
-/** Users' text in one line: also its breaks and tabs are shown as escapes. */
+/** Escapes user text for one line, including newlines and tabs. */
 export function oneLine(text: string): string {
   return asTerminalText(text).replaceAll("\n", "\\n").replaceAll("\t", "\\t");
 }
 
-/** The text, or its beginning and `…` when it takes more than `width` columns. */
+/** Truncates text to `width` columns, ending it with `…`. */
 export function cutText(text: string, width: number): string {
   if (text.length <= width / 2 || stringWidth(text) <= width) return text;
   let cut = "";

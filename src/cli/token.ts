@@ -1,18 +1,18 @@
-/** `raftwork token create NAME`: a token for the HTTP server, and the line that makes it known. */
+/** `raftwork token create NAME`: generates a token for the HTTP server, and its line for the tokens file. */
 import { oneOf } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { Role } from "../server/answers.ts";
 import { newToken, ROLES } from "../server/tokens.ts";
 import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
 
-/** What `token create` is given. */
+/** Flags of `token create`. */
 export interface TokenFlags {
   readonly role?: string | undefined;
   readonly expires?: string | undefined;
   readonly json?: boolean | undefined;
 }
 
-/** Prints the token once: it is kept nowhere. What is to be done with it goes to stderr. */
+/** Prints the token once; it is not stored. The instructions and the line for the file go to stderr. */
 export function createToken(name: string, given: TokenFlags): void {
   const role = oneOf("--role", (given.role ?? "read") as Role, ROLES);
   const { expires } = given;
