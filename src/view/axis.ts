@@ -1,47 +1,46 @@
 /**
- * A time axis on which long idle time is folded, so that ten days of waiting leave room for the
- * seconds of work around them.
+ * A time axis that folds long idle periods, so that seconds of work stay visible next to ten days of waiting.
  *
- * Invariant: the segments lie side by side, in time and in place, from 0 to `width`.
+ * Invariant: the segments are contiguous in time and in position, from 0 to `width`.
  */
 import type { Span } from "./lanes.ts";
 import { lengthText } from "./words.ts";
 
-/** Idle time is folded when it is longer than this share of all time in which something worked… */
+/** An idle period is folded if it is longer than this share of the total busy time… */
 const FOLD_SHARE = 0.6;
-/** …and than this. */
+/** …and longer than this. */
 const FOLD_FROM_MS = 900;
-/** All folds together leave at least half of the width to the work. */
+/** All folds together take at most this share of the width. */
 const FOLDS_SHARE_MAX = 0.5;
-/** Steps of the figures: 1, 2 or 5 times a power of ten up to a second, then what clocks have. */
+/** Intervals between labels above 30 s. Shorter intervals are 1, 2 or 5 times a power of ten. */
 const STEPS = [60, 120, 300, 600, 1800, 3600, 7200, 21_600, 43_200, 86_400].map((s) => s * 1000);
-/** Characters that fit the least distance between two figures. */
+/** Number of characters that fit in the minimum distance between two labels. */
 const FIGURE_CHARACTERS = 12;
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
-/** Units to which a time is rounded, the largest first. Each step is a multiple of one. */
+/** Units to which a time is rounded, largest first. Each interval is a multiple of one. */
 const PRECISIONS = [DAY, HOUR, MINUTE, 1000, 100, 10];
 
-/** How wide the axis is, in whatever unit the caller draws: pixels or characters. */
+/** Dimensions of the axis, in the caller's unit: pixels or characters. */
 export interface AxisSize {
   readonly width: number;
   /** Width of a fold. */
   readonly fold: number;
-  /** Least distance between two figures. */
+  /** Minimum distance between two labels. */
   readonly figure: number;
 }
 
-/** A piece of the axis on which time passes evenly. */
+/** A part of the axis with a linear time scale. */
 export interface Segment extends Span {
   readonly at: number;
   readonly width: number;
   readonly isFolded: boolean;
 }
 
-/** A figure above the axis. */
+/** A label above the axis. */
 export interface Figure {
-  /** For a fold its middle, else the place of its time. */
+  /** Position of the label's time, or the middle of a fold. */
   readonly at: number;
   readonly text: string;
   /** True for the length of a fold, false for a time since the start. */
@@ -52,13 +51,13 @@ export interface Figure {
 export interface Axis {
   readonly segments: readonly Segment[];
   readonly figures: readonly Figure[];
-  /** The place of a time; the nearest end for one outside. */
+  /** Returns the position of a time; the nearest end for a time outside the axis. */
   place(time: number): number;
-  /** The time at a place: the other way round. */
+  /** Returns the time at a position: the inverse of `place`. */
   timeAt(place: number): number;
 }
 
-/** Makes the axis of the time in `whole`; `busy` is when something worked, in order and joined. */
+/** Builds the axis for the span `whole`. `busy` has the periods in which steps ran, sorted and merged. */
 export function axisOf(whole: Span, busy: readonly Span[], size: AxisSize): Axis {
   const segments = placed(pieces(whole, busy), size);
   return {
@@ -88,7 +87,7 @@ function pieces({ from, to }: Span, busy: readonly Span[]): Piece[] {
   const result: Piece[] = [];
   let open = from;
   const fold = (idle: Span): void => {
-    // Without any work there is nothing to leave room for.
+    // If no step ran, folding has no benefit.
     if (worked === 0 || idle.to - idle.from <= foldFrom) return;
     if (idle.from > open) result.push({ from: open, to: idle.from, isFolded: false });
     result.push({ ...idle, isFolded: true });
@@ -118,7 +117,7 @@ function placed(all: readonly Piece[], { width, fold }: AxisSize): Segment[] {
   });
 }
 
-/** Lengths of folds come first: a time gives way to them, because it can be read off its neighbours. */
+/** Places the labels. Fold lengths have priority over times, because a time can be inferred from its neighbours. */
 function figuresOf(segments: readonly Segment[], from: number, size: AxisSize): Figure[] {
   const figures: Figure[] = [{ at: 0, text: "0", isLength: false }];
   for (const { isFolded, at, width, ...span } of segments) {
@@ -131,7 +130,7 @@ function figuresOf(segments: readonly Segment[], from: number, size: AxisSize): 
   const msPerWidth = Math.min(...open.map((one) => (one.to - one.from) / one.width));
   const step = msPerWidth > 0 && msPerWidth < Infinity ? stepOf(msPerWidth * size.figure) : null;
   const widthOf = (text: string): number => (text.length * size.figure) / FIGURE_CHARACTERS;
-  // Texts are centred on their places. The blanks keep them apart.
+  // Labels are centred on their positions. The two spaces keep them apart.
   const overlaps = (at: number, text: string): boolean =>
     figures.some((other) => Math.abs(other.at - at) < widthOf(`${text}  ${other.text}`) / 2);
   for (const segment of open) {
@@ -148,7 +147,7 @@ function figuresOf(segments: readonly Segment[], from: number, size: AxisSize): 
     }
   }
   figures.sort((one, other) => one.at - other.at);
-  // Where the end has room it says how long the whole took.
+  // If there is space at the end, label it with the total duration.
   const length = (segments.at(-1)?.to ?? from) - from;
   const text = step === null ? lengthText(length) : offsetText(length, step / 10);
   const isFree =
@@ -158,7 +157,7 @@ function figuresOf(segments: readonly Segment[], from: number, size: AxisSize): 
   return figures;
 }
 
-/** A time since the start, precise enough to differ from one `stepMs` away: `1.25 s`, `7:50`, `2 h 30 min`. */
+/** Formats a time since the start, precisely enough to differ from one `stepMs` away: `1.25 s`, `7:50`, `2 h 30 min`. */
 function offsetText(ms: number, stepMs: number): string {
   const precision = PRECISIONS.find((unit) => unit <= stepMs) ?? 1;
   const time = Math.round(ms / precision) * precision;
@@ -185,7 +184,7 @@ function stepOf(least: number): number {
   return [1, 2, 5, 10].map((times) => times * power).find((step) => step >= least) ?? power;
 }
 
-/** The first segment that is not `before`; the last one when all are. */
+/** Returns the first segment for which `isBefore` is false, or the last segment. */
 function find(segments: readonly Segment[], isBefore: (segment: Segment) => boolean): Segment {
   let low = 0;
   let high = segments.length - 1;

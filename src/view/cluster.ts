@@ -19,7 +19,7 @@ interface Cluster {
   readonly brokenLinks: readonly Link[];
 }
 
-/** Whether the cluster works, how many more nodes it can lose, and which links are broken. */
+/** Describes whether the cluster works, how many more nodes it can lose, and which links are broken. */
 export function quorumText(info: Cluster): string {
   const { members, leaderNodeId, brokenLinks } = info;
   const voters = members.filter(({ role }) => role === "voter");
@@ -34,7 +34,7 @@ export function quorumText(info: Cluster): string {
   return `${known}: the cluster works, and stops ${more}.`;
 }
 
-/** "amber and birch cannot reach each other; amber cannot reach cedar at 10.0.0.3:7400". */
+/** Describes broken links: "amber and birch cannot reach each other; amber cannot reach cedar at 10.0.0.3:7400". */
 export function brokenLinksText({ members, brokenLinks }: Cluster): string {
   const parts = brokenLinks.flatMap(({ from, to }) => {
     if (isBroken(brokenLinks, to, from)) {
@@ -46,12 +46,12 @@ export function brokenLinksText({ members, brokenLinks }: Cluster): string {
   return `Broken ${parts.length === 1 ? "link" : "links"}: ${parts.join("; ")}`;
 }
 
-/** Whether a node is one end of a broken link. If so, it is running. */
+/** Returns true if a node is one end of a broken link, which implies that it is running. */
 export function hasBrokenLink(links: readonly Link[], nodeId: string): boolean {
   return links.some(({ from, to }) => from === nodeId || to === nodeId);
 }
 
-/** Whether this node gets messages from a majority of the voters. */
+/** Returns true if this node receives messages from a majority of the voters. */
 export function hasMajority(members: readonly Member[]): boolean {
   const voters = members.filter(({ role }) => role === "voter");
   return voters.filter(({ isConnected }) => isConnected).length >= majorityOf(voters);

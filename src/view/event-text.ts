@@ -1,4 +1,4 @@
-/** Says in a few words what an event of a history tells: `charge done`, `status = "packed"`. */
+/** Short descriptions of history events: `charge done`, `status = "packed"`. */
 import { type OperationName, operationName, placedName } from "./operation-name.ts";
 import type { ShownEvent } from "./shown-event.ts";
 import { valueText } from "./words.ts";
@@ -15,12 +15,12 @@ const TEXTS: Readonly<Record<string, string>> = {
   RunContinueAsNew: "Went on as a new run",
 };
 
-/** Names an event. `config` is that of the graph node to which it belongs, as text. */
+/** Describes an event. `config` is the configuration of the event's graph node, as text. */
 export function eventText(event: ShownEvent, config = ""): string {
   const { type, key, value } = event;
   if (type === "Signal") return `signal ${key ?? ""}`;
   if (type === "Update") return `update ${key ?? ""}`;
-  // Types that come later are still readable: ChildEnded is "Child ended".
+  // Types without a text of their own are still readable: ChildEnded becomes "Child ended".
   const plain = TEXTS[type] ?? type.replace(/(?<!^)[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
   if (key === null) return plain;
   if (key === "$timeout") return "The time of the run is over";

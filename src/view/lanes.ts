@@ -1,9 +1,9 @@
-/** Puts what overlaps in time below each other: each piece goes into the first lane that is free. */
+/** Stacks spans that overlap in time: each goes into the first free lane. */
 
-/** Lanes of a row at most. What finds none free goes into the last one; such a row is drawn by how much there is of it. */
+/** Maximum number of lanes in a row. Further spans go into the last lane, and the row is drawn as a density plot. */
 export const LANES_MAX = 60;
 
-/** Something with a beginning and an end, in ms. */
+/** A period with a start and an end, in ms. */
 export interface Span {
   readonly from: number;
   readonly to: number;
@@ -31,7 +31,7 @@ export function packLanes(spans: readonly Span[]): {
   return { lanes, count: ends.length, isDense };
 }
 
-/** Joins spans that touch or overlap. They must be sorted by `from`. */
+/** Merges spans that touch or overlap. They must be sorted by `from`. */
 export function joined(spans: readonly Span[]): Span[] {
   const result: { from: number; to: number }[] = [];
   for (const { from, to } of spans) {

@@ -1,34 +1,33 @@
 /**
- * Names of operations as people read them, from the keys of a history: `pick#1/step:reserve#0` is a
- * `reserve` in `pick 2`. Pages and terminals use this; it never throws, a key that it cannot read
- * is shown as it stands.
+ * Readable names for operation keys: `pick#1/step:reserve#0` is `reserve` in `pick 2`. The page and the CLI use them. Parsing never
+ * throws: a malformed key is shown unchanged.
  */
 
-/** A key taken apart for people. */
+/** An operation key, parsed for display. */
 export interface OperationName {
-  /** `step`, `var`, `sleep`, `signal` …; "" for a key that is none. */
+  /** `step`, `var`, `sleep`, `signal` …; "" for a malformed key. */
   readonly kind: string;
   /** Its own name, or its kind if it has none. */
   readonly name: string;
-  /** From 0. */
+  /** Occurrence number, from 0. */
   readonly count: number;
-  /** Names of the scopes around it, the outermost first. */
+  /** Enclosing scopes, outermost first. */
   readonly scopes: readonly ScopeName[];
-  /** The part of the key before the operation itself: "" or with a slash at its end. */
+  /** The part of the key before the operation itself; empty or ending with a slash. */
   readonly path: string;
 }
 
-/** A scope on the way to an operation. */
+/** A scope that encloses an operation. */
 export interface ScopeName {
   readonly name: string;
-  /** From 0. */
+  /** Occurrence number, from 0. */
   readonly count: number;
 }
 
 const SEGMENT = /^([^:#]*)(?::([^:#]*))?(?:#(\d+))?$/;
 const ESCAPED = /%(2F|3A|23|25)/g;
 
-/** Takes a key apart. */
+/** Parses a key. */
 export function operationName(key: string): OperationName {
   const end = key.lastIndexOf("/") + 1;
   const path = key.slice(0, end);
@@ -44,12 +43,12 @@ export function operationName(key: string): OperationName {
   };
 }
 
-/** `pick / reserve`: the same for all items of a map, and for each turn of a loop. */
+/** Returns a name such as `pick / reserve`, which all items of a map and all iterations of a loop share. */
 export function rowName({ scopes, name }: Pick<OperationName, "name" | "scopes">): string {
   return [...scopes.map((scope) => scope.name), name].join(" / ");
 }
 
-/** `reserve in pick 2`: one of them. */
+/** Returns the name of one occurrence, such as `reserve in pick 2`. */
 export function placedName({ scopes, name }: OperationName): string {
   const scope = scopes.at(-1);
   return scope === undefined ? name : `${name} in ${scope.name} ${scope.count + 1}`;

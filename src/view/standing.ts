@@ -1,40 +1,40 @@
-/** Says in one sentence where a run stands, and why. The page, the server and the terminal say the same. */
+/** Describes the status of a run in one sentence. The page, the server and the CLI share it. */
 import type { PendingOperation, RunSummary } from "../api/description.ts";
 import { operationName } from "./operation-name.ts";
 import { lengthText, timesText } from "./words.ts";
 
-/** From this failed attempt on somebody should look. */
+/** A run needs attention once a step has failed this many times. */
 export const LOOK_AFTER_ATTEMPTS = 3;
 
-/** What the sentence is made of. */
+/** The fields of a run that the sentence is built from. */
 export interface StandingRun
   extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
     Partial<Pick<RunSummary, "needsLook">> {
   readonly closedAt: number | null;
   readonly pendingOperations: readonly PendingOperation[];
-  /** The error behind the trouble, without its wrappers; null when there is none. */
+  /** The underlying error, without its wrappers; null if there is none. */
   readonly rootCause: string | null;
 }
 
 /**
- * How a run is marked: `works` and `waits` go on by themselves, `look` and `failed` want somebody,
- * `done` has its result, `ended` was ended from outside.
+ * Status category of a run. `works` and `waits` continue by themselves, `look` and `failed` need attention, `done` has its result, and
+ * `ended` was cancelled, terminated or continued as new.
  */
 export type Mark = "works" | "waits" | "look" | "failed" | "done" | "ended";
 
-/** Where a run stands. */
+/** The status of a run, for display. */
 export interface Standing {
   readonly mark: Mark;
   /** Such as `book_carrier failed 4 times, tries again in 8 s`. */
   readonly text: string;
-  /** An error that belongs below the sentence and is not in it; null when there is none. */
+  /** An error to show below the sentence; null if there is none. */
   readonly cause: string | null;
 }
 
-/** The one line that a list has for a run: the error itself, where the sentence says no more than that there is one. */
+/** Returns the line for a run in a list: the sentence, or the error itself if the sentence only reports that there is one. */
 export function briefOf({ mark, text, cause }: Standing): string {
   const isBare = mark === "failed" || text === BLOCKED;
-  // The class of the error is for those who open the run, whose id stands above.
+  // Omit the error class, which the run's details show, and the workflow id, which the row already has.
   if (!isBare || cause === null) return text;
   return cause
     .replace(/^[\w$]+: /, "")
@@ -46,7 +46,7 @@ const BLOCKED = "Cannot go on";
 /** Operations that only write to the log. A run does not wait for them longer than for a commit. */
 const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", "send", "update"]);
 
-/** Says where a run stands at `now`, which is machine time in ms. */
+/** Returns the status of a run at `now`, which is machine time in ms. */
 export function standingOf(run: StandingRun, now: number): Standing {
   const { rootCause: cause, startedAt, closedAt } = run;
   const length = lengthText((closedAt ?? now) - startedAt);
@@ -81,7 +81,7 @@ function runningOf(
   }
   if (waitingFor === "blocked") return { mark: "look", text: BLOCKED, cause: rootCause };
   if (waitingFor === "paused") {
-    // With an error behind it nobody paused it: the attempts of a step are used up.
+    // A root cause means that the run was paused automatically, because a step used up its attempts.
     const mark = rootCause === null ? "waits" : "look";
     return { mark, text: pauseReason ? `Paused: ${pauseReason}` : "Paused", cause: rootCause };
   }
@@ -94,7 +94,7 @@ function runningOf(
     const when = leftMs > 0 ? `in ${lengthText(leftMs)}` : "now";
     return { mark: "waits", text: `Begins ${when}`, cause: null };
   }
-  // The time that the whole run has is no operation of its function.
+  // Keys that start with `$`, such as the run timeout, are not operations of the workflow function.
   const operations = pendingOperations.filter(
     ({ key, kind }) => !key.startsWith("$") && !WRITE_KINDS.has(kind),
   );
@@ -132,7 +132,7 @@ function workText(steps: readonly PendingOperation[]): string {
     : `Runs ${first} and ${steps.length - 1} more`;
 }
 
-/** What to name when a run waits for several things: what comes from outside before what comes by itself. */
+/** Priority for naming one of several waits: external events come before those that happen by themselves. */
 const WAITS = ["signal", "promise", "child", "condition", "sleep"];
 
 function leftText(until: number | null, now: number): string {

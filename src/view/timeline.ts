@@ -1,9 +1,9 @@
 /**
- * Turns the history of a run into rows of bars: what worked when, what failed, what waited. Pure, so
- * that the page and the terminal draw the same.
+ * Turns the history of a run into rows of bars: steps, failed attempts and waits. It is pure, so that the page and the CLI draw the same
+ * timeline.
  *
- * A history tells when a step began and ended, of waits only when they were over. A wait is drawn
- * from the last event before it in its own scope or around it, which is where the function stood.
+ * A history records the start and end of a step, but only the end of a wait. A wait is drawn from the last earlier event in its own or an
+ * enclosing scope, which is when the function reached it.
  */
 import type { PendingOperation } from "../api/description.ts";
 import { joined, packLanes, type Span } from "./lanes.ts";
@@ -11,56 +11,56 @@ import { type OperationName, operationName, rowName } from "./operation-name.ts"
 import type { ShownEvent } from "./shown-event.ts";
 import { type VariableRow, variableRows } from "./variables.ts";
 
-/** How a bar is drawn: an attempt of a step, one that failed, the time until the next one, or a wait. */
+/** Kind of a bar: a step attempt, a failed attempt, the delay before a retry, or a wait. */
 export type Look = "work" | "failed" | "delay" | "wait";
 
 /** One bar. */
 export interface Bar extends Span {
   readonly look: Look;
-  /** From 0, the uppermost. */
+  /** Lane within the row, from 0 at the top. */
   readonly lane: number;
-  /** Of the event that ended it; null for what still goes on. */
+  /** Index of the event that ended the bar; null if it is still in progress. */
   readonly index: number | null;
 }
 
-/** Bars of one name. */
+/** The bars of all operations with one name. */
 export interface TimelineRow {
   /** `charge`, or with its scopes `pick / reserve`. */
   readonly name: string;
-  /** Operations in it. */
+  /** Number of operations. */
   readonly count: number;
-  /** Failed attempts in it. */
+  /** Number of failed attempts. */
   readonly failed: number;
   readonly lanes: number;
-  /** More lie above each other than can be told apart: they are drawn by their number. */
+  /** True if more bars overlap than there are lanes, so the row is drawn as a density plot. */
   readonly isDense: boolean;
-  /** In order of their beginning within a lane. */
+  /** Sorted by start time within each lane. */
   readonly bars: readonly Bar[];
 }
 
-/** A run as a drawing. */
+/** The timeline of a run. */
 export interface Timeline extends Span {
   readonly rows: readonly TimelineRow[];
   readonly variables: readonly VariableRow[];
-  /** When something worked, in order and joined. */
+  /** Periods in which steps ran, sorted and merged. */
   readonly busy: readonly Span[];
 }
 
-/** What a drawing is made of. */
+/** The data that a timeline is built from. */
 export interface TimelineSource {
   readonly startedAt: number;
-  /** Null while it runs. */
+  /** Null while the run is running. */
   readonly closedAt: number | null;
   readonly events: readonly ShownEvent[];
   readonly pendingOperations: readonly PendingOperation[];
 }
 
-/** Draws a run as it is at `now`, in ms of machine time. */
+/** Builds the timeline of a run at `now`, which is machine time in ms. */
 export function timelineOf(
-  { startedAt, closedAt, events: given, pendingOperations }: TimelineSource,
+  { startedAt, closedAt, events: allEvents, pendingOperations }: TimelineSource,
   now: number,
 ): Timeline {
-  const events = ownTimes(given, startedAt);
+  const events = ownTimes(allEvents, startedAt);
   const to = Math.max(closedAt ?? now, startedAt, events.at(-1)?.time ?? 0);
   const drawing = new Drawing(startedAt);
   for (const event of events) drawing.add(event);
@@ -69,7 +69,7 @@ export function timelineOf(
   return { from: startedAt, to, rows: drawing.rows(busy), variables: variableRows(events), busy };
 }
 
-/** What a forked run has copied happened before it, and took none of its time. */
+/** Moves the events that a fork copied to its start: they happened before it and took none of its time. */
 function ownTimes(events: readonly ShownEvent[], startedAt: number): readonly ShownEvent[] {
   if ((events[0]?.time ?? startedAt) >= startedAt) return events;
   return events.map((event) => {
@@ -78,11 +78,11 @@ function ownTimes(events: readonly ShownEvent[], startedAt: number): readonly Sh
 }
 
 interface LooseBar extends Omit<Bar, "lane"> {
-  /** Nobody knows whether the function waited for it. */
+  /** The history does not record whether the function waited for a signal. */
   readonly isSignal?: true;
 }
 
-/** One operation: its attempts and what lies between them share a lane. */
+/** One operation. Its attempts and the delays between them share a lane. */
 interface Operation {
   readonly bars: LooseBar[];
 }
@@ -92,7 +92,7 @@ interface Row {
   readonly operations: Map<string | number, Operation>;
 }
 
-/** A marker of changed code takes no time, nor do new attributes, and a variable has a band. */
+/** Patch markers and attribute changes take no time, and variables are drawn as bands. */
 function hasNoRow(kind: string): boolean {
   return kind === "patch" || kind === "attributes" || kind === "var";
 }
@@ -100,11 +100,11 @@ function hasNoRow(kind: string): boolean {
 class Drawing {
   readonly #startedAt: number;
   readonly #rows = new Map<string, Row>();
-  /** Time of the last event of each scope itself, by path. */
+  /** Time of the last event directly in each scope, by path. */
   readonly #own = new Map<string, number>();
-  /** The same with all scopes inside it. */
+  /** Time of the last event in each scope or its nested scopes, by path. */
   readonly #within = new Map<string, number>();
-  /** Updates that are being handled, by their key. */
+  /** Start times of the updates in progress, by key. */
   readonly #updates = new Map<string, number>();
   readonly #updateCounts = new Map<string, number>();
 
@@ -116,11 +116,11 @@ class Drawing {
     const { type, key, time } = event;
     if (key === null) return;
     if (type === "Signal") this.#addSignal(event, key);
-    else if (type === "Update") this.#beginUpdate(key, time);
+    else if (type === "Update") this.#startUpdate(key, time);
     else if (!key.startsWith("$")) this.#addOperation(event, key);
   }
 
-  /** Adds what has not ended. */
+  /** Adds the pending operations and the updates in progress. */
   addOpen(operations: readonly PendingOperation[], now: number): void {
     for (const operation of operations) {
       if (!operation.key.startsWith("$")) this.#addPending(operation, now);
@@ -131,7 +131,7 @@ class Drawing {
     }
   }
 
-  /** When something worked. */
+  /** Returns the periods in which steps ran. */
   busy(): Span[] {
     const spans: Span[] = [];
     for (const { operations } of this.#rows.values()) {
@@ -165,7 +165,7 @@ class Drawing {
   #addOperation({ type, time, index, startedAt, hasFailed }: ShownEvent, key: string): void {
     const name = operationName(key);
     const { kind, path } = name;
-    if (hasNoRow(kind)) return this.#passed(path, time);
+    if (hasNoRow(kind)) return this.#recordEvent(path, time);
     const { bars } = this.#operation(name, key);
     if (type === "UpdateCompleted") {
       bars.push({ from: this.#updates.get(key) ?? time, to: time, look: "wait", index });
@@ -181,17 +181,17 @@ class Drawing {
     } else {
       bars.push({ from: this.#lastBefore(path), to: time, look: "wait", index });
     }
-    this.#passed(path, time);
+    this.#recordEvent(path, time);
   }
 
   #addSignal({ time, index }: ShownEvent, name: string): void {
     const from = this.#lastBefore("");
     const { bars } = this.#operation({ name, scopes: [] }, index);
     bars.push({ from, to: time, look: "wait", index, isSignal: true });
-    this.#passed("", time);
+    this.#recordEvent("", time);
   }
 
-  #beginUpdate(name: string, time: number): void {
+  #startUpdate(name: string, time: number): void {
     const count = this.#updateCounts.get(name) ?? 0;
     this.#updateCounts.set(name, count + 1);
     this.#updates.set(`update:${name}#${count}`, time);
@@ -207,8 +207,8 @@ class Drawing {
     return operation;
   }
 
-  /** Remembers that the function got an event in this scope. */
-  #passed(path: string, time: number): void {
+  /** Records the time of an event in this scope. */
+  #recordEvent(path: string, time: number): void {
     this.#own.set(path, time);
     for (let end = path.length; end > 0; end = path.lastIndexOf("/", end - 2) + 1) {
       this.#within.set(path.slice(0, end), time);
@@ -216,7 +216,7 @@ class Drawing {
     this.#within.set("", time);
   }
 
-  /** Time of the last event in a scope, inside it, or in one around it. */
+  /** Returns the time of the last event in a scope, its nested scopes, or directly in an enclosing one. */
   #lastBefore(path: string): number {
     let last = Math.max(this.#startedAt, this.#within.get(path) ?? 0);
     for (let end = path.length; end > 0; ) {
@@ -244,7 +244,7 @@ function packed({ name, operations }: Row, busy: readonly Span[]): TimelineRow {
   return { name, count: operations.size, failed, lanes: count, isDense, bars };
 }
 
-/** A signal ends a wait when nothing else was going on; otherwise it is a moment. */
+/** Draws a signal as a wait if no step ran during that time, and otherwise as an instant. */
 function waitOfSignal(bar: LooseBar, busy: readonly Span[]): LooseBar {
   let low = 0;
   let high = busy.length;

@@ -1,14 +1,14 @@
-/** Replicated variables of a run as they were at any event. */
+/** The values of a run's replicated variables at any event of its history. */
 import { operationName } from "./operation-name.ts";
 import type { ShownEvent } from "./shown-event.ts";
 
-/** A value that a variable had for a time. */
+/** A value that a variable had for a period. */
 export interface VariableBand {
   readonly from: number;
-  /** When the next value came; null for the last one. */
+  /** When the next value was set; null for the last one. */
   readonly to: number | null;
   readonly value: unknown;
-  /** Of the event that set it. */
+  /** Index of the event that set it. */
   readonly index: number;
 }
 
@@ -19,7 +19,7 @@ export interface VariableRow {
   readonly bands: readonly VariableBand[];
 }
 
-/** Reads the values of all variables from a history, in the order in which they were made. */
+/** Extracts the values of all variables from a history. Variables are in order of creation. */
 export function variableRows(events: readonly ShownEvent[]): VariableRow[] {
   const rows = new Map<string, VariableBand[]>();
   for (const { type, key, time, index, value } of events) {
@@ -35,7 +35,7 @@ export function variableRows(events: readonly ShownEvent[]): VariableRow[] {
   return [...rows].map(([name, bands]) => ({ name, bands }));
 }
 
-/** The value that a variable had right after the event with this index; undefined before its first one. */
+/** Returns the value that a variable had right after the event with this index; undefined before its first value. */
 export function bandAt({ bands }: VariableRow, index: number): VariableBand | undefined {
   let low = 0;
   let high = bands.length;

@@ -1,11 +1,11 @@
-/** Words for times: short enough for a column, exact enough to act on. */
+/** Formats durations, counts and values briefly enough for a table column. */
 
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
-/** A length of time in one figure and one unit: `0`, `69 ms`, `4.9 s`, `63 s`, `12 min`, `31 h`, `10 d`. */
+/** Formats a duration as one number and one unit: `0`, `69 ms`, `4.9 s`, `63 s`, `12 min`, `31 h`, `10 d`. */
 export function lengthText(ms: number): string {
   const length = Math.max(0, Math.round(ms));
   if (length === 0) return "0";
@@ -18,17 +18,17 @@ export function lengthText(ms: number): string {
   return `${Math.round(length / DAY)} d`;
 }
 
-/** `once`, `2 times`. */
+/** Formats a count: `once`, `2 times`. */
 export function timesText(count: number): string {
   return count === 1 ? "once" : `${count} times`;
 }
 
-/** A value in one line, as it stands in a history: JSON, cut after `charactersMax`. */
+/** Formats a value as one line of JSON, truncated after `charactersMax`. */
 export function valueText(value: unknown, charactersMax: number): string {
   if (typeof value === "string" && value.length > charactersMax) {
     return `${JSON.stringify(value.slice(0, charactersMax))}…`;
   }
-  // Undefined has no JSON.
+  // `JSON.stringify(undefined)` returns undefined.
   const text = JSON.stringify(value) ?? "nothing";
   return text.length > charactersMax ? `${text.slice(0, charactersMax)}…` : text;
 }
