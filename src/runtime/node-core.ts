@@ -273,7 +273,7 @@ export class NodeCore {
     this.#closing ??= Promise.resolve();
     this.#isStopped = true;
     this.#group?.stop(new RuntimeClosedError()).catch((error: unknown) => {
-      this.logger.debug({ err: error }, "the workflows of an abandoned node did not stop in order");
+      this.logger.debug({ err: error }, "the workflows of an abandoned node did not stop cleanly");
     });
     this.#host.abandon();
   }

@@ -201,7 +201,7 @@ export class NodeHost implements RaftHost {
 
   abandon(): void {
     this.cluster?.close().catch((error: unknown) => {
-      this.#logger.debug({ err: error }, "an abandoned node did not stop in order");
+      this.#logger.debug({ err: error }, "an abandoned node did not stop cleanly");
     });
   }
 

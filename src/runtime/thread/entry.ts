@@ -30,7 +30,7 @@ let server: ThreadServer | null = null;
 
 /** Returns the server, which exists once the host is open. */
 function openServer(): ThreadServer {
-  invariant(server !== null, "the main thread asks before the host is open");
+  invariant(server !== null, "the main thread sent a request before the host was open");
   return server;
 }
 

@@ -106,7 +106,7 @@ export class ThreadRing {
   /** Removes and returns the next record. */
   read(): RingRecord {
     const at = this.#next();
-    invariant(at !== null, "a record is read that is not there");
+    invariant(at !== null, "read from an empty ring");
     const words = this.#words;
     const [kind = 0, order = 0, count = 0, length = 0] = words.subarray(at, at + HEADER_WORDS);
     const numbersEnd = at + HEADER_WORDS + count;
@@ -248,7 +248,7 @@ export class RingPort implements ChannelPort {
     const [written, message] = portMessage;
     invariant(
       this.#recordsDelivered === written,
-      "a record was taken before a message that came first",
+      "a record was delivered before an earlier port message",
     );
     this.#portMessages.shift();
     this.#postsDelivered += 1;

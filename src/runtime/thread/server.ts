@@ -154,12 +154,12 @@ export class ThreadServer implements LogSink {
         host.stepLink?.ask(replicaId, method, payload) ?? { type: "unreached" },
       ask: ({ nodeId, question, timeoutMs }) => {
         const { link } = host;
-        invariant(link !== null, "a node that is alone has nobody to ask");
+        invariant(link !== null, "a standalone node has no other node to query");
         return link.ask(nodeId, question, timeoutMs);
       },
       prepare: ({ workflow, input, timeoutMs }, abortSignal) => {
         const { elsewhere } = host;
-        invariant(elsewhere !== null, "a node that is alone has nobody to prepare a start");
+        invariant(elsewhere !== null, "a standalone node has no other node to prepare a start");
         return elsewhere.prepare(workflow, input, { timeoutMs, abortSignal });
       },
       remove: async ({ nodeId, options }) => {

@@ -213,7 +213,7 @@ export class ThreadHost implements RaftHost {
   abandon(): void {
     this.#stopSending();
     this.end().catch((error: unknown) => {
-      this.#options.logger.debug({ err: error }, "an abandoned node did not stop in order");
+      this.#options.logger.debug({ err: error }, "an abandoned node did not stop cleanly");
     });
   }
 
