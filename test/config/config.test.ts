@@ -1,5 +1,5 @@
-// Goal: the same options come out of files as people save them, and what cannot be read is told with its line. Method: one set of
-// options, written in many ways to a directory of the test's own.
+// Goal: files give the same options however editors save them, and parse errors name their line. Method: one set of options, written in
+// many ways to a temporary directory.
 import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Goal: a node that stops while a run is asked something ends, and so does the call. Method: the real runtime, virtual time. */
+/** Goal: a node that stops while a request to a run is in flight shuts down, and the call settles. Method: the real runtime, virtual time. */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";

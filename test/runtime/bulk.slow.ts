@@ -1,6 +1,6 @@
 /**
- * Goal: scenario 165: thousands of runs are cancelled by a filter, with progress, and memory that does not grow with their number. Method: a
- * node on a real disk, by the clock of the machine; the heap is measured while it is under way.
+ * Goal: scenario 165: thousands of runs are cancelled by a filter, with progress reports, and memory does not grow with their number.
+ * Method: a node on a real disk and clock; the heap is measured during the call.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** Goal: `forEachRun` takes each run once, a few at a time, and says what became of them. Method: test runtimes on virtual time. */
+/** Goal: `forEachRun` visits each run once, a few at a time, and reports the outcomes. Method: test runtimes on virtual time. */
 import { defineWorkflow, InvalidArgumentError } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
@@ -8,7 +8,7 @@ const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx, at: numb
   return at;
 });
 
-/** Lives for ever, and continues as new at each signal. */
+/** Never completes, and continues as new at each signal. */
 const entity = defineWorkflow({ name: "entity", version: 1 }, async (ctx, at: number) => {
   await ctx.waitForSignal("next");
   return ctx.continueAsNew(at + 1);

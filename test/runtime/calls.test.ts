@@ -1,4 +1,4 @@
-/** Goal: what can be told of runs, and the bounds of calls and histories. Method: the test runtime. */
+/** Goal: descriptions of runs, and the limits of calls and histories. Method: the test runtime. */
 import { Console } from "node:console";
 import { Writable } from "node:stream";
 import {
@@ -364,7 +364,7 @@ interface Table {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** What console.table prints, taken apart. */
+/** The parsed output of console.table. */
 function tableOf(shown: unknown): Table {
   let text = "";
   const stdout = new Writable({

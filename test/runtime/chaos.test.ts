@@ -1,7 +1,7 @@
 /**
- * Goal: a node that dies again and again at random moments, on a slow disk, brings every run to its end with the result
- * that a run without crashes has; committed results are never computed again; sleeps are never early.
- * Method: random programs by seed over the real runtime, memory disk, virtual time.
+ * Goal: a node that crashes repeatedly at random moments, on a slow disk, completes every run with the same result as without crashes;
+ * committed results are never recomputed; sleeps never end early. Method: seeded random programs on the real runtime, memory disk, virtual
+ * time.
  */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -23,7 +23,7 @@ function program(random: SeededRandom): Op[] {
   }));
 }
 
-/** What a program comes to when nothing goes wrong. */
+/** The result of a program without faults. */
 function model(ops: readonly Op[]): number {
   return ops.reduce((sum, { type, value }) => {
     if (type === "sleep") return sum;
@@ -31,7 +31,7 @@ function model(ops: readonly Op[]): number {
   }, 0);
 }
 
-/** Results that a function was given, by run and operation: computed again, they would differ. */
+/** Results that a function received, by run and operation. They would differ if recomputed. */
 let given = new Map<string, string>();
 let early: string[] = [];
 let calls = 0;
@@ -72,7 +72,7 @@ const chaotic = defineWorkflow({ name: "chaotic", version: 1 }, async (ctx, ops:
   return total.value;
 });
 
-/** By the seed: a replay after every event, runs that leave memory at once, hardly any room for them, or none of it. */
+/** The seed chooses: replay after every event, immediate eviction, a tiny cache, or none of these. */
 function modeOf(seed: number): RuntimeOptions {
   return {
     replay: seed % 3 === 0 ? "always" : "onEviction",

@@ -1,4 +1,4 @@
-/** Goal: a node that closes under load writes what is on its way, and says no word of a failure. Method: memory disk, virtual time. */
+/** Goal: a node that closes under load flushes the writes in flight and reports no failure. Method: memory disk, virtual time. */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

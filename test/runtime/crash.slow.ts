@@ -1,7 +1,7 @@
 /**
- * Goal: whatever instant the disk of a single node dies at, everything acknowledged is there after the start, every run
- * ends with the same result, and no step whose result was given to the function runs again.
- * Method: the real runtime over MemoryDisk on virtual time; one whole life to count the crash points, then one for each.
+ * Goal: whenever the disk of a single node crashes, everything acknowledged survives the restart, every run ends with the same result, and
+ * no step runs again after the function received its result. Method: the real runtime over MemoryDisk on virtual time; one pass without a
+ * crash to count the crash points, then one pass for each.
  */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -11,7 +11,7 @@ import { makeWorld, openNode, type World, within } from "./virtual-node.ts";
 interface Effects {
   /** Calls of each step's function, by run and step. */
   readonly calls: Map<string, number>;
-  /** Steps whose result the function was given. */
+  /** Steps whose result the function received. */
   readonly given: Set<string>;
   /** Runs whose start was acknowledged. */
   readonly started: Set<string>;
@@ -83,7 +83,7 @@ describe("crash points of a node's disk", () => {
         const dying = life(world);
         dying.catch(() => {});
         await world.scheduler.run({ until: () => hasCrashed });
-        // The process is gone: whatever it had asked for does not happen.
+        // The process is gone, so its pending requests have no effect.
         world.scheduler.clear();
         const { started, results, given } = effects;
         const callsBefore = new Map(effects.calls);
@@ -106,7 +106,7 @@ describe("crash points of a node's disk", () => {
           );
         }
         for (const [id, calls] of effects.calls) {
-          // Once more than without the crash at most: the attempt that was in flight.
+          // At most one more call than without the crash: the attempt that was in flight.
           expect(calls).toBeLessThanOrEqual(id.endsWith("flaky") ? 3 : 2);
         }
         await within(world, runtime.close());

@@ -1,4 +1,4 @@
-// EventHub: what is held reaches those who come to listen in the meantime.
+// EventHub: buffered events reach listeners that subscribe before the release.
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import { EventHub } from "../../src/runtime/node-events.ts";

@@ -29,7 +29,7 @@ const sum: WorkflowDefinition<readonly number[], number> = defineWorkflow(
   },
 );
 
-/** Runs a script with the data directory in a process of its own, from what was built: it starts sooner. */
+/** Runs a script with the data directory in its own process. It uses the built package, which starts faster. */
 function child(script: string): ChildProcess {
   const source = `
     import { WorkflowRuntime, defineWorkflow } from "./dist/index.js";
@@ -41,7 +41,7 @@ function child(script: string): ChildProcess {
   });
 }
 
-/** What a process says, but for the line about its data directory, which each of them tells of first. */
+/** The output of a process, without its first line about the data directory. */
 function output(process: ChildProcess): Promise<{ code: number | null; text: string }> {
   let text = "";
   for (const stream of [process.stdout, process.stderr]) {

@@ -1,4 +1,4 @@
-/** Goal: what a run logs is written once, also by a run that had left memory. Method: the real node, memory disk, virtual time. */
+/** Goal: each log line of a run is written once, even after the run was evicted. Method: the real node, memory disk, virtual time. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeOptions } from "../../src/runtime/options.ts";
@@ -40,7 +40,7 @@ describe.each<{ name: string; runtime: RuntimeOptions; calls: number }>([
       "woke",
       "ends",
     ]);
-    // It did leave memory.
+    // The run was evicted.
     expect(called).toBeGreaterThanOrEqual(calls);
     await within(world, node.close());
   });

@@ -1,6 +1,6 @@
 /**
- * Goal: a page of 100,000 runs costs what is on it. Method: a node on a real disk; the rows that it scans are counted.
- * Each question is one that some index answers. `npm run bench -- --runs 100000` measures the time.
+ * Goal: with 100,000 runs, the cost of a page depends only on its size. Method: a node on a real disk; the rows that it scans are counted.
+ * Each query is served by an index. `npm run bench -- --runs 100000` measures the time.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

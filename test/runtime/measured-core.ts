@@ -1,4 +1,4 @@
-/** A node on a real disk with what a runtime does not show, for tests that measure memory. */
+/** A node on a real disk that exposes its internals, for tests that measure memory. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { AnyWorkflow } from "../../src/api/definition.ts";
@@ -18,7 +18,7 @@ import { Registry } from "../../src/workflow/execution/registry.ts";
 export interface MeasuredCore {
   readonly core: NodeCore;
   readonly client: RunClient;
-  /** Resolves when all state that was given is on the disk. */
+  /** Resolves when all saved state is on the disk. */
   readonly saved: () => Promise<void>;
 }
 
@@ -58,7 +58,7 @@ export async function openCore(given: {
   return { core, client, saved };
 }
 
-/** Bytes of the heap after what nobody needs is gone. */
+/** Heap size in bytes after garbage collection. */
 export function heapUsed(): number {
   setFlagsFromString("--expose-gc");
   const gc = runInNewContext("gc") as () => void;

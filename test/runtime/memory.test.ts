@@ -1,6 +1,6 @@
 /**
- * Goal: runs that only wait leave memory and come back with the next event; parked ones stay out of it at a start; what has
- * ended is forgotten in time. Method: the real node, memory disk, virtual time.
+ * Goal: waiting runs are evicted and loaded again for their next event; suspended runs are not loaded at startup; ended runs are deleted
+ * on time. Method: the real node, memory disk, virtual time.
  */
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -60,7 +60,7 @@ const stubborn = defineWorkflow({ name: "stubborn", version: 1 }, async (ctx) =>
     ({ attempt }) => {
       attempted.push(attempt);
       if (attempt === 1) throw new Error("later");
-      // The first process to try it again dies in the middle of it.
+      // The first process that retries it dies during the attempt.
       return attempted.length === 2 ? new Promise<number>(() => {}) : attempt;
     },
     { retry: { initialInterval: "10m", maximumInterval: "10m", jitter: "none" } },
@@ -261,7 +261,7 @@ describe("leaving memory", () => {
     await pass(world, 12 * MINUTE);
     const second = await open(world);
     await pass(world, 1000);
-    // The pause was not over when the first node went: this is the second attempt.
+    // The retry delay had not expired when the first node stopped: this is the second attempt.
     expect(attempted).toEqual([1, 2]);
     await within(world, second.core.close({ drainMs: 0 }));
     const third = await open(world);

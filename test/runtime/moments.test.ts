@@ -1,6 +1,6 @@
 /**
- * Goal: calls on a runtime from where they are not expected (inside a run's own turn, a step, a listener) do what they say, and the
- * node goes on or closes in order. Method: memory disk, virtual time; a fatal event fails the test.
+ * Goal: runtime calls from unexpected places (a run's own turn, a step, a listener) work as documented, and the node keeps running or
+ * closes cleanly. Method: memory disk, virtual time; a fatal event fails the test.
  */
 import { expect, test } from "vitest";
 import { defineWorkflow, type WorkflowRuntime } from "../../src/index.ts";
@@ -22,7 +22,7 @@ const odd = defineWorkflow(
   { name: "odd", version: 1 },
   async (ctx, { where, what }: { where: Where; what: What }) => {
     const act = (): void => {
-      // Once: bodies and predicates are called again in replays, and in the next life.
+      // Only once, because functions and predicates are called again in replays and after a restart.
       if (hasActed) return;
       hasActed = true;
       void doIt(what).catch((error: unknown) => fatal.push(error));
@@ -108,7 +108,7 @@ test.each(
   await within(world, runtime.close());
   expect(fatal).toEqual([]);
 
-  // Its next life finds everything in order.
+  // The state is consistent after a restart.
   runtime = await openNode(world, options);
   runtime.events.on("fatal", (event) => fatal.push(event));
   const again = runtime.getRun("odd");

@@ -1,4 +1,4 @@
-/** Which runs somebody should look at, as listings and counts tell it. */
+/** Runs that need attention, as listings and counts report them. */
 import { defineWorkflow, type LookCounts, type WorkflowDefinition } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";

@@ -1,4 +1,7 @@
-/** Goal: `maxResidentBytes` bounds what runs hold in memory. Method: a test runtime; how often a function is called tells whether its run had left. */
+/**
+ * Goal: `maxResidentBytes` limits the memory that runs hold. Method: a test runtime; the number of calls of a function shows whether its
+ * run was evicted.
+ */
 import { getHeapStatistics } from "node:v8";
 import { expect, test } from "vitest";
 import { defineWorkflow, InvalidArgumentError } from "../../src/index.ts";
@@ -21,7 +24,7 @@ test("above maxResidentBytes large runs that wait leave memory, small ones stay,
   await runtime.sleep("1s");
   await Promise.all(runs.map((run) => run.signal("go")));
   expect(await Promise.all(runs.map((run) => run.waitForCompletion()))).toEqual(sizes);
-  // 120,000 bytes are too many, and without one of the large runs there is room.
+  // 120,000 bytes exceed the limit; evicting one of the large runs is enough.
   const called = sizes.map((_, at) => calls.get(`keeper-${at}`));
   expect(called).toEqual([2, 1, 1, 1, 1, 1]);
 });

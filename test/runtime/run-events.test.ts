@@ -1,4 +1,7 @@
-/** Goal: each end of a run and each failed attempt is told, once, with what a listener needs. Method: the real runtime, virtual time. */
+/**
+ * Goal: each end of a run and each failed attempt emits one event, with the fields that a listener needs. Method: the real runtime,
+ * virtual time.
+ */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RunEnd, RuntimeEvents } from "../../src/api/events.ts";

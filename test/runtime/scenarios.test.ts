@@ -1,6 +1,6 @@
 /**
- * Goal: scenarios that need more than a test runtime: an orderly stop, the system's own timers. Method: the
- * runtime on virtual time where an end can be ordered there, on a real disk and clock where those are what is looked at.
+ * Goal: scenarios that need more than a test runtime: a clean shutdown, the system's own timers. Method: the runtime on virtual time where
+ * possible, and on a real disk and clock where those are under test.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 /**
- * Goal: scenario 48: a run that sleeps takes hardly any memory, and many that are due at once wake up. Method: a node on a real disk, by
- * the clock of the machine; the heap is measured.
+ * Goal: scenario 48: a sleeping run takes almost no memory, and many runs that are due at once all wake up. Method: a node on a real disk
+ * and clock; the heap is measured.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -45,12 +45,12 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
       const starts = Array.from({ length: AT_ONCE }, () => client.startWorkflow(sleeper, DAY));
       return Promise.all(starts);
     };
-    // Code that is compiled on the way is no part of a run.
+    // Memory for compiled code must not count towards the runs.
     await start();
     const settled = async (): Promise<void> => {
       while (core.group.residentRuns > 0) await pause();
       await saved();
-      // The workflows hear of it with the next turn.
+      // The workflows observe it in the next turn.
       await pause();
     };
     await settled();
@@ -58,7 +58,7 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
     for (let at = 0; at < SLEEPERS; at += AT_ONCE) {
       await start();
     }
-    // With what the node keeps whatever the number of runs is: the newest entries.
+    // Includes the node's fixed overhead: the newest entries.
     await settled();
     expect(core.group.activeRuns).toBe(AT_ONCE + SLEEPERS);
     const heapPerRun = (heapUsed() - before) / SLEEPERS;

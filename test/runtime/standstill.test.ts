@@ -1,4 +1,4 @@
-/** Goal: whoever waits for a run that cannot go on learns why. Method: the real runtime, a restart with other code, virtual time. */
+/** Goal: a caller that waits for a blocked run learns why it is blocked. Method: the real runtime, a restart with other code, virtual time. */
 import { expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { WaitTimeoutError } from "../../src/errors/index.ts";

@@ -1,6 +1,6 @@
 /**
- * Goal: code that spins, or takes the process with it, costs its own run, after a restart. Method: real processes on a real
- * disk; a process that hangs is killed by the test. What a process is to do stands in a script, which runs what was built: it starts sooner.
+ * Goal: after a restart, code that spins or kills the process blocks only its own run. Method: real processes on a real disk; the test
+ * kills a process that hangs. Each process runs a script against the built package, which starts faster.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync, readFileSync, statSync } from "node:fs";
@@ -16,7 +16,7 @@ import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { slowTest } from "../support/suite.ts";
 
-/** Of a wait that fails only when what it is for never comes. */
+/** Timeout of a wait, reached only if its condition never holds. */
 const PATIENT = { timeout: 30_000 };
 const root = fileURLToPath(new URL("../..", import.meta.url));
 let dataDir = "";
@@ -80,7 +80,7 @@ class Life {
     this.#process.stdin?.write(text);
   }
 
-  /** Nobody reads any more what it says on stderr. */
+  /** Stops reading the process's stderr. */
   closeStderr(): void {
     this.#process.stderr?.destroy();
   }
@@ -155,7 +155,7 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
       expect(await other.waitForCompletion()).toBe("unharmed");
       expect(calls).toBe(0);
     }
-    // It stays so over restarts, until somebody retries it.
+    // It stays blocked across restarts, until it is retried.
     await using runtime = await open({ replay });
     await runtime.events.once("runBlocked");
     const run = runtime.getRun(mended, "spins");
@@ -221,7 +221,7 @@ test("turnTimeout: a turn that returns late is told, and nothing is held against
   await runtime.runWorkflow(slow, true, { workflowId: "step" });
   expect(lines).toEqual([]);
   await runtime.runWorkflow(slow, false, { workflowId: "turn" });
-  // The thread that watches says so, whenever it has its turn.
+  // The watch thread reports it whenever it is scheduled.
   await vi.waitUntil(() => lines.length > 0, { timeout: 30_000 });
   expect(lines).toHaveLength(1);
   expect(lines[0]).toContain("a turn took longer than turnTimeout");
@@ -320,7 +320,7 @@ function watchTurns(suspectsPath: string, logger: Logger = silentLogger): TurnWa
 
 test("where the thread cannot start a warning says what it needs", async () => {
   const lines: LogLine[] = [];
-  // No thread takes a function with it.
+  // A function cannot be sent to a thread.
   const watch = watchTurns((() => {}) as never, recordingLogger(lines));
   await watch.close();
   expect(lines.map(({ message }) => message)).toEqual([
@@ -356,7 +356,7 @@ test("the run is told by its own name, however many others have had turns", asyn
   }
   const spins = turns[1500] as (typeof turns)[number];
   watch.began(spins);
-  // The file is there before its line is.
+  // The file is created before its line is written.
   while (!existsSync(suspectsPath) || statSync(suspectsPath).size === 0);
   watch.ended();
   await watch.close();

@@ -1,6 +1,6 @@
 /**
- * Goal: a node is the same beside agents, web servers and readers that do not read, and as the first process of a container. Method: processes
- * of the built package, and their parts by themselves.
+ * Goal: a node behaves the same next to tracing agents, web servers and stalled readers, and as process 1 of a container. Method:
+ * processes of the built package, and their parts in isolation.
  */
 import { type ChildProcess, execFile, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -43,7 +43,7 @@ function start(
   return child;
 }
 
-/** What a process says until it ends by itself. */
+/** Returns the output of a process, once it has exited. */
 async function said(child: ChildProcess): Promise<unknown[]> {
   const lines: unknown[] = [];
   if (child.stdout === null) throw new Error("nothing can be heard");
@@ -81,7 +81,7 @@ test.each([
 describe("a stderr that nobody reads", () => {
   const LINES = 4000;
 
-  /** Reads until it is said how many lines were dropped: that and how many have arrived. */
+  /** Reads until the report of dropped lines. Returns the numbers of dropped and received lines. */
   async function countIn(stderr: Readable): Promise<{ arrived: number; dropped: number }> {
     let arrived = 0;
     for await (const line of createInterface({ input: stderr })) {
@@ -94,7 +94,7 @@ describe("a stderr that nobody reads", () => {
 
   async function expectCounted(child: ChildProcess, stderr: () => Readable): Promise<void> {
     if (child.stdout === null) throw new Error("nothing can be heard");
-    // It has written all of them, and nobody has read one.
+    // The process has written all lines, and none has been read.
     await once(child.stdout, "data");
     const { arrived, dropped } = await countIn(stderr());
     expect(dropped).toBeGreaterThan(0);
@@ -160,7 +160,7 @@ describe("SIGTERM with closeOn beside a web server", () => {
 });
 
 describe("as the first process of a container", () => {
-  /** What it says, and its exit code; null where there are no PID namespaces. */
+  /** Returns its output and exit code; null without PID namespaces. */
   async function contained(show: string): Promise<{ said: unknown[]; code: number } | null> {
     const first = asFirstProcess();
     if (first === null) return null;

@@ -1,4 +1,7 @@
-/** Goal: a call means what it was given, whatever the caller does with its objects afterwards. Method: one object, changed between calls. */
+/**
+ * Goal: a call uses its arguments as they were when it was made, even if the caller changes them later. Method: one object, changed
+ * between calls.
+ */
 import { defineWorkflow, type StandardSchemaV1, signal } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { expect, test } from "vitest";
@@ -6,7 +9,7 @@ import { expect, test } from "vitest";
 interface Item {
   n: number;
 }
-/** Gives back the object that it was given. */
+/** Returns its input. */
 const schema: StandardSchemaV1<unknown, Item> = {
   "~standard": { version: 1, vendor: "test", validate: (value) => ({ value: value as Item }) },
 };

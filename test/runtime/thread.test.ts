@@ -1,6 +1,6 @@
 /**
- * Goal: what crosses the border between the main thread and that of the Raft host arrives as it was. Method: the parts of the border by
- * themselves, with a message channel in place of a thread.
+ * Goal: messages between the main thread and the Raft host's thread arrive unchanged. Method: the components in isolation, with a message
+ * channel instead of a thread.
  */
 import { MessageChannel } from "node:worker_threads";
 import * as fc from "fast-check";
@@ -297,7 +297,7 @@ describe("the log, seen from the main thread", () => {
     log.open(sink, { machineTime: 0 });
     ports.pump();
     arrived.length = 0;
-    // What has arrived at the host until now.
+    // The messages that the host has received so far.
     const posted = (): string[] => {
       ports.pump();
       return arrived.map(([name, body]) =>
@@ -360,7 +360,7 @@ describe("the log, seen from the main thread", () => {
     propose(main, 1);
     propose(main, 2);
     main.take(packEvents([{ type: "lostLeadership", term: 1 }]));
-    // Another leader's entries may stand where these stood, or nothing: no more need be heard of them.
+    // Another leader may have overwritten these entries, so their outcome may never arrive.
     expect(main.inFlightBytes).toBe(0);
     main.take(packEvents([{ type: "dropped", tickets: [1], reason: "notLeader" }]));
     expect(main.inFlightBytes).toBe(0);

@@ -15,7 +15,7 @@ import { SeededRandom } from "../../src/util/random.ts";
 export interface World {
   readonly scheduler: VirtualScheduler;
   readonly disk: MemoryDisk;
-  /** Goes on over restarts, as the system's generator does. */
+  /** Continues across restarts, like the system's generator. */
   readonly ids: IdSource;
 }
 

@@ -1,6 +1,6 @@
 /**
  * Goal: runs that wait in a queue take little memory, and a new leader starts the next one without loading the others. Method: a node on a
- * real disk, by the clock of the machine; the heap is measured.
+ * real disk and clock; the heap is measured.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,7 +12,7 @@ import { heapUsed, openCore } from "./measured-core.ts";
 const COUNT = 100_000;
 const AT_ONCE = 2000;
 const KEYS = 2000;
-/** What the leader has in memory of each, with its place in the line. */
+/** The leader's memory per run, including its queue entry. */
 const HEAP_PER_RUN_MAX = 512;
 
 let dataDir = "";
@@ -42,7 +42,7 @@ test(`${COUNT} waiting starts take little heap each, and a new leader loads only
         }),
       ),
     );
-  // Code that is compiled on the way is no part of a run.
+  // Memory for compiled code must not count towards the runs.
   await start(0);
   await first.saved();
   const before = heapUsed();

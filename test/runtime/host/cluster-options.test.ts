@@ -1,4 +1,4 @@
-// What a node of a cluster must be told, and what it is told when that is wrong.
+// The options that a cluster node requires, and the errors for invalid ones.
 import { networkInterfaces } from "node:os";
 import { describe, expect, test } from "vitest";
 import { InvalidArgumentError } from "../../../src/errors/index.ts";
@@ -91,7 +91,7 @@ describe("options of a cluster", () => {
     else expect(open).toThrow("listen.advertise");
   });
 
-  // Port 0: nobody knows yet where that is.
+  // Port 0: the actual port is not known yet.
   const everywhere = { port: 0, host: "0.0.0.0" };
   const wrong: [string, object, string][] = [
     [

@@ -13,7 +13,7 @@ afterEach(() => {
   syncBuiltinESMExports();
 });
 
-/** What `log` writes, without the time. */
+/** Returns the output of `log`, without the time. */
 function written(log: (logger: Logger) => void): string {
   let text = "";
   log(defaultLogger("info", "text", { write: (line) => (text += line) }));

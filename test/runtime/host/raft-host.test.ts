@@ -1,6 +1,6 @@
 /**
- * Goal: a node whose Raft host runs in a thread of its own is the same node. Method: the built package in real processes, on a real disk;
- * what they saw is compared here.
+ * Goal: a node behaves the same when its Raft host runs in its own thread. Method: the built package in real processes, on a real disk;
+ * their observations are compared here.
  */
 import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -52,7 +52,7 @@ async function copiedPackage(): Promise<string> {
   return child;
 }
 
-/** What a process says until it ends by itself. */
+/** Returns the output of a process, once it has exited. */
 async function shown(show: string, stderr?: number): Promise<unknown[]> {
   const child = start(show, stderr);
   const said: unknown[] = [];
@@ -166,7 +166,7 @@ test("where no thread can be started the directory is given back", async () => {
   let hasReleased = false;
   const options = {
     directory,
-    // No thread takes a function with it.
+    // A function cannot be sent to a thread.
     nodeId: (() => {}) as unknown as string,
     releasing: async () => {
       hasReleased = true;

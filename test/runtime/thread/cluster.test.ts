@@ -1,6 +1,6 @@
 /**
- * Goal: what the main thread tells of the cluster while the host is in another thread agrees with the events that it tells, whatever the
- * host has shown and when. Method: the copy by itself, with views and events in every order.
+ * Goal: with the host in another thread, the main thread's cluster status agrees with the events that it emits, whichever views the host
+ * has sent and when. Method: ThreadCluster in isolation, with views and events in every order.
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -118,7 +118,7 @@ describe("the leader", () => {
     copy.leaderChanged({ leaderReplicaId: 0, term: 5 }, () => {});
     copy.take(view({ leaderReplicaId: 2, term: 5 }));
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: null, term: 5 });
-    // Nobody is elected: no event tells of that.
+    // No leader is elected, which emits no event.
     copy.take(view({ term: 8 }));
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: null, term: 8 });
   });

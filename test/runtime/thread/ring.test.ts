@@ -1,6 +1,6 @@
 /**
- * Goal: what two threads send each other arrives once, whole and in order, whichever way it takes, and nothing is left lying while a thread
- * sleeps. Method: rings and ports by themselves, with dice for what is sent, delivered and looked at; then two real threads.
+ * Goal: messages between two threads arrive once, complete and in order, by ring or by port, and none stays unread while a thread sleeps.
+ * Method: rings and ports in isolation, with random sends, deliveries and polls; then two real threads.
  */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -281,7 +281,7 @@ describe("a port with rings", () => {
   });
 });
 
-/** Delivers and turns until nothing is left, as a process does that survives what listeners throw; gives how often they did. */
+/** Delivers and polls until nothing is left, like a process that survives errors of listeners. Returns the number of errors. */
 function settle(ports: PumpedPorts, loop: LoopScheduler): number {
   let thrown = 0;
   for (let isMore = true; isMore && thrown < 100; ) {
@@ -373,7 +373,7 @@ slowTest(
     const { stdout } = await promisify(execFile)(process.execPath, [child, "7"]);
     const seen = JSON.parse(stdout) as { taken: number; inOrder: boolean; byRing: number };
     expect(seen).toEqual({ taken: 10_000, inOrder: true, byRing: expect.any(Number) });
-    // Both ways were taken.
+    // Both the ring and the port were used.
     expect(seen.byRing).toBeGreaterThan(2000);
     expect(seen.byRing).toBeLessThan(10_000);
   },
