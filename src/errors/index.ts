@@ -9,12 +9,6 @@ export {
   type RaftworkErrorOptions,
 } from "./base.ts";
 export * from "./calls.ts";
-export * from "./calls.ts";
-export * from "./calls.ts";
-export * from "./calls.ts";
-export * from "./calls.ts";
 export * from "./cluster.ts";
 export * from "./storage.ts";
-export * from "./workflows.ts";
-export * from "./workflows.ts";
 export * from "./workflows.ts";

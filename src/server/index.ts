@@ -2,10 +2,6 @@
 
 /** Request and response types of the API. */
 export type * from "./answers.ts";
-export type * from "./answers.ts";
-export type * from "./answers.ts";
-export type * from "./answers.ts";
-export type * from "./answers.ts";
 /** Errors for refused requests. */
 export { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
 /** Opens the server of a node. */
