@@ -1,4 +1,4 @@
-/** The dashboard: the bar, and the page that the address asks for. */
+/** Entry point of the dashboard: the top bar, and the page that the URL selects. */
 import { effect } from "@preact/signals";
 import { render } from "preact";
 import { useEffect } from "preact/hooks";

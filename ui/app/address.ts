@@ -1,38 +1,38 @@
 /**
- * The address of the page is its state: which page, which run, which moment, what is looked for. So
- * a link shows what its sender saw, and the way back leads to where one was.
+ * The URL holds the state of the dashboard: the page, the open run, the selected event and the search. So a shared link shows the same
+ * view, and the Back button works.
  */
 import { signal } from "@preact/signals";
 import type { RunRow } from "../../src/server/answers.ts";
 
-/** What the list of runs shows. */
+/** Status filter of the run list. */
 export type Show = "all" | "look" | "running" | "ended";
 
-/** What the address says. */
+/** The state encoded in the URL. */
 export interface Address {
   readonly page: "runs" | "workflows" | "cluster";
-  /** Workflow id of the run that is open; null for none. */
+  /** Workflow id of the open run; null for none. */
   readonly run: string | null;
-  /** Its number, when an older run of the id is meant. */
+  /** Run number; null for the newest run of the id. */
   readonly number: number | null;
-  /** Index of the event whose moment is shown; null for now. */
+  /** Index of the selected event; null for the present. */
   readonly at: number | null;
   readonly q: string;
   readonly show: Show;
-  /** The workflow that is open on its page; null for the first one. */
+  /** The workflow that is open on the workflows page; null for the first one. */
   readonly workflow: string | null;
 }
 
 const SHOWS: readonly Show[] = ["all", "look", "running", "ended"];
 
-/** The address as it is. */
+/** The current address. */
 export const address = signal<Address>(read(location.search));
 
 addEventListener("popstate", () => {
   address.value = read(location.search);
 });
 
-/** The address with some of it changed, for a link. */
+/** Returns a link to the current address with `changes` applied. */
 export function linkTo(changes: Partial<Address>): string {
   const { page, run, number, at, q, show, workflow } = { ...address.peek(), ...changes };
   const params = new URLSearchParams();
@@ -47,12 +47,12 @@ export function linkTo(changes: Partial<Address>): string {
   return text === "" ? location.pathname : `?${text}`;
 }
 
-/** The address of a listed run. That of the newest run has no number, so it follows later runs of the id. */
+/** Returns the address of a listed run. The newest run's address has no number, so it follows later runs of the id. */
 export function runAddress({ workflowId, runNumber, isNewest }: RunRow): Partial<Address> {
   return { page: "runs", run: workflowId, number: isNewest ? null : runNumber, at: null };
 }
 
-/** True when the address names this run. */
+/** Returns true if the address names this run. */
 export function isOpen({ workflowId, runNumber, isNewest }: RunRow): boolean {
   const { page, run, number } = address.value;
   return (
@@ -60,7 +60,7 @@ export function isOpen({ workflowId, runNumber, isNewest }: RunRow): boolean {
   );
 }
 
-/** Goes there; `isStep: false` leaves no step back to where one was. */
+/** Navigates. With `isStep: false`, replaces the browser's history entry instead of adding one. */
 export function go(changes: Partial<Address>, { isStep = true }: { isStep?: boolean } = {}): void {
   const url = linkTo(changes);
   if (isStep) history.pushState(null, "", url);
@@ -68,7 +68,7 @@ export function go(changes: Partial<Address>, { isStep = true }: { isStep?: bool
   address.value = read(location.search);
 }
 
-/** For links: a plain click stays in this page, any other does what the browser does. */
+/** Returns a click handler for links: a plain click navigates within the page, and any other is left to the browser. */
 export function follow(changes: Partial<Address>): (event: MouseEvent) => void {
   return (event) => {
     if (event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey) return;

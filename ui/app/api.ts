@@ -1,16 +1,16 @@
-/** Calls of the HTTP API below the page's own address. */
+/** Client for the HTTP API of the node that serves the page. */
 import { signal } from "@preact/signals";
 import type { AsOf, ProblemAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { heardTime } from "./clock.ts";
 
-/** Beside this file, whatever the page's own address looks like. */
+/** Base URL of the API. It is relative to this script, so it does not depend on the page's URL. */
 export const API: string = new URL("api/v1", import.meta.url).href;
 
-/** Parameters of a call; those that are null or "" are left out, a list is given one by one. */
+/** Query parameters. Null and "" are omitted, and a list is sent as a repeated parameter. */
 export type Params = Readonly<Record<string, string | number | boolean | readonly string[] | null>>;
 
-/** The server has refused a call, and says why. */
+/** The server refused a call; `problem` has the reason. */
 export class ProblemError extends Error {
   readonly problem: ProblemAnswer;
 
@@ -28,7 +28,7 @@ const SLOW_MS = 3000;
 /** Number of reads that have been in flight for more than three seconds. */
 export const slowReads = signal(0);
 
-/** Reads. @throws {ProblemError} when the server refuses, {UnreachableError} when there is none. */
+/** Sends a GET request. @throws {ProblemError} if the server refuses it, {UnreachableError} if it cannot be reached. */
 export async function read<T extends object>(
   path: string,
   params: Params = {},
@@ -49,7 +49,7 @@ export async function read<T extends object>(
   }
 }
 
-/** Changes something. The server takes the same key once, however often the call is repeated. */
+/** Sends a mutating request with a new idempotency key, so that a retransmission takes effect once. */
 export async function send<T>(
   path: string,
   body: unknown = {},
@@ -62,12 +62,12 @@ export async function send<T>(
   return (await call(path + queryOf(params), options)) as T;
 }
 
-/** The path of a run, whatever its id is made of. */
+/** Returns the API path of a run, with its id encoded. */
 export function runPath(workflowId: string, rest = ""): string {
   return `/runs/${pathPart(workflowId)}${rest}`;
 }
 
-/** An error in words, for the place where it happened. */
+/** Formats an error for display. */
 export function errorText(error: unknown): string {
   if (error instanceof ProblemError) {
     const issues = (error.problem.issues ?? []).map(({ path, message }) => `${path}: ${message}`);
@@ -87,7 +87,7 @@ async function call(url: string, options: RequestInit): Promise<unknown> {
   throw new ProblemError((answer as ProblemAnswer | undefined) ?? plain);
 }
 
-/** `fetch` reports network errors as TypeError, which elsewhere is a bug of the page. */
+/** `fetch` reports network errors as TypeError. Convert them here, because any other TypeError is a bug in the page. */
 function unreachable(error: unknown): never {
   throw error instanceof TypeError ? new UnreachableError("The node does not answer.") : error;
 }

@@ -1,27 +1,24 @@
-/**
- * The time of the cluster, as far as this page can know it. Ages and times left are counted by it:
- * the clock of the machine that the browser runs on may be wrong.
- */
+/** The page's estimate of the cluster time. Ages and countdowns use it, because the browser's clock may be wrong. */
 import { signal } from "@preact/signals";
 
 const TICK_MS = 200;
 
-/** Time of the cluster less the time here. An answer is never early, so the largest is the truest. */
+/** Cluster time minus local time. Latency only lowers a measurement, so the largest one is the most accurate. */
 let aheadMs = Number.NEGATIVE_INFINITY;
 
-/** The time now, five times a second. */
+/** The current time, updated five times a second. */
 export const now = signal(Date.now());
-/** The time now, once a second: for what takes longer to draw. */
+/** The current time, updated once a second, for views that are expensive to draw. */
 export const slowNow = signal(now.value);
 
 setInterval(() => {
   if (!document.hidden) tick();
 }, TICK_MS);
 
-/** Takes the time that an answer bears. */
+/** Updates the estimate with the time that a response carries. */
 export function heardTime(time: number): void {
   const ahead = time - Date.now();
-  // The clock there was set back, or this machine has slept.
+  // The cluster's clock was set back, or this machine was asleep.
   const isOther = ahead < aheadMs - 60_000;
   if (!isOther && ahead <= aheadMs) return;
   aheadMs = ahead;

@@ -1,8 +1,8 @@
-/** The table of keys. */
+/** The list of keyboard shortcuts. */
 import { useEffect, useRef } from "preact/hooks";
 import { areKeysShown, KEYS } from "./keys.ts";
 
-/** Shows it until one closes it. */
+/** Shows the shortcuts in a modal dialog. */
 export function KeyTable() {
   const ref = useRef<HTMLDialogElement>(null);
   useEffect(() => {

@@ -1,11 +1,11 @@
-/** Keys for those who do not leave the keyboard. Not while one writes, nor with a modifier. */
+/** Keyboard shortcuts. They are ignored in form fields and dialogs, and with Ctrl, Meta or Alt. */
 import { signal } from "@preact/signals";
 import { isGraph, switchDrawing } from "../graph/graph-run.ts";
 import { events } from "../runs/open-run.ts";
 import { lines } from "../runs/run-list.ts";
 import { address, go, isOpen, runAddress } from "./address.ts";
 
-/** What each key does, for the table that `?` shows. */
+/** The shortcuts and their descriptions, for the table that `?` shows. */
 export const KEYS = [
   ["/", "search"],
   ["j", "next run"],
@@ -21,7 +21,7 @@ export const KEYS = [
 /** True while the table is shown. */
 export const areKeysShown = signal(false);
 
-/** Listens until the function that it returns is called. */
+/** Installs the key handler and returns a function that removes it. */
 export function listenToKeys(): () => void {
   const pressed = (event: KeyboardEvent): void => {
     const target = event.target as HTMLElement;
@@ -58,7 +58,7 @@ function nextRun(by: 1 | -1): void {
   if (row !== undefined) go(runAddress(row), { isStep: false });
 }
 
-/** The run that has the focus, else the one that is open. */
+/** Toggles the mark of the focused run, or otherwise of the open run. */
 function markRun(): void {
   const row =
     document.activeElement?.closest("li.run") ??

@@ -1,26 +1,26 @@
 /**
- * The stream of changes. It tells which runs have changed, not how: who shows one asks again. A
- * hidden tab closes it, because a browser has six connections to a server.
+ * The connection to the change feed. The feed reports which runs changed, not how, so views fetch them again. A hidden tab disconnects,
+ * because a browser allows only six connections per server.
  */
 import { computed, signal } from "@preact/signals";
 import type { ChangesEvent, MeAnswer } from "../../src/server/answers.ts";
 import { API, ProblemError, read, send } from "./api.ts";
 import { heardTime } from "./clock.ts";
 
-/** How the page is connected to its node. */
+/** State of the page's connection to its node. */
 export type Connection = "connecting" | "live" | "lost";
 
 const AGAIN_MS = 1000;
 
-/** The connection as it is. */
+/** The current connection state. */
 export const connection = signal<Connection>("connecting");
-/** Who looks at the page; null until that is known. */
+/** The current user; null until known. */
 export const me = signal<MeAnswer | null>(null);
-/** True for whoever may change runs. */
+/** True if the user may change runs. */
 export const mayOperate = computed(
   () => me.value?.role === "operate" || me.value?.role === "admin",
 );
-/** True when the server wants a token first. */
+/** True if the server requires a token first. */
 export const isSignedOut = signal(false);
 
 type Listener = (change: ChangesEvent) => void;
@@ -29,13 +29,13 @@ const listeners = new Set<Listener>();
 let source: EventSource | null = null;
 let timer: ReturnType<typeof setTimeout> | undefined;
 
-/** Calls `listener` at each change; the first one says that anything may have changed. */
+/** Calls `listener` on each change. The first event after connecting means that anything may have changed. */
 export function onChanges(listener: Listener): () => void {
   listeners.add(listener);
   return () => listeners.delete(listener);
 }
 
-/** Connects, and stays connected for as long as somebody looks. */
+/** Connects, and reconnects after failures while the tab is visible. */
 export async function connect(): Promise<void> {
   clearTimeout(timer);
   source?.close();
@@ -46,7 +46,7 @@ export async function connect(): Promise<void> {
   } catch (error) {
     const status = error instanceof ProblemError ? error.problem.status : 0;
     isSignedOut.value = status === 401;
-    // Without an answer there is no node; without this one there is one that only shows.
+    // A 404 means that the node is reachable but has no `/me` route, so the page continues read-only.
     if (status !== 404) {
       lost();
       return;

@@ -1,11 +1,11 @@
-/** Asks for a token, and trades it for a cookie. */
+/** The sign-in form, which exchanges a token for a session cookie. */
 import { useSignal } from "@preact/signals";
 import { textField } from "../parts/fields.ts";
 import { Raft } from "../parts/marks.tsx";
 import { errorText, ProblemError, send } from "./api.ts";
 import { connect } from "./live.ts";
 
-/** The page for those whom the server does not know. */
+/** Shown when the server requires a token. */
 export function SignIn() {
   const problem = useSignal<string | null>(null);
   const submit = async (event: SubmitEvent): Promise<void> => {

@@ -1,39 +1,39 @@
-/** Draws lines over time. A part of its own with uPlot in it: only the page of the cluster loads it. */
+/** Time series charts with uPlot. This is a separate chunk that only the cluster page loads. */
 import uPlot from "uplot";
 
-/** One line. */
+/** One series of a chart. */
 export interface ChartLine {
-  /** Name of a colour of the page, such as `--river`. */
+  /** Name of a CSS colour variable, such as `--river`. */
   readonly colour: string;
   readonly figures: readonly (number | null)[];
 }
 
-/** What a chart shows. */
+/** The data of a chart. */
 export interface ChartData {
-  /** In ms; the last one stands at the right end. */
+  /** In ms; the last one is at the right edge. */
   readonly times: readonly number[];
   readonly lines: readonly ChartLine[];
 }
 
-/** What is true of a chart as long as it is there. */
+/** Settings that do not change during the life of a chart. */
 export interface ChartOptions {
-  /** The figures at the left edge. */
+  /** Formats the labels of the y axis. */
   readonly text: (figure: number) => string;
-  /** The least that the upper end of the axis stands for. */
+  /** Minimum upper bound of the y axis. */
   readonly least: number;
-  /** Told where somebody points, as an index of `times`; null when nobody does. */
+  /** Called with the index in `times` under the pointer; null when the pointer leaves. */
   readonly onPoint: (at: number | null) => void;
 }
 
-/** The longest and the shortest time that a chart shows, in s. */
+/** Longest and shortest time span of a chart, in s. */
 const SPAN_S = 15 * 60;
 const SPAN_LEAST_S = 60;
 const HEIGHT = 150;
 const CLOCK = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit" });
-/** Charts with one key show the same moment. */
+/** Charts with the same key share their cursor. */
 const SYNC = { key: "cluster" };
 
-/** The line stands at the moment whose figures are shown. */
+/** Snaps the cursor to the sample whose values are shown. */
 function toMoment(plot: uPlot, left: number, top: number): [number, number] {
   const time = plot.data[0][plot.posToIdx(left)];
   return [left < 0 || time === undefined ? left : plot.valToPos(time, "x"), top];
@@ -58,7 +58,7 @@ export class Chart {
     this.#theme.addEventListener("change", this.#drawAnew);
   }
 
-  /** Shows other figures. */
+  /** Replaces the data. */
   show(data: ChartData): void {
     const isSame =
       this.#plot !== null &&
@@ -69,7 +69,7 @@ export class Chart {
     else this.#drawAnew();
   }
 
-  /** Takes it out of the page. */
+  /** Removes the chart from the page. */
   close(): void {
     this.#observer.disconnect();
     this.#theme.removeEventListener("change", this.#drawAnew);
@@ -77,7 +77,7 @@ export class Chart {
     this.#plot = null;
   }
 
-  /** Its colours are those that the page has at that moment. */
+  /** Recreates the plot with the current theme's colours. */
   readonly #drawAnew = (): void => {
     this.#plot?.destroy();
     const { text, least, onPoint } = this.#options;
@@ -112,7 +112,7 @@ export class Chart {
             ...axis,
             size: 24,
             space: 60,
-            // Whole minutes: the figures have no seconds.
+            // Whole minutes, because the labels have no seconds.
             incrs: [60, 120, 300],
             grid: { show: false },
             values: (_plot, splits) => splits.map((at) => CLOCK.format(at * 1000)),

@@ -1,4 +1,4 @@
-/** The members of the cluster and how they stand. */
+/** The cluster page: the members and their status. */
 
 import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/server/answers.ts";
 import { byteText } from "../../src/util/byte-text.ts";
@@ -11,7 +11,7 @@ import { cluster } from "./cluster-state.ts";
 import { Figures } from "./figures.tsx";
 import { MemberActions } from "./member-actions.tsx";
 
-/** One row for each node. */
+/** Shows the cluster's status, one row per node, and the charts. */
 export function ClusterPage() {
   const known = cluster.value;
   return (
@@ -34,7 +34,7 @@ export function ClusterPage() {
 
 interface Column {
   readonly title: string;
-  /** Null when the node does not say. */
+  /** Returns null if the node does not report the value. */
   readonly text: (member: MemberAnswer, brokenLinks: readonly BrokenLinkAnswer[]) => string | null;
 }
 
@@ -57,7 +57,7 @@ const COLUMNS: readonly Column[] = [
   },
 ];
 
-/** A column of which no node says anything is left out. */
+/** The members table. A column for which no node reports a value is omitted. */
 function Members({ members, brokenLinks }: Pick<ClusterAnswer, "members" | "brokenLinks">) {
   const columns = COLUMNS.filter(({ text }) =>
     members.some((member) => text(member, brokenLinks) !== null),

@@ -1,4 +1,4 @@
-/** The cluster as its node tells of it: asked for once a second while somebody looks at it, else when it changes. */
+/** The cluster status as the node reports it. It is fetched when it changes, and polled every second while the cluster page is visible. */
 import { effect, signal } from "@preact/signals";
 import type { ClusterAnswer } from "../../src/server/answers.ts";
 import { address } from "../app/address.ts";
@@ -7,10 +7,10 @@ import { onChanges } from "../app/live.ts";
 
 const PERIOD_MS = 1000;
 
-/** The last answer; null until there is one. */
+/** The latest response; null until there is one. */
 export const cluster = signal<ClusterAnswer | null>(null);
 
-/** Keeps it. */
+/** Keeps `cluster` up to date until the returned function is called. */
 export function watchCluster(): () => void {
   const stopListening = onChanges((change) => {
     if (change.cluster) void ask();
@@ -35,6 +35,6 @@ async function ask(): Promise<void> {
   try {
     cluster.value = await read<ClusterAnswer>("/cluster");
   } catch {
-    // The bar says that the connection is lost; what was known stays.
+    // Keep the last response. The top bar reports a lost connection.
   }
 }

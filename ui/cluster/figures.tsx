@@ -1,4 +1,4 @@
-/** How the cluster went in the last 15 minutes: commits, how long they took, and who was behind. */
+/** Charts of the last 15 minutes: commit rate, commit latency and replication lag. */
 import { type Signal, signal, useSignal } from "@preact/signals";
 import { useEffect, useRef } from "preact/hooks";
 import type { FiguresAnswer } from "../../src/server/answers.ts";
@@ -7,9 +7,9 @@ import { clockText } from "../parts/clock-text.ts";
 import type { Chart, ChartLine, ChartOptions } from "./charts.ts";
 
 const PERIOD_MS = 5000;
-/** From here on the node has noted all that it keeps. */
+/** Samples that span more than this count as the full 15 minutes. */
 const WHOLE_MS = 14.5 * 60_000;
-/** Lines of nodes; none of them is red or ochre, which are for what needs a look. */
+/** Colours of the nodes' lines. Red and ochre are reserved for problems. */
 const COLOURS = ["--river", "--moss", "--soft", "--ink"];
 
 const figures = signal<FiguresAnswer | null>(null);
@@ -21,9 +21,9 @@ interface Line extends ChartLine {
 interface Drawing extends Pick<ChartOptions, "text" | "least"> {
   readonly title: string;
   readonly lines: (answer: FiguresAnswer) => readonly Line[];
-  /** It says nothing of a node that is alone. */
+  /** Shown only if the cluster has several nodes. */
   readonly isOfSeveral?: true;
-  /** The node has figures of the time in which it led. */
+  /** Shown only if this node has samples from a time when it was the leader. */
   readonly isOfLeader?: true;
 }
 
@@ -58,7 +58,7 @@ const DRAWINGS: readonly Drawing[] = [
   },
 ];
 
-/** Shows the charts, and asks for their figures while one looks. */
+/** Shows the charts, and polls their data while the tab is visible. */
 export function Figures() {
   const pointed = useSignal<number | null>(null);
   useEffect(() => {
@@ -66,7 +66,7 @@ export function Figures() {
       try {
         figures.value = await read<FiguresAnswer>("/cluster/figures");
       } catch {
-        // The bar says that the connection is lost; what was known stays. An older node has none.
+        // Keep the last response. The top bar reports a lost connection, and an older node does not have this route.
       }
     };
     void ask();
@@ -152,7 +152,7 @@ function Drawn({ drawing, answer, pointed }: DrawnProps) {
           ))}
         </ul>
       </figcaption>
-      {/* What it draws stands above it in figures. */}
+      {/* Hidden from screen readers: the caption has the values. */}
       <div ref={ref} class="chart" aria-hidden="true" />
     </figure>
   );

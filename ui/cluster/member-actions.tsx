@@ -1,4 +1,4 @@
-/** What an administrator can do with a member: have it lead, or remove it for ever. */
+/** Admin actions on a member: transfer leadership to it, or remove it permanently. */
 
 import { useSignal } from "@preact/signals";
 import type { MemberAnswer } from "../../src/server/answers.ts";

@@ -1,4 +1,4 @@
-/** The graph run that is open: what ran, and what runs, waits or has failed in it. */
+/** State of the open graph run: its nodes and edges, and the status of their executions. */
 
 import { computed, effect, signal } from "@preact/signals";
 import type { MessageAnswer, RunAnswer } from "../../src/server/answers.ts";
@@ -18,16 +18,16 @@ export interface GraphRun extends DrawnGraph {
   readonly counts: ReadonlyMap<string, NodeCounts>;
 }
 
-/** Entries in a full answer to `raftwork:configs`. */
+/** Number of entries in a full response to `raftwork:configs`. */
 const CONFIGS_PAGE = 1000;
 
-/** True when the open run is a graph. Its drawing is a value, which some roles may not see. */
+/** True if the open run is a graph and values are visible. Its drawing is a value, which some roles may not see. */
 export const isGraph = computed(() => run.value?.isGraph === true && !run.value.areValuesHidden);
 
 /** True when the user has switched a graph run to its timeline. */
 export const isTimelineWanted = signal(false);
 
-/** Shows the other one of graph and timeline. */
+/** Toggles between the graph and the timeline. */
 export function switchDrawing(): void {
   isTimelineWanted.value = !isTimelineWanted.value;
 }
@@ -38,13 +38,13 @@ export const graphRun = signal<GraphRun | null>(null);
 /** The config of each execution as text, by node name, in the order of their steps. */
 const configs = signal<ReadonlyMap<string, readonly string[]>>(new Map());
 
-/** The execution of a graph node that an operation belongs to: its step, or the scope of its flow. */
+/** Returns the graph node execution that an operation belongs to: its step, or the scope of its flow. */
 export function executionOf(key: string | null): Pick<OperationName, "name" | "count"> | null {
   const operation = operationName(key ?? "");
   return operation.scopes[0] ?? (operation.kind === "step" ? operation : null);
 }
 
-/** The config of that execution as text; "" when there is none. */
+/** Returns the config of an operation's execution as text; "" if there is none. */
 export function configOf(key: string | null): string {
   const execution = executionOf(key);
   return (execution && configs.value.get(execution.name)?.[execution.count]) ?? "";

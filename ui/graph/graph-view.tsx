@@ -1,4 +1,4 @@
-/** Draws a graph run: its nodes by depth, and what followed what. */
+/** Draws a graph run: its nodes by depth, and the edges between them. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
 import { go } from "../app/address.ts";
@@ -17,7 +17,7 @@ import type { Layout, PlacedNode } from "./layout.ts";
 import type { DrawnNode } from "./read-drawing.ts";
 
 const HEIGHT = 38;
-/** Room beside the name of a node, and between it and its count. */
+/** Horizontal padding of a node, and the gap between its name and its count, in px. */
 const ASIDE = 30;
 const GAP = 10;
 const NAME_MAX = 220;
@@ -29,7 +29,7 @@ const STATES = [
   ["waiting", "waits"],
   ["abandoned", "abandoned"],
 ] as const;
-/** Time after which the timeline stands in for a graph that has not arrived. */
+/** If the graph has not loaded after this time, the timeline is shown instead. */
 const WAIT_MS = 2000;
 
 /** Shows the graph or the timeline of one graph run. The layout code is loaded with the first graph. */
@@ -75,7 +75,7 @@ export function GraphView() {
   );
 }
 
-/** The state of a node, and the text beside its name: `× 40`, or `37 done, 1 failed, 2 abandoned`. */
+/** Returns the state of a node and the text beside its name: `× 40`, or `37 done, 1 failed, 2 abandoned`. */
 function summaryOf({ name, begun }: DrawnNode, graph: GraphRun): { state: string; text: string } {
   const counts = graph.counts.get(name);
   const present = OUTCOMES.filter((outcome) => (counts?.[outcome] ?? 0) > 0);

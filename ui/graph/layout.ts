@@ -1,4 +1,4 @@
-/** Lays a graph out by depth, from left to right. A part of its own: only graph runs load it. */
+/** Lays out a graph by depth, from left to right. This is a separate chunk that only graph runs load. */
 import { graphlib, layout } from "@dagrejs/dagre";
 import type { DrawnGraph, DrawnNode } from "./read-drawing.ts";
 
@@ -15,7 +15,7 @@ export interface PlacedNode extends DrawnNode, Place {
   readonly height: number;
 }
 
-/** An edge as a path, with the tip of its arrow. */
+/** An edge as an SVG path, with its arrowhead. */
 export interface PlacedEdge {
   readonly path: string;
   readonly tip: string;
@@ -23,7 +23,7 @@ export interface PlacedEdge {
   readonly middle: Place;
 }
 
-/** Everything in its place, in px. */
+/** Positions of all nodes and edges, in px. */
 export interface Layout {
   readonly width: number;
   readonly height: number;
@@ -31,7 +31,7 @@ export interface Layout {
   readonly paths: readonly PlacedEdge[];
 }
 
-/** Lays a graph out; `sizeOf` says how much room a node takes. */
+/** Lays out a graph. `sizeOf` returns the size of a node. */
 export function layOut(
   { nodes, edges }: DrawnGraph,
   sizeOf: (node: DrawnNode) => { width: number; height: number },
@@ -57,7 +57,7 @@ export function layOut(
   return { width, height, nodes: placed, paths };
 }
 
-/** A line that bends at its points, and its tip. */
+/** Returns a smooth path along the points, and its arrowhead. */
 function pathOf(points: readonly Place[]): { path: string; tip: string } {
   const [first = { x: 0, y: 0 }, ...rest] = points;
   const last = rest.at(-1) ?? first;

@@ -1,21 +1,21 @@
-/** Reads the drawing that a graph run gives of itself, a Mermaid diagram, into nodes and edges. */
+/** Parses the Mermaid diagram of a graph run into nodes and edges. */
 
-/** A node by its id in the drawing. The start has no name. */
+/** A node, with its id in the diagram. The start node has an empty name. */
 export interface DrawnNode {
   readonly id: string;
   readonly name: string;
-  /** How often it has begun. */
+  /** Number of times that the node has started. */
   readonly begun: number;
 }
 
-/** How often a node followed another one. */
+/** An edge, with the number of times that `to` followed `from`. */
 export interface DrawnEdge {
   readonly from: string;
   readonly to: string;
   readonly count: number;
 }
 
-/** What ran, as a graph. */
+/** The executed part of a graph. */
 export interface DrawnGraph {
   readonly nodes: readonly DrawnNode[];
   readonly edges: readonly DrawnEdge[];
@@ -24,7 +24,7 @@ export interface DrawnGraph {
 const NODE = /^ {2}(n\d+)(?:\(\( \)\)|\["(.*)"\])$/;
 const EDGE = /^ {2}(n\d+) -->(?:\|(\d+)\|)? (n\d+)$/;
 
-/** Reads a drawing. What it does not know is left out. */
+/** Parses a diagram. Unrecognized lines are ignored. */
 export function readDrawing(text: string): DrawnGraph {
   const lines = text.split("\n");
   const edges = lines.flatMap((line): DrawnEdge[] => {
@@ -36,7 +36,7 @@ export function readDrawing(text: string): DrawnGraph {
   const nodes = lines.flatMap((line): DrawnNode[] => {
     const [, id, label = ""] = NODE.exec(line) ?? [];
     if (id === undefined) return [];
-    // Mermaid writes what it would take for markup by its number.
+    // Decode Mermaid's numeric escapes of markup characters.
     const name = label.replaceAll(/#(\d+);/g, (_, code: string) =>
       String.fromCodePoint(Number(code)),
     );

@@ -1,18 +1,18 @@
-/** A moment as a clock shows it: with its day, unless that is today. */
+/** Formats times of day and dates. */
 
 const TODAY = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" });
 const OTHER_DAY = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "short" });
 
-/** Such as `14:02:11`, or `17 Dec 2026, 14:02`. */
+/** Formats a time as `14:02:11` if it is today, and otherwise as `17 Dec 2026, 14:02`. */
 export function clockText(time: number): string {
   const isToday = new Date(time).toDateString() === new Date().toDateString();
   return (isToday ? TODAY : OTHER_DAY).format(time);
 }
 
-/** Within this distance a weekday names one day only. */
+/** Within this distance from now, a weekday is shown instead of the date. */
 const WEEKDAY_MS = 5 * 24 * 3_600_000;
 
-/** A time in a named zone, such as `Fri 02:30 Berlin`, or `1 Jan 2027, 06:00 New York` if it is far from `now`. */
+/** Formats a time in a named zone: `Fri 02:30 Berlin`, or `1 Jan 2027, 06:00 New York` if it is far from `now`. */
 export function zonedText(time: number, timeZone: string, now: number): string {
   const day: Intl.DateTimeFormatOptions =
     Math.abs(time - now) < WEEKDAY_MS

@@ -1,22 +1,22 @@
-/** A dialog with one form. What the server says against it stands in it. */
+/** A modal dialog with one form. Errors from the server are shown inside it. */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef } from "preact/hooks";
 import { errorText } from "../app/api.ts";
 
-/** What a dialog asks and does. */
+/** Props of `Dialog`. */
 export interface DialogProps {
   readonly title: string;
-  /** The word on its main button. */
+  /** Label of the submit button. */
   readonly verb: string;
   readonly isDanger?: boolean;
   readonly children: ComponentChildren;
-  /** Does it; what it throws is shown. */
+  /** Performs the action. If it throws, the dialog shows the error and stays open. */
   readonly onSubmit: (form: FormData) => Promise<void>;
   readonly onClose: () => void;
 }
 
-/** Shows the dialog for as long as it is in the page. */
+/** Shows the dialog while it is mounted. */
 export function Dialog({ title, verb, isDanger, children, onSubmit, onClose }: DialogProps) {
   const ref = useRef<HTMLDialogElement>(null);
   const problem = useSignal<string | null>(null);

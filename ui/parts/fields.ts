@@ -1,13 +1,13 @@
 /** Reads the fields of a form. */
 import { parseJson } from "../../src/util/json-text.ts";
 
-/** The text of a field, without blanks around it; "" when there is none. */
+/** Returns the trimmed text of a field; "" if there is none. */
 export function textField(form: FormData, name: string): string {
   const value = form.get(name);
   return typeof value === "string" ? value.trim() : "";
 }
 
-/** The value of a field in which somebody has written JSON; undefined for an empty one. @throws {JsonError} */
+/** Parses a field as JSON; returns undefined if it is empty. @throws {JsonError} */
 export function jsonField(form: FormData, name: string): unknown {
   const text = textField(form, name);
   if (text === "") return undefined;
@@ -21,7 +21,7 @@ export function jsonField(form: FormData, name: string): unknown {
   throw new JsonError(`This is not valid JSON. ${help}`);
 }
 
-/** A pattern that only this text fits. */
+/** Returns an input pattern that matches only this text. */
 export function exactly(text: string): string {
   return text.replace(/[\\^$.*+?()[\]{}|/\-&!#%,:;<=>@`~]/g, (character) => {
     const code = character.codePointAt(0) ?? 0;
@@ -29,5 +29,5 @@ export function exactly(text: string): string {
   });
 }
 
-/** What was written is no JSON. The message is for the one who wrote it. */
+/** A field does not contain valid JSON. The message is meant for the user. */
 export class JsonError extends Error {}

@@ -1,4 +1,4 @@
-/** Marks of 16 px. They are told apart by their shape, not by colour alone. */
+/** Icons and the loading placeholder. The 16 px status icons differ in shape, not only in colour. */
 import type { ComponentChildren } from "preact";
 import type { Mark } from "../../src/view/standing.ts";
 
@@ -35,7 +35,7 @@ const SHAPES: Readonly<Record<Mark, ComponentChildren>> = {
   ended: <path d="M3 8h10" />,
 };
 
-/** The mark of a run. */
+/** The status icon of a run. */
 export function RunMark({ mark }: { readonly mark: Mark }) {
   return (
     <svg class={`mark ${mark}`} viewBox="0 0 16 16" role="img" aria-label={NAMES[mark]}>
@@ -44,7 +44,7 @@ export function RunMark({ mark }: { readonly mark: Mark }) {
   );
 }
 
-/** The raft of the bar. */
+/** The Raftwork logo. */
 export function Raft() {
   return (
     <svg class="raft" viewBox="0 0 26 18" aria-hidden="true">

@@ -1,8 +1,8 @@
-/** JSON to read: what fits a line stands in one. */
+/** Pretty-prints JSON, keeping short nested values on one line. */
 
 const LINE = 56;
 
-/** The text of a value. */
+/** Formats a value as indented JSON. */
 export function prettyText(value: unknown, indent = ""): string {
   const plain = JSON.stringify(value) ?? "";
   if (typeof value !== "object" || value === null || plain.length <= 2) return plain;

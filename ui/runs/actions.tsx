@@ -1,4 +1,4 @@
-/** What one can do with the run that is open. Who may not do it does not see it. */
+/** Actions on the open run. Those that the user's role does not allow are hidden. */
 
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
@@ -18,7 +18,7 @@ import { workflows } from "./run-list.ts";
 
 type Asked = "signal" | "pause" | "cancel" | "terminate" | "rerun" | "fork" | null;
 
-/** How long it is said that something was copied. */
+/** How long the "Copied" notice is shown. */
 const COPIED_MS = 2000;
 
 /** The buttons of a run. */
@@ -54,7 +54,7 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
         copied.value = false;
       }, COPIED_MS);
     } catch {
-      // Browsers give the clipboard to pages of this machine and of https alone.
+      // The clipboard is available only on localhost and https, so show the command instead.
       problem.value = commandOf(run);
     }
   };
@@ -283,9 +283,9 @@ function MenuItem({ text, onClick }: { readonly text: string; readonly onClick: 
   );
 }
 
-/** Shows the same in a terminal. */
+/** Returns the CLI command that describes this run. */
 function commandOf({ workflowId, runNumber }: RunAnswer): string {
-  // In single quotes a shell takes everything as it is, but for the quote itself.
+  // In single quotes, a shell takes every character literally except the quote itself.
   const quoted = (text: string): string => `'${text.replaceAll("'", "'\\''")}'`;
   const url = new URL(".", location.href).href;
   return `npx raftwork describe --run ${runNumber} --url ${quoted(url)} -- ${quoted(workflowId)}`;

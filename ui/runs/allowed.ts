@@ -1,10 +1,10 @@
-/** What can be done to a run, by where it stands. */
+/** Decides which actions apply to a run, based on its status. */
 import type { RunRow } from "../../src/server/answers.ts";
 
-/** What can be done to runs; each is a path of the API. */
+/** An action on runs, which is also the last segment of its API path. */
 export type Change = "retry" | "resume" | "fork" | "rerun" | "pause" | "cancel" | "terminate";
 
-/** All of them, as their buttons stand side by side. */
+/** All actions, in the order of their buttons. */
 export const CHANGES: readonly Change[] = [
   "retry",
   "resume",
@@ -15,7 +15,7 @@ export const CHANGES: readonly Change[] = [
   "terminate",
 ];
 
-/** Whether it means something for the run. */
+/** Returns true if the action applies to the run. */
 export function allows(run: RunRow, change: Change): boolean {
   const { status, waitingFor, pendingOperations } = run;
   const isPaused = waitingFor === "paused";

@@ -1,4 +1,4 @@
-/** Paths of bars: thousands of them are a few elements. Bars that would touch are drawn as one. */
+/** SVG paths for timeline bars, so that thousands of bars need only a few elements. Bars that would touch are merged. */
 import type { Axis } from "../../src/view/axis.ts";
 import type { Bar, Look, TimelineRow } from "../../src/view/timeline.ts";
 
@@ -8,29 +8,29 @@ const BAR_HEIGHT = 16;
 /** Height of a lane when there are several, and of a bar in it. */
 const LANE = 9;
 const LANE_BAR = 7;
-/** Lanes that are drawn one by one. */
+/** Rows with more lanes are drawn as a density plot. */
 const LANES_SHOWN_MAX = 24;
 const DENSE_HEIGHT = 64;
 const PADDING = 7;
-/** A bar is never narrower. */
+/** Minimum width of a bar. */
 const WIDTH_MIN = 2;
 const RADIUS = 3;
 
-/** What the bars of one look are drawn with. */
+/** One SVG path for each kind of bar. */
 export type Paths = Readonly<Partial<Record<Look, string>>>;
 
-/** Whether a row is drawn by how much works at each moment, not bar by bar. */
+/** Returns true if a row is drawn as a density plot rather than bar by bar. */
 export function isCrowd(row: TimelineRow): boolean {
   return row.isDense || row.lanes > LANES_SHOWN_MAX;
 }
 
-/** Height of a row in px. */
+/** Returns the height of a row in px. */
 export function rowHeight(row: TimelineRow): number {
   if (isCrowd(row)) return DENSE_HEIGHT + 2 * PADDING;
   return row.lanes <= 1 ? ROW_HEIGHT : row.lanes * LANE + 2 * PADDING - 2;
 }
 
-/** The box of a bar in its row. */
+/** Returns the box of a bar within its row. */
 export function barBox(
   bar: Bar,
   row: TimelineRow,
@@ -44,17 +44,17 @@ export function barBox(
   return { x, y: PADDING + bar.lane * LANE, width, height: LANE_BAR };
 }
 
-/** The paths of all bars of a row. */
+/** Returns the paths of all bars of a row. */
 export function pathsOf(row: TimelineRow, axis: Axis): Paths {
   if (isCrowd(row)) return crowdPaths(row, axis);
   const parts: Record<Look, string[]> = { work: [], failed: [], delay: [], wait: [] };
-  /** Where the last bar of each lane and look ends. */
+  /** Right edge of the last bar of each lane and kind. */
   const ends = new Map<string, number>();
   for (const bar of row.bars) {
     const { x, y, width, height } = barBox(bar, row, axis);
     const lane = `${bar.look}${bar.lane}`;
     const end = ends.get(lane) ?? Number.NEGATIVE_INFINITY;
-    // Nobody could tell it from the one before.
+    // Skip a bar that would be indistinguishable from the previous one.
     if (x + width < end + 0.5) continue;
     ends.set(lane, x + width);
     const middle = y + height / 2;
@@ -72,7 +72,7 @@ export function pathsOf(row: TimelineRow, axis: Axis): Paths {
   );
 }
 
-/** A line with an end at each side. */
+/** Returns a horizontal line with a tick at each end. */
 function waitPath(from: number, to: number, middle: number): string {
   const ends = `M${round(from)} ${middle - 4}v8M${round(to)} ${middle - 4}v8`;
   return `M${round(from)} ${middle}H${round(to)}${ends}`;
@@ -91,11 +91,11 @@ function boxPath(
   return `M${round(x + radius)} ${y}h${across}${corner(radius, radius)}v${down}${corner(-radius, radius)}h${-across}${corner(-radius, -radius)}v${-down}${corner(radius, -radius)}Z`;
 }
 
-/** Columns as high as many bars lie above each other there. */
+/** Returns a density plot: the height of each column shows how many bars overlap there. */
 function crowdPaths({ bars, lanes }: TimelineRow, axis: Axis): Paths {
   const end = axis.segments.at(-1);
   const columns = Math.max(1, Math.ceil(((end?.at ?? 0) + (end?.width ?? 0)) / WIDTH_MIN));
-  /** How many more bars there are from this column on. */
+  /** Change in the number of overlapping bars at each column. */
   const changes = { work: new Int32Array(columns + 1), failed: new Int32Array(columns + 1) };
   for (const { from, to, look } of bars) {
     if (look !== "work" && look !== "failed") continue;
@@ -129,7 +129,7 @@ function round(place: number): number {
   return Math.round(place * 10) / 10;
 }
 
-/** The bar that is nearest to a place in its row; undefined when none has an event. */
+/** Returns the bar nearest to a point in its row; undefined if no bar has an event. */
 export function barAt(
   row: TimelineRow,
   axis: Axis,
@@ -142,7 +142,7 @@ export function barAt(
     const { x, y, width, height } = barBox(bar, row, axis);
     const aside = Math.max(0, x - place.x, place.x - x - width);
     const above = isCrowd(row) ? 0 : Math.max(0, y - place.y, place.y - y - height);
-    // Where several lie there, an attempt rather than the pause behind it.
+    // On a tie, prefer an attempt to a retry delay.
     const distance = aside + above + (bar.look === "delay" ? 0.5 : 0);
     if (distance < least) [nearest, least] = [bar, distance];
   }

@@ -1,15 +1,15 @@
-/** What the page says of each thing that can be done to runs. */
+/** Labels and descriptions of the actions on runs. */
 import type { Change } from "./allowed.ts";
 
-/** The word on its button, and what it means; "" where nobody has to be asked first. */
+/** The button label and description of an action. `text` is "" if the action needs no confirmation. */
 export interface ChangeWords {
   readonly name: string;
   readonly text: string;
-  /** The question for several runs; `runs` is such as `12 runs`. */
+  /** Returns the confirmation title for several runs; `runs` is a text such as `12 runs`. */
   readonly several: (runs: string) => string;
 }
 
-/** Words by change. */
+/** Texts by action. */
 export const CHANGE_WORDS: Readonly<Record<Change, ChangeWords>> = {
   retry: { name: "Try again now", text: "", several: (runs) => `Try ${runs} again` },
   resume: { name: "Resume", text: "", several: (runs) => `Resume ${runs}` },
@@ -40,7 +40,7 @@ export const CHANGE_WORDS: Readonly<Record<Change, ChangeWords>> = {
   },
 };
 
-/** `1 run`, `12 runs`. */
+/** Formats a count: `1 run`, `12 runs`. */
 export function runsText(count: number): string {
   return count === 1 ? "1 run" : `${count.toLocaleString("en")} runs`;
 }

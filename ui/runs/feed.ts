@@ -1,18 +1,18 @@
 /**
- * One question to the list of runs, with the pages that it has answered so far. Rows change in
- * place; runs that are new can be held back, so that the row one looks at does not move.
+ * One run list query, with the pages loaded so far. Rows are updated in place. New runs can be held back, so that the rows in view do not
+ * move.
  */
 import { type Signal, signal } from "@preact/signals";
 import type { RunCountsAnswer, RunRow, RunsAnswer } from "../../src/server/answers.ts";
 import { type Params, read, runPath } from "../app/api.ts";
 
 const PAGE = 60;
-/** Runs of each further page. */
+/** Number of runs in each page after the first. */
 const FURTHER = 200;
-/** Runs out of sight of the first page that are asked for again one by one. */
+/** Maximum number of changed runs beyond the first page that are fetched again individually. */
 const SINGLES_MAX = 20;
 
-/** A run is known by its id and number. */
+/** Returns a key made of the run number and the workflow id. */
 export function rowKey({
   workflowId,
   runNumber,
@@ -20,16 +20,16 @@ export function rowKey({
   return `${runNumber} ${workflowId}`;
 }
 
-/** Rows of one question, the newest first. */
+/** The rows of one query, newest first. */
 export class Feed {
   readonly rows: Signal<readonly RunRow[]> = signal([]);
-  /** Runs that have begun since and are not shown yet. */
+  /** Number of new runs that are held back. */
   readonly held: Signal<number> = signal(0);
-  /** True when all of them are here. */
+  /** True if all pages are loaded. */
   readonly isComplete: Signal<boolean> = signal(false);
-  /** Of all runs, whatever is asked for; null until there is an answer. */
+  /** Counts of all runs, regardless of the query; null until the first response. */
   readonly counts: Signal<RunsAnswer["counts"] | null> = signal(null);
-  /** True when its last page had no run, and there are older ones that nobody has looked at. */
+  /** True if the last page was empty, but there are older runs that have not been searched. */
   readonly isAtLoss: Signal<boolean> = signal(false);
   readonly #params: Params;
   #cursor: string | null = null;
@@ -40,7 +40,7 @@ export class Feed {
     this.#params = params;
   }
 
-  /** Loads the first page, or asks for it again. */
+  /** Loads or reloads the first page. */
   async refresh(mayMove: boolean): Promise<void> {
     const answer = await this.#page(null);
     this.counts.value = answer.counts;
@@ -57,7 +57,7 @@ export class Feed {
     }
     const begun = answer.runs.filter((row) => !known.has(rowKey(row)));
     this.held.value = mayMove || isFirst ? 0 : begun.length;
-    // What the answer reaches and does not have is no longer part of this question.
+    // A row that is within the response's time range but missing from it no longer matches the query.
     const reaches = (row: RunRow): boolean =>
       answer.nextCursor === null || (oldest !== undefined && row.startedAt > oldest.startedAt);
     const kept = old.flatMap((row) => {
@@ -84,7 +84,7 @@ export class Feed {
     }
   }
 
-  /** Replaces the rows by all runs that match. */
+  /** Replaces the rows with all runs that match. */
   async loadAll(): Promise<void> {
     const rows: RunRow[] = [];
     let cursor: string | null = null;
@@ -100,7 +100,7 @@ export class Feed {
     this.rows.value = rows;
   }
 
-  /** Number of runs that match, loaded or not. */
+  /** Returns the number of runs that match, loaded or not. */
   async count(): Promise<number> {
     const { count } = await read<RunCountsAnswer>(
       "/run-counts",
@@ -110,7 +110,7 @@ export class Feed {
     return count ?? 0;
   }
 
-  /** Asks again for those of `ids` that are shown and lie behind the first page. */
+  /** Fetches again the runs in `ids` that are loaded and come after the first page. */
   async refreshSome(ids: ReadonlySet<string>): Promise<void> {
     const behind = this.rows
       .peek()
@@ -126,7 +126,7 @@ export class Feed {
     );
   }
 
-  /** Nobody looks at it any more. */
+  /** Aborts the requests in flight. */
   close(): void {
     this.#aborting.abort();
   }

@@ -1,4 +1,4 @@
-/** Asks for what a run goes on with from an event of another one. */
+/** The dialog that forks a run from an event. */
 import type { HistoryEventAnswer, RunAnswer, StartedAnswer } from "../../src/server/answers.ts";
 import { eventText } from "../../src/view/event-text.ts";
 import { go } from "../app/address.ts";
@@ -10,12 +10,12 @@ import { workflows } from "./run-list.ts";
 
 interface ForkProps {
   readonly run: RunAnswer;
-  /** The first event that is not copied; null for where the run has failed. */
+  /** The first event that is not copied; null to fork from the failure. */
   readonly event: HistoryEventAnswer | null;
   readonly onClose: () => void;
 }
 
-/** Starts the fork, and shows it. */
+/** Asks for the options, starts the fork and opens it. */
 export function ForkDialog({ run, event, onClose }: ForkProps) {
   const { workflowId, runNumber, workflowName, workflowVersion, status } = run;
   const versions =

@@ -1,4 +1,4 @@
-/** The history of the run, event by event. Only the events in sight are in the page. */
+/** The event list of the open run. It is virtualized: only events in or near the viewport are rendered. */
 import { useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { HistoryEventAnswer } from "../../src/server/answers.ts";
@@ -12,7 +12,7 @@ import { chosen, events, isWhole, run } from "./open-run.ts";
 const ROW = 26;
 const SPARE = 12;
 
-/** Lists the events; the chosen one stays in sight. */
+/** Lists the events, and scrolls the selected one into view. */
 export function HistoryView() {
   const ref = useRef<HTMLDivElement>(null);
   const top = useSignal(0);

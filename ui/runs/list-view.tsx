@@ -1,4 +1,4 @@
-/** The list of runs. Only the lines in sight are in the page, however many there are. */
+/** The run list. It is virtualized: only lines in or near the viewport are rendered. */
 import { computed, type Signal, useSignal } from "@preact/signals";
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
@@ -26,9 +26,9 @@ import {
 
 const ROW = 58;
 const HEADING = 40;
-/** Lines that are drawn above and below those in sight. */
+/** Number of extra lines rendered above and below the viewport. */
 const SPARE = 6;
-/** More is loaded when so many lines are left below. */
+/** The next page is loaded when fewer than this many lines remain below. */
 const AHEAD = 40;
 
 const SHOWS: readonly (readonly [Show, string])[] = [
@@ -70,18 +70,18 @@ export function RunList() {
   );
 }
 
-/** Where each line begins, and behind them where the last one ends. */
+/** Top offset of each line, followed by the total height. */
 const offsets = computed(() => offsetsOf(lines.value));
 
-/** What is in sight, in px of the list. */
+/** The visible part of the list, in px. */
 interface Sight {
   readonly top: number;
   readonly height: number;
-  /** False where the whole page scrolls, as on a phone. */
+  /** False if the whole page scrolls instead of the list, as on a phone. */
   readonly isOwn: boolean;
 }
 
-/** Follows what is in sight. When lines come or go above it, what one looks at stays where it is. */
+/** Tracks the viewport. When lines are added or removed above it, scrolls so that the visible lines stay in place. */
 function useSight(ref: RefObject<HTMLDivElement | null>): Signal<Sight> {
   const sight = useSignal<Sight>({ top: 0, height: 900, isOwn: true });
   const anchor = useRef<{ readonly key: string; readonly offset: number } | null>(null);
@@ -120,7 +120,7 @@ function useSight(ref: RefObject<HTMLDivElement | null>): Signal<Sight> {
   return sight;
 }
 
-/** Brings the run that is open into sight when one has come to it by a key or a link. */
+/** Scrolls the open run into view after navigation by a key or a link. */
 function useOpenRun(ref: RefObject<HTMLDivElement | null>): void {
   const { run, number } = address.value;
   useLayoutEffect(() => {
@@ -209,7 +209,7 @@ function Row({ row }: { readonly row: RunRow }) {
   return (
     <>
       <RunLink row={row} refusal={failures.value.get(key)} />
-      {/* It lies over the mark of the run. Keyboards have `x` for it. */}
+      {/* The checkbox covers the run's status icon. Keyboard users press `x` instead. */}
       <input
         type="checkbox"
         class="pick"
@@ -234,7 +234,7 @@ function offsetsOf(all: readonly Line[]): Float64Array {
   return offsets;
 }
 
-/** The line at a height. */
+/** Returns the index of the line at a vertical offset. */
 function lineAt(offsets: Float64Array, height: number): number {
   let low = 0;
   let high = offsets.length - 1;

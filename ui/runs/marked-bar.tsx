@@ -1,4 +1,4 @@
-/** The bar below the list while runs are marked: what can be done to all of them, how far it is, and what went wrong. */
+/** The bar below the list while runs are marked: bulk actions, their progress and their failures. */
 import { type Signal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { errorText } from "../app/api.ts";
@@ -22,10 +22,10 @@ import {
 } from "./marked.ts";
 import { feeds } from "./run-list.ts";
 
-/** Most runs that "Mark all" loads. */
+/** Maximum number of runs that "Mark all" loads. */
 const LOADED_MAX = 5000;
 
-/** Shows itself when there is something to show. */
+/** Renders nothing unless runs are marked or a bulk action has progress to show. */
 export function MarkedBar() {
   const asked = useSignal<Change | null>(null);
   const isLoading = useSignal(false);
@@ -62,7 +62,7 @@ export function MarkedBar() {
   );
 }
 
-/** Offers all runs that match the filter, also those that are not loaded. */
+/** Offers to mark all runs that match the filter, including those that are not loaded. */
 function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
   const counts = useSignal<readonly number[] | null>(null);
   const problem = useSignal("");
@@ -114,7 +114,7 @@ function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
   );
 }
 
-/** What fits none of them is not offered; what fits some says how many. */
+/** Offers the actions that apply to at least one marked run, with a count if they do not apply to all. */
 function Buttons({ onAct }: { readonly onAct: (change: Change) => void }) {
   const { size } = marked.value;
   const offered = CHANGES.map((change) => ({ change, count: fitting(change).length }));
@@ -164,14 +164,14 @@ interface QuestionProps {
   readonly onClose: () => void;
 }
 
-/** Asks once for all of them. */
+/** One confirmation dialog for all marked runs. */
 function Question({ change, onClose }: QuestionProps) {
   const { text, several } = CHANGE_WORDS[change];
   const count = fitting(change).length;
   const isDanger = change === "terminate";
   const submit = (form: FormData): Promise<void> => {
     const reason = textField(form, "reason");
-    // The list shows how far it is.
+    // Do not wait for the action: the bar shows its progress.
     if (change === "fork") void changeAll(change, { queued: true });
     else void changeAll(change, reason === "" ? {} : { reason });
     return Promise.resolve();

@@ -1,4 +1,4 @@
-/** Runs that are marked, and what is done to all of them at once. */
+/** Marked runs, and bulk actions on them. */
 import { computed, signal } from "@preact/signals";
 import type { RunRow } from "../../src/server/answers.ts";
 import { errorText, runPath, send } from "../app/api.ts";
@@ -6,10 +6,10 @@ import { allows, type Change } from "./allowed.ts";
 import { rowKey } from "./feed.ts";
 import { feeds, lines } from "./run-list.ts";
 
-/** Requests that are under way together: a browser has six connections, and the page needs some. */
+/** Number of concurrent requests. A browser allows six connections, and the page needs some of them. */
 const AT_ONCE = 4;
 
-/** What is being done to runs, or was done last. */
+/** Progress of the current or last bulk action. */
 export interface Work {
   readonly change: Change;
   readonly all: number;
@@ -19,16 +19,16 @@ export interface Work {
 
 /** Marked runs as they were when they were marked. */
 const picked = signal<ReadonlyMap<string, RunRow>>(new Map());
-/** Why something could not be done to a run, by its key. */
+/** Error messages of the bulk action, by row key. */
 export const failures = signal<ReadonlyMap<string, string>>(new Map());
-/** Null when nothing was done since something was marked. */
+/** Null if no bulk action has run since the marks last changed. */
 export const work = signal<Work | null>(null);
 
 let isStopped = false;
-/** The run that was marked last, for a range from there. */
+/** Key of the run that was toggled last: the anchor of a range. */
 let last: string | null = null;
 
-/** Runs of the list by their keys. */
+/** The listed runs, by row key. */
 export const listed = computed(
   () =>
     new Map(
@@ -36,12 +36,12 @@ export const listed = computed(
     ),
 );
 
-/** Marked runs as they are now, as far as the list shows them. */
+/** The marked runs, with current data for those that are still listed. */
 export const marked = computed(
   () => new Map([...picked.value].map(([key, row]) => [key, listed.value.get(key) ?? row])),
 );
 
-/** Marks a run or takes its mark away; with `isRange` all runs from the last one on get the same. */
+/** Marks or unmarks a run. With `isRange`, does the same to all runs between it and the last toggled one. */
 export function toggle(row: RunRow, isRange = false): void {
   const key = rowKey(row);
   const isMarked = !picked.peek().has(key);
@@ -74,7 +74,7 @@ export function markListed(): void {
   });
 }
 
-/** Takes all marks away. */
+/** Unmarks all runs. */
 export function clearMarks(): void {
   change((all) => {
     all.clear();
@@ -89,12 +89,12 @@ function change(edit: (all: Map<string, RunRow>) => void): void {
   if (work.peek()?.isOver === true) work.value = null;
 }
 
-/** Marked runs for which a change means something. */
+/** Returns the marked runs to which an action applies. */
 export function fitting(what: Change): RunRow[] {
   return [...marked.value.values()].filter((row) => allows(row, what));
 }
 
-/** Does it to all marked runs that it fits. Those for which it went well lose their mark. */
+/** Performs an action on all marked runs to which it applies. Runs for which it succeeds are unmarked. */
 export async function changeAll(what: Change, body: object): Promise<void> {
   const rows = fitting(what);
   isStopped = false;
@@ -111,7 +111,7 @@ export async function changeAll(what: Change, body: object): Promise<void> {
   if (work.peek() !== null) work.value = { ...(work.peek() as Work), isOver: true };
 }
 
-/** Leaves the runs alone that are still to come. */
+/** Stops the bulk action. Runs that it has not reached stay unchanged. */
 export function stopChanging(): void {
   isStopped = true;
 }

@@ -1,7 +1,4 @@
-/**
- * The run that is open: its description, and its history as far as it has come. Only what is new is
- * asked for when something changes.
- */
+/** State of the open run: its description and its history so far. After a change, only new events are fetched. */
 import { computed, effect, signal } from "@preact/signals";
 import type { HistoryAnswer, HistoryEventAnswer, RunAnswer } from "../../src/server/answers.ts";
 import { timelineOf } from "../../src/view/timeline.ts";
@@ -10,23 +7,23 @@ import { errorText, ProblemError, read, runPath } from "../app/api.ts";
 import { now, slowNow } from "../app/clock.ts";
 import { onChanges } from "../app/live.ts";
 
-/** Events of one answer. */
+/** Number of events per request. */
 const PAGE = 1000;
-/** Longer values come as previews, and whole when they are opened. */
+/** Longer values arrive as previews, and are loaded in full when they are opened. */
 const VALUE_BYTES_MAX = 1024;
-/** A longer history is drawn once a second while the run goes on. */
+/** The timeline of a running run with more events is redrawn only once a second. */
 const QUICK_EVENTS_MAX = 1000;
 
-/** The run as it is described; null until it is known. */
+/** The description of the open run; null until it is loaded. */
 export const run = signal<RunAnswer | null>(null);
 /** Its events, in order. */
 export const events = signal<readonly HistoryEventAnswer[]>([]);
-/** Why it cannot be shown; null when it can. */
+/** The error that prevents showing the run; null if there is none. */
 export const runError = signal<string | null>(null);
-/** False while events of a long history are still on their way. */
+/** False while the history is still loading. */
 export const isWhole = signal(false);
 
-/** The run as a drawing. */
+/** The timeline of the open run. */
 export const timeline = computed(() => {
   const described = run.value;
   if (described === null) return null;
@@ -35,16 +32,16 @@ export const timeline = computed(() => {
   return timelineOf({ ...described, events: events.value }, time);
 });
 
-/** The event whose moment is shown; null for now. */
+/** The selected event; null for the present. */
 export const chosen = computed(() => {
   const { at } = address.value;
   return at === null ? null : (events.value[at] ?? null);
 });
 
-/** Counts the questions, so that an answer that comes late does no harm. */
+/** Incremented when another run is opened, so that stale responses are discarded. */
 let turn = 0;
 
-/** Keeps the run that the address names. */
+/** Keeps the run that the address names up to date until the returned function is called. */
 export function watchRun(): () => void {
   const target = computed(() => JSON.stringify([address.value.run, address.value.number]));
   const stop = effect(() => {
@@ -66,7 +63,7 @@ export function watchRun(): () => void {
   };
 }
 
-/** Reads the events of a run from `from` up to `end` with their whole values, in answers of bounded size. */
+/** Reads the events of a run from `from` up to `end` with their full values, in responses of bounded size. */
 export async function readWholeEvents(
   { workflowId, runNumber }: Pick<RunAnswer, "workflowId" | "runNumber">,
   from: number,
@@ -89,7 +86,7 @@ export async function readWholeEvents(
 let isAsking = false;
 let isAskedAgain = false;
 
-/** Asks for what is new. One question at a time: each takes up where the last one ended. */
+/** Fetches the description and new events. Only one fetch is in flight; each continues where the last one ended. */
 export async function refresh(): Promise<void> {
   isAskedAgain = true;
   if (isAsking) return;
@@ -107,7 +104,7 @@ async function ask(own: number): Promise<void> {
   try {
     const described = await read<RunAnswer>(runPath(workflowId), { run: number, valueBytesMax: 0 });
     const { runNumber } = described;
-    // Its id may have been started again.
+    // A new run may have taken over the id.
     let known = run.peek()?.runNumber === runNumber ? events.peek() : [];
     const path = runPath(workflowId, "/history");
     for (let from: number | null = known.length; from !== null; ) {

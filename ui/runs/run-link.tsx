@@ -1,4 +1,4 @@
-/** A run in a list: its mark, its id, where it stands, and the strip of its work. */
+/** A run in a list: its status icon, id, status text and activity strip. */
 import type { RunRow } from "../../src/server/answers.ts";
 import { briefOf, standingOf } from "../../src/view/standing.ts";
 import { lengthText } from "../../src/view/words.ts";
@@ -9,11 +9,11 @@ import { Strip } from "./strip.tsx";
 
 interface RunLinkProps {
   readonly row: RunRow;
-  /** Why something could not be done to it; it stands in the place of how it stands. */
+  /** Error of a bulk action on this run, shown instead of its status text. */
   readonly refusal?: string | undefined;
 }
 
-/** Leads to the run. */
+/** A list row that links to the run. */
 export function RunLink({ row, refusal }: RunLinkProps) {
   const { workflowId, startedAt } = row;
   const standing = standingOf(row, now.value);

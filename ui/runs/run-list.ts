@@ -1,4 +1,4 @@
-/** The list of runs for what the address asks: those that need a look first, then all others. */
+/** State of the run list for the filter in the URL: runs that need attention first, then all others. */
 import { computed, effect, type ReadonlySignal, signal } from "@preact/signals";
 import type { RunRow, WorkflowsAnswer } from "../../src/server/answers.ts";
 import { address, type Show } from "../app/address.ts";
@@ -13,11 +13,11 @@ import {
 import { onChanges } from "../app/live.ts";
 import { Feed, rowKey } from "./feed.ts";
 
-/** Troubled runs that stand above all others; the rest of them is one click away. */
+/** Maximum number of runs needing attention that are pinned to the top. A link shows the rest. */
 const LOOK_MAX = 8;
-/** Workflows whose runs are listed when their names fit what is looked for. */
+/** Maximum number of workflows whose runs are listed because their name matches the search. */
 const NAMES_MAX = 3;
-/** Time between two questions for the same, in ms; or three times what the last one took. */
+/** Minimum delay between refreshes, in ms. It grows to three times the duration of the last refresh. */
 const PAUSE_MS = 300;
 const TERM = /^[^\s=<>^]+(\^=|>=|<|=)|^![^\s]/;
 const ENDED = "completed,failed,cancelled,terminated,timedOut,continuedAsNew";
@@ -27,11 +27,11 @@ export type Line =
   | { readonly type: "heading"; readonly text: string; readonly show: Show | null }
   | { readonly type: "run"; readonly row: RunRow };
 
-/** Workflows that the cluster knows. */
+/** The workflows that the cluster knows. */
 export const workflows = signal<WorkflowsAnswer | null>(null);
-/** Why there is no list; null when there is one. */
+/** The error that prevents showing the list; null if there is none. */
 export const listError = signal<string | null>(null);
-/** True when new runs may push the others down: one looks at the beginning. */
+/** True if the list is scrolled to the top, so that new runs may push the others down. */
 export const isAtTop = signal(true);
 
 const looking = signal<Feed | null>(null);
@@ -40,10 +40,10 @@ export const feeds = signal<readonly Feed[]>([]);
 /** False until the first response for the current filter. */
 export const isLoaded = signal(false);
 
-/** The run whose id is just what is looked for: it is found at once, however old it is. */
+/** The run whose id equals the search text. It is fetched directly, however old it is. */
 const exact = signal<RunRow | null>(null);
 
-/** All rows of the list, without those that stand above it. */
+/** All rows except those pinned to the top. */
 const others = computed(() => {
   const top = new Set(topRows.value.map(rowKey));
   const lists = feeds.value.map((feed) => feed.rows.value);
@@ -61,7 +61,7 @@ const topRows: ReadonlySignal<readonly RunRow[]> = computed(
   () => looking.value?.rows.value.slice(0, LOOK_MAX) ?? [],
 );
 
-/** What the list shows, line by line. */
+/** The lines of the list: headings and runs. */
 export const lines: ReadonlySignal<readonly Line[]> = computed(() => {
   const top = topRows.value;
   const rest = others.value.map((row): Line => ({ type: "run", row }));
@@ -77,16 +77,16 @@ export const lines: ReadonlySignal<readonly Line[]> = computed(() => {
   ];
 });
 
-/** Runs that have begun since and wait to be shown. */
+/** Number of new runs that are held back. */
 export const heldRuns = computed(() => feeds.value.reduce((sum, feed) => sum + feed.held.value, 0));
 
-/** Older runs may fit, too; to look at all of them takes a while, so one has to ask for it. */
+/** True if older runs may match too. Searching them is slow, so the user has to request it. */
 export const mayFindMore = computed(() => feeds.value.some((feed) => feed.isAtLoss.value));
 
-/** Nothing fits what is looked for. */
+/** True if no run matches. */
 export const isEmpty = computed(() => isLoaded.value && lines.value.length === 0);
 
-/** How many runs there are of each kind, as far as that is known. */
+/** Run counts for each status filter, where known. */
 export const counts: ReadonlySignal<Readonly<Partial<Record<Show, number>>>> = computed(() => {
   const { show, q } = address.value;
   const [feed] = feeds.value;
@@ -101,27 +101,27 @@ export const counts: ReadonlySignal<Readonly<Partial<Record<Show, number>>>> = c
     : { look, running };
 });
 
-/** Shows what has been held back. */
+/** Shows the runs that were held back. */
 export function showHeld(): void {
   isAtTop.value = true;
   void refresh(null);
 }
 
-/** Loads more rows, because one has come near the end. */
+/** Loads more rows. Called when the user scrolls near the end. */
 export function loadMore(): void {
   for (const feed of feeds.peek()) void feed.more().catch(failed);
 }
 
-/** Asks which workflows there are. */
+/** Fetches the list of workflows. */
 export async function refreshWorkflows(): Promise<void> {
   try {
     workflows.value = await read<WorkflowsAnswer>("/workflows");
   } catch {
-    // The bar says that the connection is lost; what was known stays.
+    // Keep the last response. The top bar reports a lost connection.
   }
 }
 
-/** Keeps the list as the address asks for it. */
+/** Keeps the list up to date with the address until the returned function is called. */
 export function watchRuns(): () => void {
   const question = computed(() => {
     const { q, show } = address.value;
@@ -157,10 +157,10 @@ async function findExact(workflowId: string): Promise<void> {
   }
 }
 
-/** What is looked for in attributes, such as `customer=c-7 total>=100`; null when it is an id or a workflow. */
+/** Splits a search such as `customer=c-7 total>=100` into attribute terms; returns null if it is an id or a workflow name. */
 export function termsIn(q: string): readonly string[] | null {
   if (!TERM.test(q)) return null;
-  // A value may have blanks: the next term begins where there is another sign.
+  // A value may contain spaces, so split only before a name that is followed by an operator.
   return q.split(/\s+(?=!?[^\s=<>^]+(?:\^=|>=|<|=))/);
 }
 
@@ -174,7 +174,7 @@ function questions(q: string, show: Show, found: readonly string[]): Params[] {
   return [{ ...shown, prefix: q }, ...found.map((workflow) => ({ ...shown, workflow }))];
 }
 
-/** Workflows of which the text is a part. */
+/** Returns the workflow names that contain the search text. */
 function names(q: string): string[] {
   if (q === "" || termsIn(q) !== null) return [];
   const text = q.toLowerCase();
@@ -208,7 +208,7 @@ async function refreshAgain(): Promise<void> {
   isRefreshing = false;
 }
 
-/** Asks for everything again that is shown; `runs` are those that are known to have changed. */
+/** Reloads the list. `runs` are the workflow ids that are known to have changed. */
 async function refresh(runs: ReadonlySet<string> | null): Promise<void> {
   const asked = feeds.peek();
   const mayMove = isAtTop.peek();
@@ -226,7 +226,7 @@ async function refresh(runs: ReadonlySet<string> | null): Promise<void> {
 }
 
 function failed(error: unknown): void {
-  // Somebody has asked for something else meanwhile; or the connection says that it is lost.
+  // The filter has changed meanwhile, or the connection is lost, which the top bar reports.
   if (error instanceof DOMException || error instanceof UnreachableError) return;
   listError.value = errorText(error);
 }

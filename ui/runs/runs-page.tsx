@@ -1,4 +1,4 @@
-/** The list of runs, and the run that is open beside it. */
+/** The runs page: the list, with the open run beside it. */
 
 import { effect } from "@preact/signals";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
@@ -8,10 +8,10 @@ import { watchRun } from "./open-run.ts";
 import { lines, watchRuns } from "./run-list.ts";
 import { Sheet } from "./sheet.tsx";
 
-/** Both are in sight, as in style/narrow.css. */
+/** Matches if both panes are visible, as in style/narrow.css. */
 const wide = matchMedia("(min-width: 801px)");
 
-/** On a narrow screen one of the two is in sight. */
+/** Shows both panes, or one of them on a narrow screen. */
 export function RunsPage() {
   useEffect(openFirst, []);
   useEffect(watchRuns, []);
@@ -25,7 +25,7 @@ export function RunsPage() {
   );
 }
 
-/** Where list and run are two pages, who comes back to the list finds their place in it. */
+/** Restores the list's scroll position when the user returns to it on a narrow screen. */
 function useListPlace(isList: boolean): void {
   const place = useRef(0);
   useLayoutEffect(() => {
@@ -41,7 +41,7 @@ function useListPlace(isList: boolean): void {
   }, [isList]);
 }
 
-/** Beside the list there is always a run: at first the one that needs a look most. */
+/** On a wide screen with no open run, opens the first one in the list. Runs that need attention come first. */
 function openFirst(): () => void {
   return effect(() => {
     const { run, page } = address.value;

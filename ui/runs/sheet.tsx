@@ -1,4 +1,4 @@
-/** The run that is open: where it stands, and how it got there. */
+/** The detail pane of the open run: its status, timeline, variables and history. */
 
 import type { RunAnswer } from "../../src/server/answers.ts";
 import { standingOf } from "../../src/view/standing.ts";
@@ -70,7 +70,7 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
   );
 }
 
-/** Ways to the runs that the id had before this one, and to the newest. */
+/** Links to related runs: forks, the previous run of the id, and the newest one. */
 function Others({ run }: { readonly run: RunAnswer }) {
   const { workflowId, runNumber, forkedFrom, forkedTo } = run;
   const before = { run: workflowId, number: runNumber - 1, at: null };
@@ -130,7 +130,7 @@ function Duration({ run: open }: { readonly run: RunAnswer }) {
   );
 }
 
-/** The sentence, and below it the error behind it. */
+/** The status sentence, with the underlying error below it. */
 function Band({ run: open }: { readonly run: RunAnswer }) {
   const { mark, text, cause } = standingOf(open, now.value);
   return (

@@ -1,4 +1,4 @@
-/** The strip of a row: when the run worked and what failed, on an axis of its own. */
+/** The activity strip of a list row: when the run's steps ran and which failed, on its own time axis. */
 import type { RunRow } from "../../src/server/answers.ts";
 import { axisOf } from "../../src/view/axis.ts";
 import { joined } from "../../src/view/lanes.ts";

@@ -1,7 +1,6 @@
 /**
- * The timeline of a run: variables as bands with their values, then a row for each kind of work.
- * Each row is one target; which of its events is meant is told by the place of the click, and by
- * the history for those who do not click.
+ * The timeline of a run: variables as bands with their values, then one row per operation name. Each row is one button, and the click
+ * position selects the event. Keyboard users select other events than the last in the history list.
  */
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
@@ -14,17 +13,17 @@ import { barAt, barBox, isCrowd, pathsOf, ROW_HEIGHT, rowHeight } from "./bars.t
 import { chosen, timeline } from "./open-run.ts";
 import { textWidth } from "./text-width.ts";
 
-/** Rows that are drawn before one asks for more. */
+/** Number of rows shown before the user requests more. */
 const ROWS_SHOWN = 40;
-/** Room at the end of the axis, so that the line of now and the last figure are whole. */
+/** Margin at the end of the axis, so that the "now" line and the last label are not clipped. */
 const END = 14;
 const FOLD = 54;
 const FOLD_SHARE = 0.09;
 const BAND_PADDING = 8;
-/** On a narrower axis the figures stand closer, in px. */
+/** On an axis narrower than this many px, labels are closer together. */
 const NARROW = 500;
 
-/** Draws the run that is open. */
+/** Draws the timeline of the open run. */
 export function TimelineView() {
   const ref = useRef<HTMLDivElement>(null);
   const width = useSignal(0);
@@ -104,7 +103,7 @@ function Figures({ axis }: { readonly axis: Axis }) {
   );
 }
 
-/** Folds, behind everything. */
+/** Background layer: the folds. */
 function Behind({ axis }: { readonly axis: Axis }) {
   return (
     <div class="behind" aria-hidden="true">
@@ -117,7 +116,7 @@ function Behind({ axis }: { readonly axis: Axis }) {
   );
 }
 
-/** The lines of now and of the moment that is shown, before everything. */
+/** Foreground layer: the lines for now and for the selected event. */
 function Before({ axis, timeline: { to } }: { readonly axis: Axis; readonly timeline: Timeline }) {
   const moment = chosen.value;
   return (
@@ -134,14 +133,14 @@ interface RowProps {
   readonly kind: "work" | "variable";
   readonly height: number;
   readonly children: ComponentChildren;
-  /** Chooses an event by a place in the row; null means its last one. */
+  /** Returns the index of the event at a point in the row; for a null point, that of its last event. */
   readonly onChoose: (place: { x: number; y: number } | null) => number | null | undefined;
 }
 
 function Row({ name, note, kind, height, children, onChoose }: RowProps) {
   const choose = (event: MouseEvent & { currentTarget: HTMLElement }): void => {
     const box = event.currentTarget.querySelector("svg")?.getBoundingClientRect();
-    // A key has no place.
+    // Keyboard activation has no coordinates.
     const isKey = event.detail === 0 || box === undefined;
     const place = isKey ? null : { x: event.clientX - box.left, y: event.clientY - box.top };
     const at = onChoose(place);
@@ -250,7 +249,7 @@ interface BandBox {
   readonly index: number;
 }
 
-/** Bands with their values where these fit; those that would be narrower than a line are one. */
+/** Returns the boxes of a variable's bands, with their values where these fit. Adjacent bands under 2 px wide are merged. */
 function bandBoxes({ bands }: VariableRow, axis: Axis, end: number): BandBox[] {
   const boxes: BandBox[] = [];
   for (const { from, to, value, index } of bands) {

@@ -1,4 +1,4 @@
-/** What the chosen event brought; without one, how the run ended, or what it was given. */
+/** Shows the value of the selected event. With no selection, shows the run's result or error, or otherwise its input. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
 import type { HistoryEventAnswer, RunAnswer } from "../../src/server/answers.ts";
@@ -10,7 +10,7 @@ import { prettyText } from "../parts/pretty-text.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
 import { chosen, events, readWholeEvents, run } from "./open-run.ts";
 
-/** Characters that are shown before one asks for all. */
+/** Number of characters shown before the user requests all. */
 const CHARACTERS_SHOWN = 20_000;
 
 const ENDS: Readonly<Record<string, string>> = { RunComplete: "Result", RunFail: "Error" };
@@ -33,7 +33,7 @@ export function ValueView() {
   );
 }
 
-/** Shows a value, or its beginning. One that came as a preview is loaded when it is short, or on request. */
+/** Shows a value, or its start. A preview is loaded in full if the value is short, or on request. */
 function Value({ of, event }: { readonly of: RunAnswer; readonly event: HistoryEventAnswer }) {
   const isAll = useSignal(false);
   const loaded = useSignal<HistoryEventAnswer | undefined>(undefined);
@@ -59,7 +59,7 @@ function Value({ of, event }: { readonly of: RunAnswer; readonly event: HistoryE
   const isCut = text.length > CHARACTERS_SHOWN && !isAll.value;
   return (
     <>
-      {/* It scrolls when it is long, so keys must reach it. */}
+      {/* A long value scrolls, so it must be focusable. */}
       <pre tabIndex={0} aria-busy={isLoading}>
         {isCut ? text.slice(0, CHARACTERS_SHOWN) : text}
       </pre>
@@ -84,7 +84,7 @@ function Value({ of, event }: { readonly of: RunAnswer; readonly event: HistoryE
   );
 }
 
-/** Another run can go on from any moment. */
+/** The button that forks the run from the selected event. */
 function ForkHere({ event }: { readonly event: HistoryEventAnswer }) {
   const isAsked = useSignal(false);
   const open = run.value;

@@ -1,4 +1,4 @@
-/** The replicated variables, as they are or as they were at the moment that is shown. */
+/** The replicated variables of the open run, now or at the selected event. */
 import type { HistoryEventAnswer, ValuePreview } from "../../src/server/answers.ts";
 import { bandAt } from "../../src/view/variables.ts";
 import { lengthText, valueText } from "../../src/view/words.ts";
@@ -7,7 +7,7 @@ import { chosen, events, run, timeline } from "./open-run.ts";
 
 const CHARACTERS_MAX = 300;
 
-/** Lists them. */
+/** Lists the variables, attributes and memo. */
 export function VariablesView() {
   const moment = chosen.value;
   const startedAt = run.value?.startedAt ?? 0;
@@ -39,11 +39,11 @@ export function VariablesView() {
 interface GivenProps {
   readonly title: string;
   readonly values?: object | undefined;
-  /** Runs are found by them. */
+  /** If true, plain values link to a search for runs with the same value. */
   readonly isSearchable?: true | undefined;
 }
 
-/** What the run was given when it was started; nothing when that is nothing. */
+/** Lists attributes or memo entries; renders nothing if there are none. */
 function Given({ title, values, isSearchable }: GivenProps) {
   const rows = Object.entries(values ?? {}).map(([name, value]) => ({ name, value }));
   if (rows.length === 0) return null;
@@ -95,7 +95,7 @@ function Values({ rows, isSearchable }: ValuesProps) {
   );
 }
 
-/** Shows the beginning of a long value, and its size as a link to the event that set it. */
+/** Shows the start of a long value, and its size as a link to the event that set it. */
 function LongValue({ preview, index }: { readonly preview: ValuePreview; readonly index: number }) {
   return (
     <>

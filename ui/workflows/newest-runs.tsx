@@ -1,4 +1,4 @@
-/** The newest runs of a workflow, each with its strip: one sees whether it is well. */
+/** The newest runs of a workflow, each with its activity strip. */
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { RunRow, RunsAnswer, WorkflowAnswer } from "../../src/server/answers.ts";
@@ -8,7 +8,7 @@ import { RunLink } from "../runs/run-link.tsx";
 
 const SHOWN = 8;
 
-/** Asks for them whenever there is something new of the workflow. */
+/** Lists the runs, and fetches them again whenever `workflow` is refreshed. */
 export function NewestRuns({ workflow }: { readonly workflow: WorkflowAnswer }) {
   const runs = useSignal<readonly RunRow[]>([]);
   const { name } = workflow;
@@ -20,7 +20,7 @@ export function NewestRuns({ workflow }: { readonly workflow: WorkflowAnswer }) 
         runs.value = answer.runs;
       },
       () => {
-        // Somebody looks at another one, or the bar says that the connection is lost.
+        // Another workflow was opened, or the connection is lost, which the top bar reports.
       },
     );
     return () => {

@@ -1,4 +1,4 @@
-/** The schedules that start runs of a workflow: their next times, and what can be done with them. */
+/** The schedules of a workflow: their next times and their actions. */
 
 import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
@@ -14,7 +14,7 @@ import { clockText, zonedText } from "../parts/clock-text.ts";
 const SHOWN = 200;
 const PERIOD_MS = 5000;
 
-/** Shows nothing when there are none. */
+/** Lists the schedules; renders nothing if there are none. */
 export function Schedules({ workflowName }: { readonly workflowName: string }) {
   const schedules = useSignal<readonly ScheduleAnswer[]>([]);
   const problem = useSignal<string | null>(null);
@@ -22,7 +22,7 @@ export function Schedules({ workflowName }: { readonly workflowName: string }) {
     try {
       schedules.value = (await read<SchedulesAnswer>("/schedules", { limit: SHOWN })).schedules;
     } catch {
-      // The bar says that the connection is lost; what was known stays.
+      // Keep the last response. The top bar reports a lost connection.
     }
   };
   useEffect(() => {

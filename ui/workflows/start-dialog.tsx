@@ -1,4 +1,4 @@
-/** Asks for what a new run is started with. */
+/** The dialog that starts a run. */
 import { useSignal } from "@preact/signals";
 import { useRef } from "preact/hooks";
 import type {
@@ -18,7 +18,7 @@ interface StartProps {
   readonly onClose: () => void;
 }
 
-/** Starts a run, and shows it. */
+/** Asks for the version, id and input, starts the run and opens it. */
 export function StartDialog({ workflow, onClose }: StartProps) {
   const submit = async (form: FormData): Promise<void> => {
     const workflowId = textField(form, "id");
@@ -60,7 +60,7 @@ export function StartDialog({ workflow, onClose }: StartProps) {
   );
 }
 
-/** A field for the input, which can be that of the newest run: few know by heart what a workflow wants. */
+/** The input field. It can be filled from the newest run, because few users remember a workflow's input format. */
 function Input({ workflowName }: { readonly workflowName: string }) {
   const field = useRef<HTMLTextAreaElement>(null);
   const problem = useSignal<string | null>(null);

@@ -1,4 +1,4 @@
-/** One workflow: how its runs go, where their time goes, and which nodes have it. */
+/** The detail pane of a workflow: run statistics, time per step, and the nodes that have it. */
 import { useSignal } from "@preact/signals";
 import type { Percentiles, StepFigures, WorkflowAnswer } from "../../src/server/answers.ts";
 import { lengthText } from "../../src/view/words.ts";
@@ -14,11 +14,11 @@ const DAY_MS = 24 * 60 * 60_000;
 
 interface WorkflowProps {
   readonly workflow: WorkflowAnswer;
-  /** From when on runs are counted that have ended. */
+  /** Start of the period that the statistics cover. */
   readonly since: number;
 }
 
-/** Shows it. */
+/** Shows one workflow. */
 export function WorkflowSheet({ workflow, since }: WorkflowProps) {
   const isStarting = useSignal(false);
   const { name, versions, steps } = workflow;
@@ -67,7 +67,7 @@ export function WorkflowSheet({ workflow, since }: WorkflowProps) {
   );
 }
 
-/** Where the newest version is that any node has. */
+/** Describes the newest version that any node has, and the nodes that have it. */
 function nodesText({ versions }: WorkflowAnswer): string {
   const newest = versions.find(({ nodeIds }) => nodeIds.length > 0);
   return `Version ${newest?.version} on ${newest?.nodeIds.join(", ")}`;
@@ -127,7 +127,7 @@ function percentilesText({ medianMs, highMs }: Percentiles): string {
   return `${lengthText(medianMs)} / ${lengthText(highMs)}`;
 }
 
-/** A bar for each step: its part of the time that all of them took together. */
+/** One bar per step, showing its share of the total step time. */
 function Steps({ steps }: { readonly steps: readonly StepFigures[] }) {
   const all = steps.reduce((sum, { totalMs }) => sum + totalMs, 0);
   const most = Math.max(1, ...steps.map(({ totalMs }) => totalMs));

@@ -1,4 +1,4 @@
-/** The workflows that the cluster knows, and beside them the one that is open. */
+/** The workflows page: the workflows that the cluster knows, with the open one beside them. */
 import { computed } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { WorkflowAnswer } from "../../src/server/answers.ts";
@@ -9,14 +9,14 @@ import { WorkflowSheet } from "./workflow-sheet.tsx";
 
 const PERIOD_MS = 5000;
 
-/** The one that the address names; else the first, which only a wide page shows. */
+/** The workflow that the address names, or otherwise the first, which only a wide screen shows. */
 const open = computed(() => {
   const known = workflows.value?.workflows ?? [];
   const { workflow } = address.value;
   return known.find(({ name }) => name === workflow) ?? known[0];
 });
 
-/** Asks for them anew while one looks. */
+/** Shows the workflows, and polls them while the tab is visible. */
 export function WorkflowsPage() {
   useEffect(() => {
     void refreshWorkflows();
