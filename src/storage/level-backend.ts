@@ -1,9 +1,8 @@
 /**
- * LevelBackend is the data directory of a node on disk: taken, checked and opened, with the journal
- * beside the database.
+ * The storage backend on disk: locks a node's data directory, checks it, and opens its database and journal.
  *
- * Invariants: LevelDB opens only files that have been checked, and makes a new database only where
- * there is no trace of an old one. The directory is given back after LevelDB has closed.
+ * Invariants: LevelDB opens only files that have been checked, and creates a database only where there is no trace of an old one. The
+ * directory is released after LevelDB has closed.
  */
 import { rename, writeFile } from "node:fs/promises";
 import {
@@ -44,7 +43,7 @@ export class LevelBackend implements StorageBackend {
   readonly journal: JournalOnDisk;
   readonly witness: WatermarkOnDisk;
   readonly peers: HintFile;
-  readonly #giveBack: () => Promise<void>;
+  readonly #release: () => Promise<void>;
   #closing: Promise<void> | null = null;
 
   private constructor(
@@ -61,15 +60,15 @@ export class LevelBackend implements StorageBackend {
     this.journal = new JournalOnDisk({ directory: directory.journalPath, busyPoll, writesItself });
     this.witness = new WatermarkOnDisk(directory);
     this.peers = hintOnDisk(directory.peersPath);
-    this.#giveBack = parts.giveBack;
+    this.#release = parts.giveBack;
   }
 
   /**
-   * Takes the directory, checks every file of the database and opens it.
+   * Locks the directory, checks every file of the database and opens it.
    *
    * @throws {DataDirLockedError} when the directory is in use for longer than `lockTimeoutMs`.
-   * @throws {StorageCorruptedError} when its files are in a state that no crash can have left.
-   * @throws {StorageFailedError} when its files cannot be read or made.
+   * @throws {StorageCorruptedError} when its files are in a state that a crash cannot explain.
+   * @throws {StorageFailedError} when its files cannot be read or created.
    */
   static async open(options: LevelBackendOptions): Promise<LevelBackend> {
     const deadline = new LockDeadline(options);
@@ -84,10 +83,9 @@ export class LevelBackend implements StorageBackend {
   }
 
   /**
-   * Opens a directory beside another thread of this process. That thread has taken the directory
-   * and opened the database with {@link openShared}.
+   * Opens a directory that another thread of this process has locked and opened with {@link openShared}.
    *
-   * @throws {StorageFailedError} when the files cannot be read or made.
+   * @throws {StorageFailedError} when the files cannot be read or created.
    */
   static async openBeside(path: string, options: SharedBackendOptions = {}): Promise<LevelBackend> {
     const directory = new DataPaths(path);
@@ -118,7 +116,7 @@ export class LevelBackend implements StorageBackend {
         try {
           await this.keyValue.close();
         } finally {
-          await this.#giveBack();
+          await this.#release();
         }
       }
     }
@@ -126,14 +124,14 @@ export class LevelBackend implements StorageBackend {
 }
 
 /**
- * Checks and opens the database of a directory that this thread has taken. Other threads may open
- * it, too ({@link LevelBackend.openBeside}).
+ * Checks and opens the database of a directory that this thread has locked. Other threads may then open it too ({@link
+ * LevelBackend.openBeside}).
  *
- * The thread that opens a shared database first must close it last, however the process or a thread
- * ends. LevelDB uses the block cache of the first one, and frees it when that closes. So the thread
- * that starts the others opens it: Node ends those before itself.
+ * The thread that opens a shared database first must close it last, however the process or a thread ends: LevelDB uses the block cache of
+ * the first instance and frees it when that instance closes. So the parent thread opens it, because Node stops worker threads before their
+ * parent.
  *
- * @throws as {@link LevelBackend.open} does.
+ * @throws the same errors as {@link LevelBackend.open}.
  */
 export function openShared(
   directory: DataPaths,
@@ -166,7 +164,7 @@ async function openDatabase(
   }
 }
 
-/** Checks the files. A missing database beside a witness is damage. */
+/** Checks the database files. A missing database is corruption if the watermark file exists. */
 async function check(directory: DataPaths): Promise<LevelState> {
   const state = await checkLevelDirectory(directory.databasePath);
   if (state === "missing" && (await new WatermarkOnDisk(directory).read()) !== undefined) {
@@ -189,10 +187,7 @@ function translate(dataDir: string, error: unknown): Error {
   return asFailure("opening the database", error);
 }
 
-/**
- * Translates a refusal of the disk or the system: no room, no right, no file handle. Nothing is
- * known to be lost.
- */
+/** Wraps an operating system error, such as no space, permission or file handle. It does not imply that data is lost. */
 function asFailure(operation: string, cause: unknown): Error {
   if (cause instanceof RaftworkError || cause instanceof InvariantError) return cause;
   return new StorageFailedError({ operation, cause });

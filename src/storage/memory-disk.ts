@@ -1,10 +1,9 @@
 /**
- * MemoryDisk is a disk in memory, for tests and the simulator. It outlives the processes that use
- * it. It can crash at any point, be slow and fail, all by one seed and on the time of a scheduler.
+ * An in-memory disk for tests and the simulator, with its database table and journal files. It outlives the processes that use it.
+ * Crashes, delays and failures are determined by one seed and timed by a scheduler.
  *
- * Invariants: acknowledged writes survive every crash. A crash keeps all or nothing of a batch in
- * flight, and the first part of a write to the journal. A process that lived at a crash hears
- * nothing more of its writes: their promises stay open for ever.
+ * Invariants: acknowledged writes survive every crash. A crash keeps all or nothing of a batch in flight, and a prefix of a journal write.
+ * The pending writes of a crashed process never settle.
  */
 import { DataDirLockedError, RuntimeClosedError, StorageFailedError } from "../errors/index.ts";
 import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../model/state-reader.ts";
@@ -22,52 +21,48 @@ import type {
   WriteBatch,
 } from "./table/key-value-store.ts";
 
-/**
- * Faults of the disk, decided by the dice. A ratio is the probability for one write, from 0 to 1.
- */
+/** Randomly injected disk faults. A ratio is the probability per write, from 0 to 1. */
 export interface DiskFaults {
-  /** Shortest time of a write, in ms. @defaultValue 0: until the next macrotask */
+  /** Minimum duration of a write, in ms. @defaultValue 0: until the next macrotask */
   readonly writeDelayMs: number;
   /** Ratio of slow writes. They take up to `slowWriteDelayMs` longer. @defaultValue 0 */
   readonly slowWriteRatio: number;
-  /** Longest extra time of a slow write, in ms. @defaultValue 0 */
+  /** Maximum extra duration of a slow write, in ms. @defaultValue 0 */
   readonly slowWriteDelayMs: number;
   /**
-   * Ratio of failing writes. They leave nothing, but one to the journal may leave a part.
+   * Ratio of failed writes. A failed batch writes nothing; a failed journal write may leave a prefix.
    * @defaultValue 0
    */
   readonly failWriteRatio: number;
   /**
-   * Ratio of failing syncs. After the next opening a batch is there as a whole or not at all; a
-   * write to the journal is there as a whole or with its first part. @defaultValue 0
+   * Ratio of failed syncs. After reopening, a batch is complete or absent; a journal write is complete or cut off.
+   * @defaultValue 0
    */
   readonly failSyncRatio: number;
 }
 
-/** Options for making a disk. */
 interface MemoryDiskOptions {
-  /** Name for messages. @defaultValue "memory" */
+  /** Name used in error messages. @defaultValue "memory" */
   readonly name?: string | undefined;
-  /** Seed of the dice. @defaultValue 1 */
+  /** Seed for the faults. @defaultValue 1 */
   readonly seed?: number | undefined;
-  /** Clock and timers. @defaultValue those of the system */
+  /** Clock and timers. @defaultValue the system scheduler */
   readonly scheduler?: Scheduler | undefined;
   readonly faults?: Partial<DiskFaults> | undefined;
 }
 
 /**
- * Points of a write at which a process may die, in order: before the disk has seen the write; while
- * it is in flight, and then lost or kept; when it is durable and nobody has been told. Writes to
- * the witness and the journal pass the same four points; a lost write to the journal may leave a
- * part. Making a file of the journal passes none of them: after a crash the file is there or not,
- * by the dice.
+ * Points of a write at which a process can crash, in order: before the write reaches the disk; while it is in flight, and then lost or
+ * kept; when it is durable but not yet acknowledged. Writes to the database, the watermark file and the journal all pass these four
+ * points; a lost journal write may leave a prefix. Creating a journal file has no crash points: whether the file exists after a crash is
+ * random.
  */
 export const CRASH_POINTS = ["before", "inFlightLost", "inFlightKept", "durable"] as const;
 
 /** One of {@link CRASH_POINTS}. */
 type CrashPoint = (typeof CRASH_POINTS)[number];
 
-/** Part of the disk to which a write goes. */
+/** Part of the disk that a write goes to. */
 type Target = "database" | "witness" | "journal";
 
 /** A crash point that was passed, such as `database:durable`. */
@@ -81,19 +76,19 @@ const NO_FAULTS: DiskFaults = {
   failSyncRatio: 0,
 };
 
-/** The disk. `open` returns it as one process sees it; one process may have it open at a time. */
+/** An in-memory disk. `open` returns one process's view of it; only one process may have it open at a time. */
 export class MemoryDisk {
   readonly name: string;
   readonly #random: Random;
   readonly #scheduler: Scheduler;
   #faults: DiskFaults;
   readonly #table: MemoryTable = new MemoryTable();
-  #witness: Uint8Array | undefined = undefined;
-  /** The file PEERS, for tests. Changes to it are changes to the disk. */
+  #watermark: Uint8Array | undefined = undefined;
+  /** Contents of the file PEERS, for tests. Modifying them modifies the disk. */
   peers: Uint8Array | undefined = undefined;
   readonly #journal: MemoryJournalFiles;
   /** Writes that are not durable yet. */
-  readonly #flights: Set<DiskChange> = new Set();
+  readonly #inFlight: Set<DiskChange> = new Set();
   #process: DiskProcess | null = null;
   #passed = 0;
   #crashAt: number | null = null;
@@ -108,9 +103,7 @@ export class MemoryDisk {
     this.#faults = { ...NO_FAULTS, ...options.faults };
   }
 
-  /**
-   * Number of crash points that were passed since the disk was made. `crashAt` counts the same way.
-   */
+  /** Number of crash points passed since the disk was created. `crashAt` uses the same count. */
   get pointsPassed(): number {
     return this.#passed;
   }
@@ -125,7 +118,7 @@ export class MemoryDisk {
     return this.#process !== null;
   }
 
-  /** @throws {DataDirLockedError} when a living process has the disk open. */
+  /** @throws {DataDirLockedError} when a running process has the disk open. */
   async open(): Promise<StorageBackend> {
     if (this.#process !== null) {
       throw new DataDirLockedError({ dataDir: this.name, by: "this process" });
@@ -135,26 +128,25 @@ export class MemoryDisk {
     return opened;
   }
 
-  /** Changes the given faults; the others stay as they are. */
+  /** Updates the given faults and keeps the others. */
   setFaults(faults: Partial<DiskFaults>): void {
     this.#faults = { ...this.#faults, ...faults };
   }
 
-  /** Kills the process that has the disk open. The dice decide which writes in flight are kept. */
+  /** Kills the process that has the disk open. Each write in flight is kept or lost at random. */
   crash(): void {
-    for (const flight of this.#flights) {
+    for (const flight of this.#inFlight) {
       if (this.#random.below(2) === 1) flight.apply();
       else flight.tear();
     }
-    this.#flights.clear();
+    this.#inFlight.clear();
     this.#process?.die();
     this.#process = null;
   }
 
   /**
-   * Kills the process at the `point`-th crash point since the disk was made, counted from 1, and
-   * then calls `onCrash`. Other writes in flight are kept or lost as by `crash`. To learn how many
-   * points there are, run once without it and read `pointsPassed`.
+   * Kills the process at the `point`-th crash point since the disk was created, counted from 1, and then calls `onCrash`. Other writes in
+   * flight are kept or lost as in `crash`. To count the points, run once without a crash and read `pointsPassed`.
    */
   crashAt(point: number, onCrash: () => void): void {
     invariant(point > this.#passed, `crash point ${point} has been passed`);
@@ -168,15 +160,12 @@ export class MemoryDisk {
     this.#onCrash = null;
   }
 
-  /** Rows on the disk, for tests. Changes to the table are changes to the disk. */
+  /** The database rows, for tests. Modifying the table modifies the disk. */
   get table(): MemoryTable {
     return this.#table;
   }
 
-  /**
-   * Bytes of the journal's files by number, for tests. Changes to the map and to the bytes are
-   * changes to the disk.
-   */
+  /** Contents of the journal files by number, for tests. Modifying the map or the bytes modifies the disk. */
   get journal(): Map<number, Uint8Array> {
     return this.#journal.files;
   }
@@ -185,7 +174,7 @@ export class MemoryDisk {
     return {
       table: this.#table,
       journal: this.#journal,
-      readWatermark: () => this.#witness,
+      readWatermark: () => this.#watermark,
       writeTable: ({ keys, values, seal = (_, value) => value }) => {
         const copy: WriteBatch = {
           keys: [...keys],
@@ -201,16 +190,15 @@ export class MemoryDisk {
       writeWatermark: (bytes) => {
         const copy = new Uint8Array(bytes);
         const replace = (): void => {
-          this.#witness = copy;
+          this.#watermark = copy;
         };
         return this.#write("witness", allOrNothing(replace));
       },
       writeJournal: (change) => this.#write("journal", change),
-      makeJournalFile: (change) => this.#make(change),
+      makeJournalFile: (change) => this.#createFile(change),
       readPeers: () => this.peers,
       writePeers: (owner, bytes) => {
-        // The file is not synced: it survives the crash of a process, but perhaps not a loss of
-        // power.
+        // The file is not synced: it survives a process crash, but may not survive a power loss.
         if (!owner.isDead) this.peers = new Uint8Array(bytes);
       },
       release: (owner) => {
@@ -220,14 +208,14 @@ export class MemoryDisk {
   }
 
   #write(target: Target, change: DiskChange): Promise<void> {
-    if (this.#passes(`${target}:before`)) return forever();
-    this.#flights.add(change);
+    if (this.#passes(`${target}:before`)) return neverSettles();
+    this.#inFlight.add(change);
     const willFailWrite = this.#random.next() < this.#faults.failWriteRatio;
     const willFailSync = this.#random.next() < this.#faults.failSyncRatio;
     return new Promise((resolve, reject) => {
       this.#later(() => {
-        // A process that died meanwhile hears nothing more. `crash` has dealt with the change.
-        if (!this.#flights.delete(change)) return;
+        // If the process crashed meanwhile, `crash` has handled the change and the promise stays pending.
+        if (!this.#inFlight.delete(change)) return;
         if (willFailWrite || willFailSync) {
           if (!willFailWrite && this.#random.below(2) === 1) change.apply();
           else change.tear();
@@ -243,36 +231,33 @@ export class MemoryDisk {
     });
   }
 
-  /** Does a write that cannot fail and has no crash points. */
-  #make(change: DiskChange): Promise<void> {
-    this.#flights.add(change);
+  /** Performs a write that cannot fail and has no crash points. */
+  #createFile(change: DiskChange): Promise<void> {
+    this.#inFlight.add(change);
     return new Promise((resolve) => {
       this.#later(() => {
-        if (!this.#flights.delete(change)) return;
+        if (!this.#inFlight.delete(change)) return;
         change.apply();
         resolve();
       });
     });
   }
 
-  /** Calls `land` when the disk has taken its time. */
-  #later(land: () => void): void {
+  /** Calls `complete` after the simulated write latency. */
+  #later(complete: () => void): void {
     const { writeDelayMs, slowWriteRatio, slowWriteDelayMs } = this.#faults;
     const isSlow = this.#random.next() < slowWriteRatio;
     const delayMs = writeDelayMs + (isSlow ? this.#random.next() * slowWriteDelayMs : 0);
-    if (delayMs > 0) this.#scheduler.setTimeout(land, delayMs);
-    else this.#scheduler.setImmediate(land);
+    if (delayMs > 0) this.#scheduler.setTimeout(complete, delayMs);
+    else this.#scheduler.setImmediate(complete);
   }
 
-  /**
-   * Notes a crash point. Returns true when the process dies there; `beforeDeath` is what the disk
-   * still does.
-   */
-  #passes(point: PassedPoint, beforeDeath?: () => void): boolean {
+  /** Counts a crash point. Returns true if the process crashes there; `beforeCrash` applies the last effect on the disk. */
+  #passes(point: PassedPoint, beforeCrash?: () => void): boolean {
     this.#passed += 1;
     this.#lastPoint = point;
     if (this.#passed !== this.#crashAt) return false;
-    beforeDeath?.();
+    beforeCrash?.();
     this.crash();
     this.#onCrash?.();
     return true;
@@ -293,7 +278,7 @@ interface DiskActions {
   release(owner: DiskProcess): void;
 }
 
-/** The disk as one process sees it: dead after a crash, closed after `close`. */
+/** One process's view of the disk. Unusable after a crash or `close`. */
 class DiskProcess implements StorageBackend {
   readonly location: string;
   readonly keyValue: KeyValueStore;
@@ -311,22 +296,22 @@ class DiskProcess implements StorageBackend {
     this.location = location;
     this.#actions = actions;
     this.keyValue = {
-      get: (key) => this.#living().get(key),
-      scan: (range, options) => this.#living().scan(range, options),
+      get: (key) => this.#liveTable().get(key),
+      scan: (range, options) => this.#liveTable().scan(range, options),
       snapshot: () => this.#snapshot(),
       write: (batch) => this.#write(batch),
       close: () => this.close(),
     };
     this.#journal = new MemoryJournal({
       files: actions.journal,
-      expectLiving: () => this.#living(),
+      expectLiving: () => this.#liveTable(),
       write: (change) => actions.writeJournal(change),
       make: (change) => actions.makeJournalFile(change),
     });
     this.journal = this.#journal;
     this.witness = {
       read: async () => {
-        this.#living();
+        this.#liveTable();
         return actions.readWatermark();
       },
       write: (bytes) => this.#writeWatermark(bytes),
@@ -356,7 +341,7 @@ class DiskProcess implements StorageBackend {
   }
 
   async #write(batch: WriteBatch): Promise<void> {
-    this.#living();
+    this.#liveTable();
     if (this.#failure !== null) throw this.#failure;
     invariant(this.#writing === null, "a second write began before the first was durable");
     invariant(batch.keys.length === batch.values.length, "a batch has as many values as keys");
@@ -373,12 +358,12 @@ class DiskProcess implements StorageBackend {
   }
 
   async #writeWatermark(bytes: Uint8Array): Promise<void> {
-    this.#living();
+    this.#liveTable();
     await this.#actions.writeWatermark(bytes);
   }
 
   #snapshot(): KeyValueSnapshot {
-    const table = this.#living().copy();
+    const table = this.#liveTable().copy();
     return {
       get: (key: string) => table.get(key),
       scan: (range: KeyRange, options?: ScanOptions): AsyncIterable<readonly StateRow[]> =>
@@ -387,7 +372,7 @@ class DiskProcess implements StorageBackend {
     };
   }
 
-  #living(): MemoryTable {
+  #liveTable(): MemoryTable {
     if (this.#isDead) {
       throw new StorageFailedError({
         operation: "using a disk after its process had crashed",
@@ -399,36 +384,34 @@ class DiskProcess implements StorageBackend {
   }
 }
 
-/** A change that is there as a whole or not at all. */
+/** Returns an atomic change: tearing it writes nothing. */
 function allOrNothing(apply: () => void): DiskChange {
   return { apply, tear: () => {} };
 }
 
-/** Returns a promise that stays open, for a dead process. */
-function forever(): Promise<never> {
+/** Returns a promise that never settles, for a crashed process. */
+function neverSettles(): Promise<never> {
   return new Promise(() => {});
 }
 
-// MemoryTable is an ordered map of keys to bytes. It has a Map, and beside it a list of keys that
-// is sorted when somebody scans.
+// The database table: a Map, plus a list of keys that is sorted lazily for scans.
 //
-// Invariant: values are private copies and never change. A scan shows the moment at which it was
-// asked for.
+// Invariants: values are private copies and never change. A scan returns the rows as of the call.
 
 /** Rows in one page of a scan. */
 const PAGE_ROWS = 1000;
 
-/** Keys in the order of their UTF-8 bytes, with their values. */
+/** A map of keys to bytes, ordered by the UTF-8 bytes of the keys. */
 export class MemoryTable {
   readonly #values: Map<string, Uint8Array>;
-  /** All keys of the last sorting. Some may have been removed since. */
+  /** Keys as of the last sort. Some may have been removed since. */
   #ordered: string[] = [];
-  /** Keys that were added since. Some may be in #ordered, too. */
-  #fresh: Set<string> = new Set();
+  /** Keys added since the last sort. Some may also be in #ordered. */
+  #added: Set<string> = new Set();
 
   constructor(values: ReadonlyMap<string, Uint8Array> = new Map()) {
     this.#values = new Map(values);
-    for (const key of this.#values.keys()) this.#fresh.add(key);
+    for (const key of this.#values.keys()) this.#added.add(key);
   }
 
   /** Number of keys. */
@@ -448,7 +431,7 @@ export class MemoryTable {
       if (value === null) {
         this.#values.delete(key);
       } else {
-        if (!this.#values.has(key)) this.#fresh.add(key);
+        if (!this.#values.has(key)) this.#added.add(key);
         this.#values.set(key, new Uint8Array(value));
       }
     }
@@ -481,8 +464,8 @@ export class MemoryTable {
 
   #keysInOrder(): readonly string[] {
     const isWasteful = this.#ordered.length > 2 * this.#values.size + PAGE_ROWS;
-    if (this.#fresh.size === 0 && !isWasteful) return this.#ordered;
-    const fresh = [...this.#fresh].filter((key) => this.#values.has(key)).sort(compareUtf8);
+    if (this.#added.size === 0 && !isWasteful) return this.#ordered;
+    const fresh = [...this.#added].filter((key) => this.#values.has(key)).sort(compareUtf8);
     const merged: string[] = [];
     let at = 0;
     for (const key of this.#ordered) {
@@ -496,7 +479,7 @@ export class MemoryTable {
     }
     for (; at < fresh.length; at += 1) merged.push(fresh[at] ?? "");
     this.#ordered = merged;
-    this.#fresh = new Set();
+    this.#added = new Set();
     return merged;
   }
 }
@@ -517,23 +500,22 @@ async function* pagesOf(rows: readonly StateRow[]): AsyncGenerator<readonly Stat
   for (let at = 0; at < rows.length; at += PAGE_ROWS) yield rows.slice(at, at + PAGE_ROWS);
 }
 
-// MemoryJournal is the journal of a MemoryDisk: files that outlive the processes, and the calls of
-// one process on them.
+// The journal: files that outlive the processes, and one process's access to them.
 //
-// Invariants: of a write that is cut off, the first bytes are there and the rest is not. A new file
-// holds zeros or the contents of a removed file, as the dice decide.
+// Invariants: a torn write leaves a prefix of its bytes. A new file holds either zeros or the contents of a removed file, chosen at
+// random.
 
 /** Effect of a write on the disk. */
 interface DiskChange {
-  /** Does all of it. */
+  /** Applies the whole write. */
   apply(): void;
-  /** Does what a cut-off write does: nothing, or a part. */
+  /** Applies the write as if it was interrupted: nothing, or a prefix. */
   tear(): void;
 }
 
 /** Files of the journal by number. */
 class MemoryJournalFiles {
-  /** Bytes of each file. Changes to them are changes to the disk. */
+  /** Contents of each file. Modifying them modifies the disk. */
   readonly files: Map<number, Uint8Array> = new Map();
   readonly #random: Random;
   /** Contents of the file that was removed last. */
@@ -543,7 +525,7 @@ class MemoryJournalFiles {
     this.#random = random;
   }
 
-  /** Returns a write into an existing file. Its bytes are read when it lands. */
+  /** Returns a change that writes to an existing file. `bytes` is read when the change is applied. */
   writing(file: number, at: number, bytes: Uint8Array): DiskChange {
     return {
       apply: () => this.#put(file, at, bytes),
@@ -551,7 +533,7 @@ class MemoryJournalFiles {
     };
   }
 
-  /** Returns the making of a file. */
+  /** Returns a change that creates a file. */
   making(file: number, bytes: number): DiskChange {
     const stale = this.#stale;
     const isRecycled = stale !== null && stale.length >= bytes && this.#random.below(2) === 1;
@@ -564,15 +546,15 @@ class MemoryJournalFiles {
     };
   }
 
-  /** Removes a file. Its contents may come back in a new one. */
+  /** Removes a file. Its contents may reappear in a new one. */
   remove(file: number): void {
     this.#stale = this.files.get(file) ?? null;
     this.files.delete(file);
   }
 
   /**
-   * Chooses how many bytes of a cut-off write are there: none in one case of three. A long write
-   * would hardly ever lose everything otherwise.
+   * Chooses how many bytes of a torn write survive. Returns 0 one time in three, because otherwise a long write would almost never be lost
+   * entirely.
    */
   #tornLength(length: number): number {
     return length === 0 || this.#random.below(3) === 0 ? 0 : this.#random.below(length);
@@ -592,22 +574,22 @@ class MemoryJournalFiles {
   }
 }
 
-/** What a journal needs of its disk. */
+/** Disk operations that the journal uses. */
 interface JournalDisk {
   readonly files: MemoryJournalFiles;
-  /** Throws when the process is dead or has closed the disk. */
+  /** Throws if the process has crashed or closed the disk. */
   expectLiving(): void;
-  /** Does a write, with its faults and crash points. */
+  /** Performs a write, with its faults and crash points. */
   write(change: DiskChange): Promise<void>;
-  /** Makes a file, if the process lives long enough. */
+  /** Creates a file. Never resolves if the process crashes first. */
   make(change: DiskChange): Promise<void>;
 }
 
-/** The journal as one process sees it. */
+/** One process's view of the journal. */
 class MemoryJournal implements JournalFiles {
   readonly #disk: JournalDisk;
   #writing: { readonly file: number; readonly landed: Promise<void> } | null = null;
-  #making: Promise<void> | null = null;
+  #creating: Promise<void> | null = null;
   #failure: StorageFailedError | null = null;
 
   constructor(disk: JournalDisk) {
@@ -621,15 +603,15 @@ class MemoryJournal implements JournalFiles {
   async create(file: number, bytes: number): Promise<void> {
     const files = this.#files();
     invariant(
-      this.#making === null,
+      this.#creating === null,
       "a second file of the journal is made before the first is there",
     );
     invariant(Number.isSafeInteger(bytes) && bytes >= 0, () => `a file of ${bytes} bytes`);
     invariant(!files.has(file), () => `the journal has a file ${file} already`);
     const making = this.#disk.make(this.#disk.files.making(file, bytes));
-    this.#making = making;
+    this.#creating = making;
     await making;
-    this.#making = null;
+    this.#creating = null;
   }
 
   async size(file: number): Promise<number> {
@@ -637,8 +619,7 @@ class MemoryJournal implements JournalFiles {
   }
 
   read(file: number, { at, length }: { readonly at: number; readonly length: number }): Uint8Array {
-    // The bytes are copied by Uint8Array: `slice()` of a Buffer, which a test may have put here, is
-    // no copy.
+    // Copy with `new Uint8Array`: a test may have stored a Buffer here, and its `slice()` does not copy.
     return new Uint8Array(this.#bytesOf(file, "reading the journal").subarray(at, at + length));
   }
 
@@ -668,7 +649,7 @@ class MemoryJournal implements JournalFiles {
   /** Resolves when no call is in progress. */
   async idle(): Promise<void> {
     await this.#writing?.landed.catch(() => {});
-    await this.#making;
+    await this.#creating;
   }
 
   #fail(cause: unknown): StorageFailedError {

@@ -1,9 +1,8 @@
 /**
- * Reads a node's identity, the records of its saves and its journal when it opens, and decides
- * whether anything is missing.
+ * Reads a node's identity, save records and journal when it opens, and checks that nothing is missing.
  *
- * A crash may leave nothing at all, the first batch without a journal, the first flush without a
- * WITNESS, or a WITNESS that is behind. Everything else is damage.
+ * A crash may leave empty storage, the first batch without a journal, the first flush without the watermark file (WITNESS), or a watermark
+ * that lags. Anything else is corruption.
  */
 import { MalformedBytesError, StorageCorruptedError } from "../errors/index.ts";
 import { decodeNumber, NODE_KEY, SAVE_RANGE } from "./base/keys.ts";
@@ -20,17 +19,17 @@ import {
 import type { KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
 import { readWatermark } from "./watermark-file.ts";
 
-/** Number of save records that are kept. A missing one shows that LevelDB has lost a batch. */
+/** Number of save records that are retained. A missing one reveals that LevelDB has lost a batch. */
 export const SAVE_RECORDS_KEPT = 1024;
 
 /** A node as it was read from disk. */
 export interface FoundNode {
   readonly record: NodeRecord;
-  /** Number of the newest batch of the database. */
+  /** Number of the newest database batch. */
   readonly saveNumber: number;
-  /** The journal; null when the crash came before it was made. */
+  /** The journal; null if the node crashed before creating it. */
   readonly journal: LoadedJournal | null;
-  /** Number of the flush that the WITNESS names; 0 when the crash came before it was made. */
+  /** Flush number in the watermark file; 0 if the node crashed before creating the file. */
   readonly watermarkNumber: number;
 }
 
@@ -47,12 +46,12 @@ export async function readNode(
 ): Promise<FoundNode | null> {
   const damaged: Damaged = (found, cause) =>
     new StorageCorruptedError({ dataDir: backend.location, found, cause });
-  const witness = await readWatermark(backend);
+  const watermark = await readWatermark(backend);
   const value = store.get(NODE_KEY);
   if (value === undefined) {
-    if (witness !== undefined) {
+    if (watermark !== undefined) {
       throw damaged(
-        `the database has no node record, but WITNESS says that flush ${witness.flushNumber} was durable`,
+        `the database has no node record, but WITNESS says that flush ${watermark.flushNumber} was durable`,
       );
     }
     if (await hasRows(store)) throw damaged("the database has rows, but no node record");
@@ -65,8 +64,8 @@ export async function readNode(
   const saveNumber = await readNewestSave(store, damaged);
   const isReadable = record.identity.formatVersion === STORAGE_FORMAT_VERSION;
   const journal = isReadable ? await readJournal(backend, damaged) : null;
-  const found = { record, saveNumber, journal, watermarkNumber: witness?.flushNumber ?? 0 };
-  if (isReadable) checkTogether(found, witness ?? null, damaged);
+  const found = { record, saveNumber, journal, watermarkNumber: watermark?.flushNumber ?? 0 };
+  if (isReadable) checkConsistency(found, watermark ?? null, damaged);
   return found;
 }
 
@@ -82,26 +81,26 @@ async function readJournal(
   }
 }
 
-/** Checks that database, journal and witness belong together and do not contradict each other. */
-function checkTogether(
+/** Checks that the database, the journal and the watermark file belong to the same node and are consistent. */
+function checkConsistency(
   { record, saveNumber, journal }: FoundNode,
-  witness: WitnessRecord | null,
+  watermark: WitnessRecord | null,
   damaged: Damaged,
 ): void {
   const of = ({ clusterId, nodeId, incarnation }: NodeIdentity): string =>
     `node ${JSON.stringify(nodeId)}, incarnation ${incarnation}, of cluster ${JSON.stringify(clusterId)}`;
-  if (witness !== null && !isSameIdentity(witness.identity, record.identity)) {
-    throw damaged(`the file WITNESS belongs to ${of(witness.identity)}, the database to another`);
+  if (watermark !== null && !isSameIdentity(watermark.identity, record.identity)) {
+    throw damaged(`the file WITNESS belongs to ${of(watermark.identity)}, the database to another`);
   }
   const flushNumber = journal?.number ?? 0;
-  if (witness === null && Math.max(saveNumber, flushNumber) > 1) {
+  if (watermark === null && Math.max(saveNumber, flushNumber) > 1) {
     throw damaged(
       `the file WITNESS is missing beside ${flushNumber} flushes and ${saveNumber} batches`,
     );
   }
-  if (witness !== null && witness.flushNumber > flushNumber) {
+  if (watermark !== null && watermark.flushNumber > flushNumber) {
     throw damaged(
-      `the journal ends at flush ${flushNumber}, but WITNESS says that flush ${witness.flushNumber} was durable`,
+      `the journal ends at flush ${flushNumber}, but WITNESS says that flush ${watermark.flushNumber} was durable`,
     );
   }
   if (journal === null) return;

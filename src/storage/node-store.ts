@@ -1,15 +1,13 @@
 /**
- * NodeStore is the durable part of one node. One journal has the logs of all its groups; one
- * database has their state and the node's identity.
+ * The durable storage of one node: NodeStore, its write path (NodeWrites) and its options. One journal holds the logs of all groups; one
+ * database holds their state and the node's identity.
  *
- * A flush goes to the journal, and others wait for it. A save goes to the database, beside the
- * flushes; it allows the journal to become shorter. The database may be behind the journal, but
- * never ahead of it.
+ * A flush goes to the journal and is on the critical path. A save goes to the database, concurrently with flushes, and allows the journal
+ * to be trimmed. The database may lag the journal, but is never ahead of it.
  *
- * Invariants: a flush is one append for all groups, a save is one synced batch, and at most one of
- * each is in progress. Each has the next number of its kind. What a flush says about saves was
- * durable before it, and the other way round. The first save is `initialise`. It makes the journal,
- * and writes the WITNESS before anything else can begin.
+ * Invariants: a flush is one append for all groups, a save is one synced batch, and at most one of each is in progress. Each kind is
+ * numbered consecutively. The save number that a flush records was durable before it, and vice versa. The first save is `initialise`,
+ * which also creates the journal and the watermark file before any other write can start.
  */
 import {
   DataDirMismatchError,
@@ -50,9 +48,9 @@ import { CheckedStore } from "./table/checked-store.ts";
 import type { HintFile, KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
 import { WatermarkKeeper } from "./watermark-file.ts";
 
-/** Entry behind which every log starts: index and term of an entry that was never written. */
+/** Index and term of the entry after which every log starts. The entry itself is never written. */
 const LOG_ORIGIN = { index: 1, term: 1 } as const;
-/** Origin of a log without even that entry: all of it comes with a snapshot. */
+/** Origin of the log of a replica that waits for its first snapshot. */
 const NO_LOG = { index: 0, term: 0 } as const;
 
 /** The storage of one node. */
@@ -72,11 +70,10 @@ export class NodeStore {
   }
 
   /**
-   * Opens and checks the storage. It owns the backend from now on, and closes it in the end, or at
-   * once when opening fails.
+   * Opens and checks the storage. Takes ownership of the backend, and closes it on `close` or if opening fails.
    *
    * @throws {StorageCorruptedError} when acknowledged data is missing or changed.
-   * @throws {DataDirMismatchError} when another version wrote it.
+   * @throws {DataDirMismatchError} when it has another format version.
    */
   static async open(backend: StorageBackend, options: NodeStoreOptions = {}): Promise<NodeStore> {
     try {
@@ -104,17 +101,17 @@ export class NodeStore {
     return this.#writes.flushNumber;
   }
 
-  /** Number of the newest durable batch of the database; 0 before `initialise`. */
+  /** Number of the newest durable database batch; 0 before `initialise`. */
   get saveNumber(): number {
     return this.#writes.saveNumber;
   }
 
-  /** The failure that ended all writing; null while there is none. */
+  /** The failure that stopped all writes; null if there is none. */
   get failure(): StorageFailedError | null {
     return this.#writes.failure;
   }
 
-  /** Returns the group with a number from `groups`. */
+  /** Returns the store of a group listed in `groups`. */
   group(group: number): GroupStore {
     const found = this.#groups.get(group);
     invariant(found !== undefined, `there is no group ${group} here`);
@@ -122,8 +119,8 @@ export class NodeStore {
   }
 
   /**
-   * Gives an empty store its identity. It writes the first batch, the journal with the first flush,
-   * then the WITNESS. After a crash in between, the next opening makes what is missing.
+   * Gives an empty store its identity. Writes the first batch, then the journal with the first flush, then the watermark file. After a
+   * crash in between, the next `open` creates the missing parts.
    */
   async initialise(identity: NodeIdentity): Promise<void> {
     invariant(this.#identity === null, "the node store has an identity already");
@@ -132,7 +129,7 @@ export class NodeStore {
       `format version ${identity.formatVersion}, this version writes ${STORAGE_FORMAT_VERSION}`,
     );
     const value = encodeNodeRecord({ identity, groups: [] });
-    await this.#alone(async () => {
+    await this.#withoutOtherWrites(async () => {
       await this.#writes.writeBatch({ keys: [NODE_KEY], values: [value] });
       await this.#writes.begin(identity, this.#writes.saveNumber);
       this.#identity = identity;
@@ -140,9 +137,8 @@ export class NodeStore {
   }
 
   /**
-   * Makes a group; no other call may run meanwhile. With a configuration, its log starts behind an
-   * entry {index 1, term 1} that nobody wrote. Without one it is a new replica of a group that
-   * exists elsewhere: state, log and configuration come with a snapshot.
+   * Creates a group; no other call may run concurrently. With a configuration, the log starts after a virtual entry {index 1, term 1}.
+   * Without one, this is a new replica of an existing group, and its state, log and configuration come from a snapshot.
    */
   async createGroup(options: {
     readonly group: number;
@@ -155,7 +151,7 @@ export class NodeStore {
     invariant(identity !== null, "a group needs a node store with an identity");
     invariant(!this.#groups.has(group), `group ${group} exists already`);
     invariant(Number.isSafeInteger(replicaId) && replicaId > 0, `replica id ${replicaId}`);
-    return this.#alone(async () => {
+    return this.#withoutOtherWrites(async () => {
       const record: GroupRecord = {
         group,
         replicaId,
@@ -171,7 +167,7 @@ export class NodeStore {
         keys: [NODE_KEY, groupMetaKey(group)],
         values: [encodeNodeRecord({ identity, groups }), encodeGroupRecord(record)],
       });
-      const made = new GroupStore({
+      const created = new GroupStore({
         store: this.#store,
         location: this.#backend.location,
         record,
@@ -180,16 +176,15 @@ export class NodeStore {
         limits: this.#settings,
         stale: [],
       });
-      await this.#append([made.originPart]);
-      this.#addGroups([made]);
-      return made;
+      await this.#append([created.originPart]);
+      this.#addGroups([created]);
+      return created;
     });
   }
 
   /**
-   * Appends to the journal for all given groups, each at most once. Resolves when the flush is
-   * durable and the groups show it. An empty list does nothing. A flush with a switch to a snapshot
-   * does a save first.
+   * Appends one flush to the journal for the given groups, each listed at most once. Resolves when it is durable and visible in the
+   * groups. An empty list does nothing. A flush that switches to a snapshot performs a save first.
    *
    * @throws {StorageFailedError} when a write failed; every later one fails too.
    * @throws {InvariantError} when a part contradicts what is stored; then nothing was written.
@@ -212,8 +207,8 @@ export class NodeStore {
   }
 
   /**
-   * Writes one synced batch to the database for all given groups, each at most once, beside
-   * flushes. Resolves when it is durable and the groups show it. An empty list does nothing.
+   * Writes one synced batch to the database for the given groups, each listed at most once. May run concurrently with a flush. Resolves
+   * when it is durable and visible in the groups. An empty list does nothing.
    *
    * @throws {StorageFailedError} when a write failed; every later one fails too.
    * @throws {InvariantError} when a part contradicts what is stored; then nothing was written.
@@ -236,7 +231,7 @@ export class NodeStore {
     });
   }
 
-  /** Brings the file WITNESS up to the newest durable flush at once. */
+  /** Immediately updates the watermark file to the newest durable flush. */
   checkpointWatermark(): Promise<void> {
     return this.#writes.checkpointWatermark();
   }
@@ -246,10 +241,7 @@ export class NodeStore {
     return this.#backend.peers;
   }
 
-  /**
-   * Waits for the flush and the save in progress, writes the WITNESS and closes the backend.
-   * Idempotent.
-   */
+  /** Waits for the flush and the save in progress, writes the watermark file and closes the backend. Idempotent. */
   close(): Promise<void> {
     return this.#writes.close();
   }
@@ -292,18 +284,18 @@ export class NodeStore {
       this.#addGroups([store]);
       if (!isJournaled) unknown.push(store.originPart);
     }
-    // A file that begins with this flush goes on where the one before it ends.
+    // If this flush starts a new file, its base must match the end of the previous file.
     if (unknown.length > 0) await this.#append(unknown, () => standingsIn(journal));
     await this.#writes.witnessed(identity, found.watermarkNumber);
     this.#release();
   }
 
-  /** Removes files of the journal that no group needs. */
+  /** Removes journal files that no group needs. */
   #release(): void {
     this.#writes.release((group) => this.#groups.get(group)?.trimmedIndex ?? 0);
   }
 
-  /** Switches groups to their snapshots. Their logs follow with the flush. */
+  /** Switches groups to their snapshots in the database. The flush that follows restarts their logs. */
   async #switch(parts: readonly GroupFlush[]): Promise<void> {
     const rows: BatchRows = { keys: [], values: [] };
     const { numbers } = this.#writes;
@@ -326,7 +318,7 @@ export class NodeStore {
     });
   }
 
-  #alone<T>(run: () => Promise<T>): Promise<T> {
+  #withoutOtherWrites<T>(run: () => Promise<T>): Promise<T> {
     this.#writes.expectOpen();
     return this.#writes.exclusively("flush", () => this.#writes.exclusively("save", run));
   }
@@ -348,7 +340,7 @@ export class NodeStore {
   }
 }
 
-/** Returns where the groups stand, as far as the journal knows. */
+/** Returns the hard state and last entry of each group, as recorded in the journal. */
 function standingsIn({ groups }: LoadedJournal): GroupStanding[] {
   return Array.from(groups, ([group, { hardState, toldIndex, index }]): GroupStanding => {
     const { lastIndex, lastTerm } = index;
@@ -356,24 +348,21 @@ function standingsIn({ groups }: LoadedJournal): GroupStanding[] {
   });
 }
 
-// NodeWrites does all writing of a node's storage: flushes to the journal, batches to the database,
-// and the file WITNESS beside them.
+// NodeWrites performs all writes: flushes to the journal, batches to the database, and the watermark file.
 //
-// Invariants: at most one flush and one batch are in progress. Each has the next number of its
-// kind. A batch leaves a record under its number; the newest `SAVE_RECORDS_KEPT` of these are kept.
-// After the first failure nothing is written any more.
+// Invariants: at most one flush and one batch are in progress. Each kind is numbered consecutively. A batch writes a record under its
+// number, and the newest `SAVE_RECORDS_KEPT` records are retained. After the first failure, all writes fail.
 
 const NO_VALUE: Uint8Array = new Uint8Array(0);
 
-/** Kinds of writes. */
-type Kind = "flush" | "save";
+type WriteKind = "flush" | "save";
 
-/** The writes of one node. */
+/** The write path of one node. */
 class NodeWrites {
   readonly #backend: StorageBackend;
   readonly #store: KeyValueStore;
   readonly #settings: StorageSettings;
-  readonly #running: Record<Kind, Promise<void> | null> = { flush: null, save: null };
+  readonly #running: Record<WriteKind, Promise<void> | null> = { flush: null, save: null };
   #journal: Journal | null = null;
   #saveNumber = 0;
   #keeper: WatermarkKeeper | null = null;
@@ -396,7 +385,7 @@ class NodeWrites {
     return this.#saveNumber;
   }
 
-  /** The failure that ended all writing; null while there is none. */
+  /** The failure that stopped all writes; null if there is none. */
   get failure(): StorageFailedError | null {
     return this.#failure;
   }
@@ -406,7 +395,7 @@ class NodeWrites {
     return { saveNumber: this.#saveNumber + 1, flushNumber: this.flushNumber };
   }
 
-  /** Makes the journal beside the first batch, and the WITNESS. */
+  /** Creates the journal and the watermark file, after the first batch. */
   async begin(identity: NodeIdentity, saveNumber: number): Promise<void> {
     this.#saveNumber = saveNumber;
     this.#journal = await this.#guarded("a flush", () =>
@@ -415,7 +404,7 @@ class NodeWrites {
     await this.witnessed(identity, 0);
   }
 
-  /** Goes on behind a journal that was loaded. Call {@link witnessed} when all of it was read. */
+  /** Resumes a loaded journal. Call {@link witnessed} once all groups have been loaded. */
   async resume(journal: LoadedJournal, saveNumber: number): Promise<void> {
     this.#saveNumber = saveNumber;
     this.#journal = await this.#guarded("a flush", () =>
@@ -423,10 +412,7 @@ class NodeWrites {
     );
   }
 
-  /**
-   * Brings the WITNESS, which names flush `watermarkNumber`, up to the newest one, and keeps it up to
-   * date.
-   */
+  /** Advances the watermark file from flush `watermarkNumber` to the newest flush, and keeps it up to date from then on. */
   async witnessed(identity: NodeIdentity, watermarkNumber: number): Promise<void> {
     const keeper = new WatermarkKeeper({
       file: this.#backend.witness,
@@ -441,7 +427,7 @@ class NodeWrites {
     this.#keeper = keeper;
   }
 
-  /** Appends a flush. Must run inside of {@link exclusively}. */
+  /** Appends a flush. Must run inside {@link exclusively}. */
   async append(flush: Omit<JournalFlush, "saved">): Promise<readonly (readonly EntryPosition[])[]> {
     const journal = this.#journal;
     invariant(journal !== null, "a flush needs a node store with an identity");
@@ -452,20 +438,18 @@ class NodeWrites {
     return places;
   }
 
-  /** Removes files of the journal that no group needs any more. */
+  /** Removes journal files that no group needs. */
   release(trimmedIndexOf: (group: number) => number): void {
     this.#journal?.release(trimmedIndexOf);
   }
 
-  /** Reads the data of an entry without checking them. */
+  /** Reads an entry's data without verifying its checksum. */
   readEntry(place: EntryPosition): Uint8Array {
     invariant(this.#journal !== null, "entries are read from a journal");
     return this.#journal.read(place);
   }
 
-  /**
-   * Writes a batch, and adds the rows that every batch has. Must run inside of {@link exclusively}.
-   */
+  /** Adds the save record to a batch and writes it. Must run inside {@link exclusively}. */
   async writeBatch(rows: BatchRows): Promise<void> {
     const number = this.#saveNumber + 1;
     rows.keys.push(saveKey(number));
@@ -478,8 +462,8 @@ class NodeWrites {
     this.#saveNumber = number;
   }
 
-  /** Runs one flush, or one save, at a time. */
-  async exclusively<T>(kind: Kind, run: () => Promise<T>): Promise<T> {
+  /** Runs a flush or a save, asserting that no other of its kind is in progress. */
+  async exclusively<T>(kind: WriteKind, run: () => Promise<T>): Promise<T> {
     if (this.#failure !== null) throw this.#failure;
     invariant(
       this.#running[kind] === null,
@@ -497,7 +481,7 @@ class NodeWrites {
     }
   }
 
-  /** Brings the file WITNESS up to the newest flush at once. */
+  /** Immediately updates the watermark file to the newest flush. */
   async checkpointWatermark(): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     await this.#guarded("writing the file WITNESS", async () => this.#keeper?.checkpoint());
@@ -508,7 +492,7 @@ class NodeWrites {
     if (this.#closing !== null) throw new RuntimeClosedError();
   }
 
-  /** Waits for writes in progress, writes the WITNESS and closes the backend. Idempotent. */
+  /** Waits for writes in progress, writes the watermark file and closes the backend. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -517,7 +501,7 @@ class NodeWrites {
   async #close(): Promise<void> {
     await Promise.all([this.#running.flush, this.#running.save]);
     try {
-      // Without this nobody would notice when a closed journal loses its newest flushes.
+      // Without this, the loss of a closed journal's newest flushes would go undetected.
       if (this.#failure === null) await this.checkpointWatermark();
     } finally {
       await this.#keeper?.stop();
@@ -529,12 +513,12 @@ class NodeWrites {
     }
   }
 
-  /** Runs a write. After one that failed there are no others. */
+  /** Runs a write. A failure is recorded and stops all later writes. */
   async #guarded<T>(operation: string, write: () => Promise<T>): Promise<T> {
     try {
       return await write();
     } catch (cause) {
-      // An InvariantError is a mistake of the caller: nothing was written.
+      // An InvariantError is a bug in the caller: nothing was written.
       throw cause instanceof InvariantError ? cause : this.#fail(operation, cause);
     }
   }
@@ -550,23 +534,21 @@ class NodeWrites {
   }
 }
 
-// Options of a node's storage, and their default values.
-
 /** Options of a node's storage. */
 export interface NodeStoreOptions {
-  /** Entries kept behind the applied index for followers that are behind. @defaultValue 10,000 */
+  /** Applied entries retained for lagging followers. @defaultValue 10,000 */
   readonly trailingEntries?: number | undefined;
-  /** Most bytes of such entries in each group. @defaultValue 64 MiB */
+  /** Maximum size of these entries per group, in bytes. @defaultValue 64 MiB */
   readonly trailingBytes?: number | undefined;
-  /** Most bytes of log kept in each group while another node catches up. @defaultValue 256 MiB */
+  /** Maximum bytes of log retained per group while another node catches up. @defaultValue 256 MiB */
   readonly catchUpBytes?: number | undefined;
-  /** Bytes of the newest entries kept in memory, for all groups together. @defaultValue 16 MiB */
+  /** Size of the cache of the newest entries, for all groups together, in bytes. @defaultValue 16 MiB */
   readonly entryCacheBytes?: number | undefined;
-  /** Largest size of a file of the journal, in bytes. @defaultValue 16 MiB */
+  /** Maximum size of a journal file, in bytes. @defaultValue 16 MiB */
   readonly journalFileBytes?: number | undefined;
-  /** Shortest time between two writes of the file WITNESS, in ms. @defaultValue 100 */
+  /** Minimum interval between writes of the watermark file (WITNESS), in ms. @defaultValue 100 */
   readonly watermarkIntervalMs?: number | undefined;
-  /** Clock and timers. @defaultValue those of the system */
+  /** Clock and timers. @defaultValue the system scheduler */
   readonly scheduler?: Scheduler | undefined;
 }
 
@@ -578,7 +560,7 @@ interface StorageSettings extends TrailingLimits {
   readonly scheduler: Scheduler;
 }
 
-/** Fills in default values. @throws {InvalidArgumentError} when an option makes no sense. */
+/** Fills in default values. @throws {InvalidArgumentError} when an option is out of range. */
 function settingsOf(options: NodeStoreOptions): StorageSettings {
   const settings: StorageSettings = {
     trailingEntries: options.trailingEntries ?? 10_000,

@@ -1,11 +1,8 @@
 /**
- * WatermarkKeeper keeps the file WITNESS beside the database up to date. The file has the identity of
- * the node and the number of a durable flush. So a journal that has lost its newest flushes is
- * found out when it opens.
+ * The watermark file, `WITNESS`: the node's identity and the number of a durable flush. On opening, it reveals a journal that has lost its
+ * newest flushes. WatermarkKeeper decides when it is written; WatermarkOnDisk stores it.
  *
- * Invariants: the file never names a flush that is not durable. It is behind by at most
- * `intervalMs` and the time of one write. It is written beside the flushes, and no flush waits for
- * it.
+ * Invariants: the file never names a flush that is not durable. It lags by at most `intervalMs` plus one write. No flush waits for it.
  */
 
 import { type FileHandle, open, rename, writeFile } from "node:fs/promises";
@@ -24,13 +21,10 @@ import {
 } from "./journal/records.ts";
 import type { StorageBackend, WatermarkFile } from "./table/key-value-store.ts";
 
-/** Name in the checksum of the file, in place of a key. */
+/** Used as the key in the checksum of the file. */
 const WATERMARK_KEY = "WITNESS";
 
-/**
- * Reads the witness; undefined when there is none. @throws {StorageCorruptedError} when it is
- * damaged.
- */
+/** Reads the watermark file. Returns undefined if there is none. @throws {StorageCorruptedError} when it is corrupt. */
 export async function readWatermark(backend: StorageBackend): Promise<WitnessRecord | undefined> {
   const sealed = await backend.witness.read();
   if (sealed === undefined) return undefined;
@@ -42,7 +36,7 @@ export async function readWatermark(backend: StorageBackend): Promise<WitnessRec
   });
 }
 
-/** Decodes the content of the file; undefined when it is damaged. */
+/** Decodes the contents of the file. Returns undefined if they are corrupt. */
 export function witnessOf(sealed: Uint8Array): WitnessRecord | undefined {
   const value = unseal(WATERMARK_KEY, sealed);
   try {
@@ -53,11 +47,10 @@ export function witnessOf(sealed: Uint8Array): WitnessRecord | undefined {
   }
 }
 
-/** What WatermarkKeeper needs. */
 interface WatermarkKeeperOptions {
   readonly file: WatermarkFile;
   readonly identity: NodeIdentity;
-  /** Number of the flush that the file names now; 0 when there is no file. */
+  /** Flush number currently in the file; 0 when there is no file. */
   readonly flushNumber: number;
   readonly intervalMs: number;
   readonly scheduler: Scheduler;
@@ -65,7 +58,7 @@ interface WatermarkKeeperOptions {
   readonly onFailure: (cause: unknown) => void;
 }
 
-/** Writes the witness, at most once in `intervalMs`. */
+/** Writes the watermark file in the background, at most once per `intervalMs`. */
 export class WatermarkKeeper {
   readonly #file: WatermarkFile;
   readonly #identity: NodeIdentity;
@@ -89,17 +82,17 @@ export class WatermarkKeeper {
     this.#durable = options.flushNumber;
   }
 
-  /** Notes that a flush is durable. The file follows by itself. */
+  /** Records that a flush is durable, and schedules a write of the file. */
   flushed(flushNumber: number): void {
     invariant(
       flushNumber >= this.#durable,
-      () => `witness of flush ${flushNumber} after ${this.#durable}`,
+      () => `watermark of flush ${flushNumber} after ${this.#durable}`,
     );
     this.#durable = flushNumber;
-    this.#arm();
+    this.#scheduleWrite();
   }
 
-  /** Writes the file now if it is behind. Rejects when that fails. */
+  /** Writes the file now if it lags. Rejects if the write fails. */
   async checkpoint(): Promise<void> {
     // When one write ends, another caller may start the next one.
     while (this.#writing !== null) await this.#writing;
@@ -108,10 +101,7 @@ export class WatermarkKeeper {
     if (this.#written < this.#durable && !this.#isStopped) await this.#write();
   }
 
-  /**
-   * Stops writing, after a failure or at the end. Waits for the write in progress, however that
-   * ends.
-   */
+  /** Stops writing, after a failure or on close. Waits for the write in progress and ignores its outcome. */
   async stop(): Promise<void> {
     this.#isStopped = true;
     if (this.#timer !== null) this.#scheduler.clearTimeout(this.#timer);
@@ -119,27 +109,27 @@ export class WatermarkKeeper {
     await this.#writing?.catch(() => {});
   }
 
-  #arm(): void {
+  #scheduleWrite(): void {
     if (this.#timer !== null || this.#writing !== null || this.#isStopped) return;
     if (this.#written === this.#durable) return;
-    const restMs = this.#lastWriteMs + this.#intervalMs - this.#scheduler.now();
-    if (restMs <= 0) {
-      this.#writeBeside();
+    const remainingMs = this.#lastWriteMs + this.#intervalMs - this.#scheduler.now();
+    if (remainingMs <= 0) {
+      this.#writeInBackground();
       return;
     }
     this.#timer = this.#scheduler.setTimeout(() => {
       this.#timer = null;
-      this.#writeBeside();
-    }, restMs);
+      this.#writeInBackground();
+    }, remainingMs);
   }
 
-  #writeBeside(): void {
+  #writeInBackground(): void {
     // `#write` has reported the failure.
     this.#write().catch(() => {});
   }
 
   #write(): Promise<void> {
-    invariant(this.#writing === null, "two writes of the witness at a time");
+    invariant(this.#writing === null, "two concurrent writes of the watermark file");
     const flushNumber = this.#durable;
     const record = { identity: this.#identity, flushNumber };
     this.#lastWriteMs = this.#scheduler.now();
@@ -147,7 +137,7 @@ export class WatermarkKeeper {
       () => {
         this.#writing = null;
         this.#written = flushNumber;
-        this.#arm();
+        this.#scheduleWrite();
       },
       (cause: unknown) => {
         this.#writing = null;
@@ -161,23 +151,18 @@ export class WatermarkKeeper {
   }
 }
 
-// WatermarkOnDisk keeps the file WITNESS. It has two slots that are written in turn, each in one
-// write that changes nothing but bytes. (A new file that is renamed takes a file system ten times
-// as long, and flushes in progress wait for it.)
+// On disk, the file has two slots that are written alternately, each with one write that changes no metadata. (Writing and renaming a new
+// file takes ten times as long, and delays flushes in progress.)
 //
 // ```
 // slot     at 0 and at 4,096: number of the write (8 bytes), length of the content and CRC-32 over
 //          all the rest (4 bytes each); the content; zeros
 // ```
 //
-// Invariants: a slot is written only while the other one is durable and whole, so the earlier
-// content survives any crash. A process makes a new file before its first write, and renames it, so
-// that slots of two processes are never compared.
+// Invariants: a slot is written only while the other one is durable and valid, so the previous content survives any crash. A process
+// replaces the file by renaming on its first write, so slots from two processes are never compared.
 
-/**
- * Bytes of a slot. It is as large as a page, and a sector of modern disks, so a torn write of one
- * slot leaves the other alone.
- */
+/** Size of a slot, in bytes. It matches a page and a sector of modern disks, so a torn write cannot damage the other slot. */
 const SLOT_BYTES = 4096;
 const FILE_BYTES: number = 2 * SLOT_BYTES;
 const NUMBER_AT = 0;
@@ -185,7 +170,7 @@ const LENGTH_AT = 8;
 const CHECKSUM_AT = 12;
 const CONTENT_AT = 16;
 
-/** The file of one data directory. One write at a time. */
+/** The watermark file of one data directory. One write at a time. */
 export class WatermarkOnDisk implements WatermarkFile {
   readonly #directory: DataPaths;
   #file: FileHandle | null = null;
@@ -208,9 +193,9 @@ export class WatermarkOnDisk implements WatermarkFile {
   async write(bytes: Uint8Array): Promise<void> {
     const number = this.#written + 1;
     const slot = slotOf(number, bytes);
-    if (this.#file === null) this.#file = await this.#make(slot);
+    if (this.#file === null) this.#file = await this.#create(slot);
     else {
-      await writeWhole(this.#file, slot, number % 2 === 0 ? SLOT_BYTES : 0);
+      await writeAll(this.#file, slot, number % 2 === 0 ? SLOT_BYTES : 0);
       if (!WRITES_ARE_SYNCED) await this.#file.datasync();
     }
     this.#written = number;
@@ -223,8 +208,8 @@ export class WatermarkOnDisk implements WatermarkFile {
     await file?.close();
   }
 
-  /** Replaces the file of an earlier process. */
-  async #make(first: Uint8Array): Promise<FileHandle> {
+  /** Creates the file, replacing that of an earlier process. */
+  async #create(first: Uint8Array): Promise<FileHandle> {
     const { path, watermarkPath } = this.#directory;
     const bytes = new Uint8Array(FILE_BYTES);
     bytes.set(first);
@@ -235,11 +220,8 @@ export class WatermarkOnDisk implements WatermarkFile {
   }
 }
 
-/**
- * Writes all bytes, also when the system takes them in parts. The other slot must not be written
- * before this one is whole.
- */
-async function writeWhole(file: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
+/** Writes all bytes, continuing after short writes. The other slot must not be written before this one is complete. */
+async function writeAll(file: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
   for (let done = 0; done < bytes.length; ) {
     const { bytesWritten } = await file.write(bytes, done, bytes.length - done, at + done);
     if (bytesWritten === 0) throw new Error("the file takes no more bytes");
@@ -248,9 +230,8 @@ async function writeWhole(file: FileHandle, bytes: Uint8Array, at: number): Prom
 }
 
 /**
- * Returns the content that was written last into a file of two slots. Returns all bytes when no
- * slot is whole: the file is damaged, or was written by an early version, which had the content
- * alone. Callers can tell, because the content has a checksum of its own.
+ * Returns the content of the newest valid slot. If no slot is valid, returns the whole file: it is either corrupt or was written by an
+ * early version without slots. The content's own checksum lets callers distinguish the two.
  */
 export function newestContent(file: Uint8Array): Uint8Array {
   if (file.length !== FILE_BYTES) return file;
@@ -265,7 +246,7 @@ export function newestContent(file: Uint8Array): Uint8Array {
 function slotOf(number: number, content: Uint8Array): Uint8Array {
   invariant(
     content.length <= SLOT_BYTES - CONTENT_AT,
-    () => `a witness of ${content.length} bytes does not fit its slot`,
+    () => `a watermark of ${content.length} bytes does not fit its slot`,
   );
   const slot = Buffer.alloc(SLOT_BYTES);
   slot.writeBigUInt64LE(BigInt(number), NUMBER_AT);

@@ -1,6 +1,6 @@
 /**
- * Every value on disk ends with a checksum: CRC-32 over key and value, in its last four bytes. The
- * key is part of it, so that a value that was read from the wrong place does not pass.
+ * Every value on disk ends with a four-byte checksum: CRC-32 over key and value. Including the key detects a value that was read from the
+ * wrong location.
  */
 import { crc32 } from "node:zlib";
 import { Piece } from "../../util/slab.ts";
@@ -8,7 +8,7 @@ import { Piece } from "../../util/slab.ts";
 /** Bytes that a checksum adds to a value. */
 export const CHECKSUM_BYTES = 4;
 
-/** Returns `value` followed by its checksum, in bytes of its own. */
+/** Returns a copy of `value` followed by its checksum. */
 export function seal(key: string, value: Uint8Array): Uint8Array {
   const length = value.length;
   const piece = new Piece(length + CHECKSUM_BYTES);
@@ -31,9 +31,8 @@ export function unseal(key: string, sealed: Uint8Array): Uint8Array | undefined 
 }
 
 /**
- * Checksum over key and value. zlib starts anew, and returns 0, for an empty array without memory.
- * An empty array loses its memory when something has looked at its buffer, such as a debugger or a
- * heap snapshot.
+ * Checksum over key and value. For an empty array without backing memory, zlib resets the checksum and returns 0. An empty array loses its
+ * memory when its buffer is accessed, for example by a debugger or a heap snapshot.
  */
 function checksumOf(key: string, value: Uint8Array): number {
   const ofKey = crc32(key);

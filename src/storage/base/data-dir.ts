@@ -1,12 +1,10 @@
 /**
- * DataDir is the right to use a data directory. It has one holder in this process, and one process
- * on this machine.
+ * Exclusive access to a data directory: one holder within this process (a global table), and one process on this machine (ProcessLock).
  *
- * Layout: `db/` is the LevelDB database, `journal/` has the files of the journal; `WITNESS` and
- * `PEERS` are files beside them.
+ * Layout: `db/` is the LevelDB database, `journal/` holds the journal files; `WITNESS` and `PEERS` are files next to them.
  *
- * Invariants: both locks are taken before LevelDB touches the directory, because even a refused
- * opening by LevelDB would release the lock of the holder. Nothing here opens the file LOCK.
+ * Invariants: both locks are acquired before LevelDB touches the directory, because even a failed open would release the holder's LevelDB
+ * lock. Nothing here opens the file LOCK.
  */
 import { access, constants, mkdir, realpath, rm, stat } from "node:fs/promises";
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -20,17 +18,17 @@ import {
 } from "../../errors/index.ts";
 import { syncDirectory } from "./durable-files.ts";
 
-/** Options for taking a data directory. */
+/** Options for locking a data directory. */
 export interface DataDirOptions {
-  /** Path of the directory. It is made when it does not exist. */
+  /** Path of the directory. It is created if it does not exist. */
   readonly dataDir: string;
   /** Time to wait for a directory that is in use, in ms. @defaultValue 5,000 */
   readonly lockTimeoutMs?: number | undefined;
-  /** Ends the waiting. */
+  /** Aborts the wait. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Time between two attempts to take a directory that is in use, in ms. */
+/** Interval between attempts to lock a directory that is in use, in ms. */
 const RETRY_MS = 25;
 const LOCK_TIMEOUT_MS = 5000;
 
@@ -40,7 +38,7 @@ const LOCK_TIMEOUT_MS = 5000;
  */
 const TABLE_KEY: unique symbol = Symbol.for("raftwork.dataDirs");
 
-/** The time until which a caller waits for a directory. */
+/** The deadline for locking a directory. */
 export class LockDeadline {
   readonly #endMs: number;
   readonly #signal: AbortSignal | undefined;
@@ -58,7 +56,7 @@ export class LockDeadline {
     this.#signal = options.signal;
   }
 
-  /** Waits a little, or rejects with `error` when the time is over. */
+  /** Waits until the next attempt, or rejects with `error` if the deadline has passed. */
   async pause(error: DataDirLockedError): Promise<void> {
     const restMs = this.#endMs - performance.now();
     if (restMs <= 0) throw error;
@@ -70,7 +68,7 @@ export class LockDeadline {
   }
 }
 
-/** Paths inside of a data directory. */
+/** Paths inside a data directory. */
 export class DataPaths {
   /** Real path of the directory. */
   readonly path: string;
@@ -84,7 +82,7 @@ export class DataPaths {
     return join(this.path, "db");
   }
 
-  /** A directory that exists for a moment, to ask LevelDB whether somebody has its files open. */
+  /** A temporary directory, used to probe whether another process holds LevelDB's lock. */
   get lockQuestionPath(): string {
     return join(this.path, "db-lock");
   }
@@ -94,18 +92,18 @@ export class DataPaths {
     return join(this.path, "journal");
   }
 
-  /** The file that says how much has been durable. */
+  /** The watermark file, which holds the number of a durable flush. */
   get watermarkPath(): string {
     return join(this.path, "WITNESS");
   }
 
-  /** The file with the last addresses of the members. */
+  /** The file with the last known addresses of the members. */
   get peersPath(): string {
     return join(this.path, "PEERS");
   }
 }
 
-/** A data directory that belongs to one holder alone. */
+/** A locked data directory. */
 export class DataDir extends DataPaths {
   readonly #lock: ProcessLock;
   #closing: Promise<void> | null = null;
@@ -116,20 +114,19 @@ export class DataDir extends DataPaths {
   }
 
   /**
-   * Takes the directory, with a deadline of its own.
+   * Locks the directory, with a new deadline.
    *
-   * @throws {DataDirLockedError} when another holder keeps it for longer than `lockTimeoutMs`.
+   * @throws {DataDirLockedError} when it is in use for longer than `lockTimeoutMs`.
    */
   static take(options: DataDirOptions): Promise<DataDir> {
     return DataDir.acquire(options, new LockDeadline(options));
   }
 
   /**
-   * Takes the directory.
+   * Locks the directory.
    *
-   * @throws {InvalidArgumentError} when the path cannot be a directory, or this process may not use
-   * it.
-   * @throws {DataDirLockedError} when another holder keeps it for longer than `lockTimeoutMs`.
+   * @throws {InvalidArgumentError} when the path cannot be a directory, or this process may not use it.
+   * @throws {DataDirLockedError} when it is in use for longer than `lockTimeoutMs`.
    */
   static async acquire(options: DataDirOptions, deadline: LockDeadline): Promise<DataDir> {
     await makeUsable(options.dataDir).catch((cause: NodeJS.ErrnoException) => {
@@ -145,32 +142,31 @@ export class DataDir extends DataPaths {
     const path = await realpath(options.dataDir);
     const table = heldDirectories();
     for (;;) {
-      const holder = table.has(path) ? "this process" : await DataDir.#tryTake(path, table);
+      const holder = table.has(path) ? "this process" : await DataDir.#tryAcquire(path, table);
       if (holder instanceof DataDir) return holder;
       await deadline.pause(new DataDirLockedError({ dataDir: path, by: holder }));
     }
   }
 
-  /** Gives the directory back; idempotent. */
+  /** Releases the directory. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
-  static async #tryTake(path: string, table: Set<string>): Promise<DataDir | string> {
-    // The entry is made before the first `await`, so that nobody else in this process gets here
-    // meanwhile.
+  static async #tryAcquire(path: string, table: Set<string>): Promise<DataDir | string> {
+    // Add the entry before the first `await`, to exclude other callers in this process.
     table.add(path);
-    let taken: DataDir | null = null;
+    let acquired: DataDir | null = null;
     try {
       const lock = await ProcessLock.tryAcquire(await lockAddress(path));
       if (typeof lock === "string") return lock;
-      taken = new DataDir(path, lock);
-      return taken;
+      acquired = new DataDir(path, lock);
+      return acquired;
     } catch (cause) {
       throw new StorageFailedError({ operation: "taking the data directory", cause });
     } finally {
-      if (taken === null) table.delete(path);
+      if (acquired === null) table.delete(path);
     }
   }
 
@@ -186,44 +182,38 @@ function heldDirectories(): Set<string> {
   return holder[TABLE_KEY];
 }
 
-/** Makes the directory. Rejects also when this process may not work in it. */
+/** Creates the directory. Also rejects if this process lacks permission to use it. */
 async function makeUsable(path: string): Promise<void> {
   await makeDirectory(path);
   await access(path, constants.R_OK | constants.W_OK | constants.X_OK);
 }
 
-/**
- * Makes the directory and its parents durable. A directory that got lost would look like a node
- * that never existed.
- */
+/** Creates the directory and its parents durably. A lost directory would look like a node that never existed. */
 async function makeDirectory(path: string): Promise<void> {
-  const firstMade = await mkdir(path, { recursive: true });
-  if (firstMade === undefined) return;
-  // The path as it was given may be relative, or lead over links.
-  const top = dirname(await realpath(firstMade));
+  const firstCreated = await mkdir(path, { recursive: true });
+  if (firstCreated === undefined) return;
+  // The given path may be relative or contain symbolic links.
+  const top = dirname(await realpath(firstCreated));
   for (let parent = dirname(await realpath(path)); ; parent = dirname(parent)) {
     await syncDirectory(parent);
     if (parent === top || parent === dirname(parent)) return;
   }
 }
 
-// ProcessLock makes sure that one process uses a directory. LevelDB has a lock of its own, but
-// loses it silently: when the owner closes *any* descriptor of the file LOCK, the lock is released
-// (POSIX record locks). Reading LOCK, copying the directory or a refused second opening is enough.
+// ProcessLock ensures that only one process uses a directory. LevelDB has its own lock, but loses it silently when the owner closes *any*
+// descriptor of the file LOCK (POSIX record locks). Reading LOCK, copying the directory or a failed second open is enough.
 //
-// The lock is a socket that listens under a name made from the device and inode of the directory.
-// The kernel gives a name to one socket only, and takes it back when the process dies. No file is
-// involved on Linux (abstract names) and Windows (pipes). Elsewhere the socket is a file in the
-// temporary directory, and a file at which nobody answers is removed.
+// The lock is a listening socket whose name is derived from the device and inode of the directory. The kernel gives a name to only one
+// socket, and releases it when the process exits. No file is involved on Linux (abstract sockets) and Windows (named pipes). On other
+// systems the socket is a file in the temporary directory, which is removed if no process listens on it.
 //
-// Caveats: processes in different network namespaces (containers) that share a volume do not see
-// each other's abstract sockets. There only LevelDB's lock protects the directory. The same holds
-// for machines that share a network file system.
+// Caveats: processes in different network namespaces (containers) that share a volume do not see each other's abstract sockets, so only
+// LevelDB's lock protects the directory. The same is true of machines that share a network file system.
 
-/** Time in which the owner has to say who it is, in ms. */
-const ANSWER_MS = 200;
+/** Timeout for the lock holder to send its process id, in ms. */
+const RESPONSE_TIMEOUT_MS = 200;
 
-/** Returns the name under which the owner of a directory listens. */
+/** Returns the socket address on which the holder of a directory listens. */
 export async function lockAddress(
   directory: string,
   platform: NodeJS.Platform = process.platform,
@@ -245,13 +235,13 @@ export class ProcessLock {
     this.#callers = callers;
   }
 
-  /** Takes the lock, or returns who has it in words: "process 1234". */
+  /** Acquires the lock, or returns a description of its holder, such as "process 1234". */
   static async tryAcquire(address: string): Promise<ProcessLock | string> {
     const listening = await listen(address);
     if (listening !== null) return new ProcessLock(listening);
-    const holder = await askHolder(address);
+    const holder = await queryHolder(address);
     if (holder !== null) return holder;
-    // Nobody answers, so the file was left by a process that is dead or has just let go.
+    // Nothing is listening, so the holder has crashed or has just released the lock.
     if (address.startsWith("/")) await rm(address, { force: true });
     const second = await listen(address);
     return second === null ? "another process" : new ProcessLock(second);
@@ -272,14 +262,14 @@ interface Listening {
   readonly callers: ReadonlySet<Socket>;
 }
 
-/** Listens at the address. Returns null when another socket already does. */
+/** Listens on the address. Returns null if it is in use. */
 function listen(address: string): Promise<Listening | null> {
   return new Promise((resolve, reject) => {
     const callers = new Set<Socket>();
     const server = createServer((socket) => {
       callers.add(socket);
       socket.on("close", () => callers.delete(socket));
-      // A process may ask and be gone before the answer. That is no error here.
+      // A client may disconnect before it reads the response, which is harmless.
       socket.on("error", () => {});
       socket.end(String(process.pid));
     });
@@ -296,8 +286,8 @@ function listen(address: string): Promise<Listening | null> {
   });
 }
 
-/** Asks the socket at the address for its owner; null when nobody listens there. */
-function askHolder(address: string): Promise<string | null> {
+/** Returns a description of the process that listens on the address, or null if there is none. */
+function queryHolder(address: string): Promise<string | null> {
   return new Promise((resolve) => {
     let answer = "";
     const socket = connect({ path: address });
@@ -307,7 +297,7 @@ function askHolder(address: string): Promise<string | null> {
       resolve(holder);
     };
     // A process that is stopped or busy still holds the lock.
-    const timer = setTimeout(() => finish("another process"), ANSWER_MS);
+    const timer = setTimeout(() => finish("another process"), RESPONSE_TIMEOUT_MS);
     socket.setEncoding("utf8");
     socket.on("data", (part: string) => {
       answer += part;

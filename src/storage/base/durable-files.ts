@@ -1,11 +1,10 @@
-/** Calls for durable files and names that Node does not have as one call. */
+/** Helpers for making files and their names durable. */
 import { constants } from "node:fs";
 import { open, readFile } from "node:fs/promises";
 
 /**
- * True where a write to a file that was opened with {@link SYNCED_FLAGS} is durable when it ends.
- * Elsewhere each write needs a sync: O_DSYNC is missing there, or (macOS) does not reach the medium
- * as Node's fdatasync does.
+ * True on platforms where a write to a file opened with {@link SYNCED_FLAGS} is durable when it completes. On others each write needs a
+ * sync: O_DSYNC is missing or, on macOS, does not flush to the medium as Node's fdatasync does.
  */
 export const WRITES_ARE_SYNCED: boolean = process.platform === "linux" && "O_DSYNC" in constants;
 

@@ -1,13 +1,13 @@
 /**
- * Keys of all rows in the database of a node.
+ * Keys of all rows in a node's database.
  *
- * Invariant: keys sort as the numbers in them do. A number is written as one hexadecimal digit that
- * says how many digits follow, and then those digits. So no number is a prefix of another one.
+ * Invariant: keys sort in the order of the numbers in them. A number is written as one hexadecimal digit with the count of digits,
+ * followed by those digits, so no number is a prefix of another.
  *
  * ```
  * node                                  identity, list of groups
  * save/<save number>                    one for each of the newest batches
- * g/<group>/meta                        applied index, configuration, which range the state is in
+ * g/<group>/meta                        applied index, configuration, generation of the state
  * g/<group>/state/<generation>/<key>    the state; the state machine chooses <key>
  * ```
  */
@@ -20,7 +20,7 @@ export const NODE_KEY = "node";
 /** All rows of save records. */
 export const SAVE_RANGE: KeyRange = prefixRange("save/");
 
-/** Key of the row that a batch leaves behind under its number. */
+/** Key of the row that records the batch with this number. */
 export function saveKey(saveNumber: number): string {
   return `save/${encodeNumber(saveNumber)}`;
 }
@@ -43,7 +43,7 @@ export function statePrefix(range: {
   return `${stateRoot(range.group)}${encodeNumber(range.generation)}/`;
 }
 
-/** Range of all keys that begin with `prefix`, which must end in "/". */
+/** Range of all keys that start with `prefix`, which must end in "/". */
 export function prefixRange(prefix: string): KeyRange {
   invariant(prefix.endsWith("/"), `prefix ${prefix} does not end in a slash`);
   // "0" is the character after "/".
@@ -51,8 +51,8 @@ export function prefixRange(prefix: string): KeyRange {
 }
 
 /**
- * Writes a safe integer >= 0 so that texts sort as the numbers do: one hexadecimal digit with the
- * count of digits, then the digits. 0 is "10", 255 is "2ff".
+ * Encodes a safe integer >= 0 so that the strings sort in numeric order: one hexadecimal digit with the count of digits, then the digits.
+ * 0 is "10", 255 is "2ff".
  */
 export function encodeNumber(value: number): string {
   invariant(

@@ -1,4 +1,4 @@
-/** What a group hands over to be written: a flush for the journal, a save for the database. */
+/** The writes that a group submits to storage: a flush goes to the journal, a save to the database. */
 import type { StateChanges } from "../../model/state-reader.ts";
 import type { ConfState, Entry, HardState } from "../../raft/types.ts";
 
@@ -13,7 +13,7 @@ export interface StateFlush {
   readonly changes: StateChanges;
 }
 
-/** Rows of an incoming snapshot. They go into a range that nobody reads yet. */
+/** Rows of an incoming snapshot. They are written to a range that is not read yet. */
 export interface StagedRows {
   /** Generation that `StateRanges.begin` returned. */
   readonly generation: number;
@@ -21,10 +21,7 @@ export interface StagedRows {
   readonly values: readonly Uint8Array[];
 }
 
-/**
- * The switch to a snapshot whose rows are all staged. Its range becomes the state, and the log
- * begins behind it.
- */
+/** The switch to a fully staged snapshot. Its range becomes the state, and the log restarts after its index. */
 export interface SnapshotSwitch {
   readonly generation: number;
   /** Applied index of the state. `term` is the term of the entry there. */
@@ -36,15 +33,12 @@ export interface SnapshotSwitch {
 /** The part of one group in a flush. It goes to the journal. */
 export interface GroupFlush {
   readonly group: number;
-  /**
-   * New entries. They replace the log from the first of them on; older entries above the last one
-   * are deleted.
-   */
+  /** New entries. They replace the log from the index of the first one onwards; existing entries after the last one are deleted. */
   readonly entries: readonly Entry[];
   /** The new hard state; null when it has not changed. */
   readonly hardState: HardState | null;
   /**
-   * Index through which entries have been applied and their effects told to listeners.
+   * Index through which entries have been applied and their effects reported to listeners.
    * @defaultValue no change
    */
   readonly toldIndex?: number | undefined;
@@ -63,13 +57,13 @@ export interface GroupSave {
   readonly staged?: StagedRows | undefined;
 }
 
-/** Limits for the part of a log that is kept behind the applied index. */
+/** Limits on the applied entries that a log retains. */
 export interface TrailingLimits {
-  /** Most entries that are kept for followers that are behind. */
+  /** Maximum number of entries retained for lagging followers. */
   readonly trailingEntries: number;
-  /** Most bytes of such entries. */
+  /** Maximum size of these entries, in bytes. */
   readonly trailingBytes: number;
-  /** Most bytes of log that are kept for a node that is catching up; see `GroupStore.holdLog`. */
+  /** Maximum bytes of log retained for a node that is catching up; see `GroupStore.holdLog`. */
   readonly catchUpBytes: number;
 }
 
@@ -79,7 +73,7 @@ export interface BatchNumbers {
   readonly flushNumber: number;
 }
 
-/** Rows of a batch that is being put together. */
+/** Rows of a batch that is being built. */
 export interface BatchRows {
   readonly keys: string[];
   readonly values: (Uint8Array | null)[];

@@ -1,7 +1,6 @@
 /**
- * Loads a group when its node opens. It joins the record in the database with the log in the
- * journal, and checks trimmed <= applied <= commit <= last. It also finds rows that snapshots have
- * left behind; later saves remove them.
+ * Loads a group when its node opens. Combines the record in the database with the log in the journal, and checks that trimmed <= applied
+ * <= commit <= last. Also finds rows left over from snapshots, which later saves remove.
  */
 import { MalformedBytesError, StorageCorruptedError } from "../../errors/index.ts";
 import { groupMetaKey } from "../base/keys.ts";
@@ -11,13 +10,13 @@ import { decodeGroupRecord, type GroupRecord } from "../journal/records.ts";
 import { staleGenerations } from "./state-ranges.ts";
 import { GroupStore, type GroupStoreParts } from "./store.ts";
 
-/** Where a group is loaded from. */
+/** Inputs for loading a group. */
 export interface GroupSource
   extends Pick<GroupStoreParts, "store" | "location" | "limits" | "readEntry"> {
   readonly group: number;
   /** The group's log in the journal; undefined when it has none. */
   readonly log: LoadedLog | undefined;
-  /** Numbers of the newest batch and the newest flush. No row may name a later one. */
+  /** Numbers of the newest batch and the newest flush. No row may refer to a later one. */
   readonly saveNumber: number;
   readonly flushNumber: number;
 }
@@ -25,14 +24,11 @@ export interface GroupSource
 /** A group as it was loaded. */
 export interface LoadedGroup {
   readonly store: GroupStore;
-  /**
-   * True when the journal has the group's state. Otherwise that must be written there before
-   * anything else.
-   */
+  /** False if the journal has no log that matches the state. The log's origin must then be journaled before any other write. */
   readonly isJournaled: boolean;
 }
 
-/** Loads and checks a group. @throws {StorageCorruptedError} when it is damaged. */
+/** Loads and checks a group. @throws {StorageCorruptedError} when it is corrupt. */
 export async function loadGroup(source: GroupSource): Promise<LoadedGroup> {
   const { store, location, group, limits, readEntry } = source;
   try {
@@ -57,7 +53,7 @@ export async function loadGroup(source: GroupSource): Promise<LoadedGroup> {
   }
 }
 
-/** Returns the log of a group that has none in the journal: it begins behind the applied entry. */
+/** Returns an empty log that starts after the applied entry, for a group with no log in the journal. */
 export function emptyLog({ appliedIndex, appliedTerm }: GroupRecord): LoadedLog {
   return {
     hardState: { term: appliedTerm, vote: 0, commit: appliedIndex },
@@ -67,9 +63,7 @@ export function emptyLog({ appliedIndex, appliedTerm }: GroupRecord): LoadedLog 
   };
 }
 
-/**
- * Damage that was found. `loadGroup` translates it, because it knows the group and the directory.
- */
+/** Corruption found while loading. `loadGroup` translates it, adding the group and the directory. */
 class Damage extends Error {}
 
 function checkNumbers(record: GroupRecord, { saveNumber, flushNumber }: GroupSource): void {
@@ -80,9 +74,8 @@ function checkNumbers(record: GroupRecord, { saveNumber, flushNumber }: GroupSou
 }
 
 /**
- * Returns the log that belongs to a state. A crash may have come after the switch to a snapshot and
- * before the journal heard of it. Then the log is made as if the journal had. Its term is that of
- * the snapshot, in which this replica gave no vote.
+ * Returns the log that matches a state. If a crash came after the switch to a snapshot but before the journal recorded it, builds the log
+ * that the journal would have. If the snapshot's term is newer, the replica adopts it without a vote.
  */
 function matchedLog(
   record: GroupRecord,

@@ -1,12 +1,10 @@
 /**
- * Overlay shows the state of a group as applied: changes that are not on disk yet lie over the rows
- * on disk. Changes wait here until they are taken to be saved. So a key that changes often is
- * written once, with its newest value, and a key that came and went is not written at all.
+ * The applied state of a group: unsaved changes layered over the rows on disk. Changes accumulate here until a save takes them, so a key
+ * that changes often is written once, with its newest value.
  *
- * Invariants: a change stays until the disk shows it. Entries of the map are in the order of the
- * applied index of their last change, so that `saved` looks only at what it drops. `take` returns
- * all that was not taken before. A row of a tail lies over a removal: the removed row belonged to
- * an earlier owner of the prefix, because the owner of a tail only adds rows.
+ * Invariants: a change stays until it is visible on disk. The map is ordered by the applied index of each key's last change, so `saved`
+ * visits only what it drops. `take` returns everything not taken before. A row of a tail overrides a removal: the owner of a tail only
+ * adds rows, so the removed row belonged to an earlier owner of the prefix.
  */
 import type { MalformedBytesError } from "../../errors/index.ts";
 import type { RowTail } from "../../model/row-tail.ts";
@@ -22,10 +20,7 @@ import { invariant } from "../../util/assert.ts";
 import { ChurnMap } from "../../util/churn-map.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 
-/**
- * The newest value of a key; null when the key was removed. The object is used again for the next
- * change.
- */
+/** The newest value of a key; null when the key was removed. The object is reused for the next change. */
 interface Change {
   readonly key: string;
   value: Uint8Array | null;
@@ -71,9 +66,9 @@ export class Overlay implements StateReader {
   }
 
   /**
-   * Adds the changes of applying up to `appliedIndex`. Values are kept by reference.
+   * Adds the changes from applying entries up to `appliedIndex`. Values are kept by reference.
    *
-   * @throws {InvariantError} when the index runs backwards.
+   * @throws {InvariantError} when the index decreases.
    */
   apply(changes: AppliedChanges, appliedIndex: number): void {
     invariant(
@@ -108,10 +103,7 @@ export class Overlay implements StateReader {
     }
   }
 
-  /**
-   * Takes all changes that were not taken yet, to be saved. They bring the disk to the newest
-   * applied index.
-   */
+  /** Returns all changes not taken yet. Saving them brings the disk to the newest applied index. */
   take(): StateChanges {
     const into: { keys: string[]; values: (Uint8Array | null)[] } = { keys: [], values: [] };
     for (const change of this.#untaken) {
@@ -121,7 +113,7 @@ export class Overlay implements StateReader {
     }
     this.#untaken = [];
     const taken: { tail: RowTail; end: number }[] = [];
-    // Tails come after the changes, because their rows lie over removals.
+    // Tails come after the changes, because their rows override removals.
     for (const tail of this.#tails.values()) {
       if (tail.isEmpty) this.#tails.delete(tail.prefix);
       else taken.push({ tail, end: tail.take(into) });
@@ -130,7 +122,7 @@ export class Overlay implements StateReader {
     return into;
   }
 
-  /** Drops all changes, because the disk has another state, applied through `appliedIndex`. */
+  /** Drops all changes, because the state on disk was replaced by one applied through `appliedIndex`. */
   reset(appliedIndex: number): void {
     this.#changes.clear();
     this.#untaken = [];
@@ -178,9 +170,9 @@ export class Overlay implements StateReader {
   }
 
   damaged(key: string, cause: MalformedBytesError): Error {
-    // A change that is not on disk yet says nothing about the rows there.
-    const isHere = this.#changes.has(key) || this.#tailRow(key) !== undefined;
-    return isHere ? cause : this.#disk.damaged(key, cause);
+    // A malformed value that is still in memory does not indicate disk corruption.
+    const isInMemory = this.#changes.has(key) || this.#tailRow(key) !== undefined;
+    return isInMemory ? cause : this.#disk.damaged(key, cause);
   }
 
   #tailRow(key: string): Uint8Array | undefined {
@@ -231,7 +223,7 @@ async function* merge(scan: {
         if (order >= 0) break;
         if (row.value !== null) page.push({ key: row.key, value: row.value });
       }
-      // For an equal key, the next turn returns the change that lies over this row, or drops both.
+      // If the keys are equal, skip the disk row. The change is emitted later, unless it is a removal.
       if (position === rows.length || order !== 0) page.push(diskRow);
     }
     if (given + page.length >= limit) {

@@ -1,9 +1,11 @@
 /**
- * GroupSnapshot is the state of a group at one applied index. All of it is read from one snapshot
- * of the database, so rows, index, term and configuration agree, whatever is saved meanwhile.
+ * Snapshots of a group's state: reading one in chunks, and the wire format of its header and chunks.
  *
- * Invariants: a chunk has the same bytes however often it is read. Nothing is held open between two
- * chunks, so closing never waits for a reader.
+ * GroupSnapshot reads everything from one database snapshot, so rows, index, term and configuration are consistent despite concurrent
+ * saves.
+ *
+ * Invariants: a chunk has the same bytes every time it is read. No iterator stays open between chunks, so closing never waits for the
+ * consumer.
  */
 import {
   MalformedBytesError,
@@ -20,26 +22,25 @@ import { groupMetaKey, prefixRange, statePrefix } from "../base/keys.ts";
 import { decodeGroupRecord, type GroupRecord } from "../journal/records.ts";
 import type { KeyValueSnapshot } from "../table/key-value-store.ts";
 
-/** What GroupSnapshot needs. */
 interface GroupSnapshotOptions {
-  /** View of the database. It belongs to the snapshot from now on. */
+  /** View of the database. The snapshot takes ownership of it. */
   readonly view: KeyValueSnapshot;
   readonly group: number;
-  /** Data directory, for messages. */
+  /** Data directory, for error messages. */
   readonly location: string;
   /** Size of a chunk in bytes. Only a chunk with a single row may be larger. */
   readonly chunkBytes: number;
 }
 
-/** Where a chunk begins. */
+/** Start of a chunk. */
 interface ChunkStart {
-  /** Its first key; "" for the first chunk. */
+  /** First key of the chunk; "" for the first chunk. */
   readonly key: string;
   /** Number of rows in all earlier chunks. */
   readonly rowsBefore: number;
 }
 
-/** Approximate bytes that a row adds to a chunk beside its key and value. */
+/** Approximate bytes that a row adds to a chunk in addition to its key and value. */
 const ROW_OVERHEAD_BYTES = 12;
 
 /** The state of a group at one index. Must be closed. */
@@ -52,14 +53,14 @@ export class GroupSnapshot {
   readonly #view: KeyValueSnapshot;
   readonly #prefix: string;
   readonly #chunkBytes: number;
-  /** Known starts of chunks. The last one is that of the chunk after those that were read. */
+  /** Known chunk starts, by chunk number. Reading a chunk adds the start of the next one. */
   readonly #starts: ChunkStart[] = [{ key: "", rowsBefore: 0 }];
-  /** Number of the last chunk; null until it was read. */
+  /** Number of the last chunk; null until it has been read. */
   #lastNumber: number | null = null;
   readonly #reading = new Set<Promise<unknown>>();
   #closing: Promise<void> | null = null;
 
-  /** @throws {StorageCorruptedError} when the database contradicts itself. */
+  /** @throws {StorageCorruptedError} when the database is inconsistent. */
   constructor({ view, group, location, chunkBytes }: GroupSnapshotOptions) {
     const record = readRecord(view, group, location);
     this.group = group;
@@ -90,12 +91,12 @@ export class GroupSnapshot {
    */
   async chunk(number: number): Promise<Uint8Array | null> {
     invariant(Number.isSafeInteger(number) && number >= 0, `chunk ${number}`);
-    // Earlier chunks that were not read here have to be read first, to find where they end.
+    // Read any earlier chunks that have not been read yet, to find where this one starts.
     while (this.#starts.length <= number && this.#lastNumber === null) {
-      await this.#guarded(this.#starts.length - 1);
+      await this.#trackedRead(this.#starts.length - 1);
     }
     if (this.#lastNumber !== null && number > this.#lastNumber) return null;
-    return this.#guarded(number);
+    return this.#trackedRead(number);
   }
 
   /** Frees the view of the database. Idempotent. */
@@ -109,7 +110,7 @@ export class GroupSnapshot {
     await this.#view.close();
   }
 
-  async #guarded(number: number): Promise<Uint8Array> {
+  async #trackedRead(number: number): Promise<Uint8Array> {
     if (this.#closing !== null) {
       throw new SnapshotFailedError({ group: this.group, reason: "it was given up by its sender" });
     }
@@ -169,17 +170,15 @@ function readRecord(view: KeyValueSnapshot, group: number, location: string): Gr
   return decodeGroupRecord(value, group);
 }
 
-// The byte format of snapshots between nodes: a header in the message of the core, and chunks of
-// rows.
+// The wire format: a header in the Raft message, followed by chunks of rows.
 //
-// Invariant: a decoded chunk is the expected one, of the expected group, index and number, and its
-// bytes are those that were encoded.
+// Invariant: a decoded chunk has the expected group, index and number, and its bytes are unchanged.
 
-/** What a sender says about a snapshot beside index, term and configuration. */
+/** Snapshot metadata that is sent in addition to index, term and configuration. */
 export interface SnapshotHeader {
   /** Id of the snapshot. Chunks with the same id and number have the same bytes. */
   readonly snapshotId: number;
-  /** Log clock of the sender in ms. Not before the machine time of the state. */
+  /** Log clock of the sender, in ms. Never earlier than the machine time of the state. */
   readonly machineTime: number;
 }
 
@@ -192,7 +191,7 @@ interface ChunkPosition {
   readonly number: number;
 }
 
-/** Some rows of a state, in the order of their keys. */
+/** Consecutive rows of a state, in key order. */
 export interface SnapshotChunk {
   readonly keys: readonly string[];
   readonly values: readonly Uint8Array[];
@@ -216,8 +215,8 @@ export function decodeSnapshotHeader(encoded: Uint8Array): SnapshotHeader {
 }
 
 /** Encodes a chunk, with its checksum. */
-export function encodeChunk(place: ChunkPosition, chunk: SnapshotChunk): Uint8Array {
-  const { group, index, number } = place;
+export function encodeChunk(position: ChunkPosition, chunk: SnapshotChunk): Uint8Array {
+  const { group, index, number } = position;
   const { keys, values, isLast, rowsThrough } = chunk;
   const record = {
     group,
@@ -228,13 +227,13 @@ export function encodeChunk(place: ChunkPosition, chunk: SnapshotChunk): Uint8Ar
     isLast,
     rowsThrough,
   };
-  return seal(nameOf(place), raftwork.SnapshotChunk.encode(record).finish());
+  return seal(nameOf(position), raftwork.SnapshotChunk.encode(record).finish());
 }
 
 /**
  * Decodes a chunk. Its values are views into `encoded`.
  *
- * @throws {MalformedBytesError} when the bytes are damaged, or are not the expected chunk.
+ * @throws {MalformedBytesError} when the bytes are corrupt or are not the expected chunk.
  */
 export function decodeChunk(encoded: Uint8Array, expected: ChunkPosition): SnapshotChunk {
   const content = unseal(nameOf(expected), encoded);
@@ -260,7 +259,7 @@ export function decodeChunk(encoded: Uint8Array, expected: ChunkPosition): Snaps
   };
 }
 
-/** The part of the checksum that tells chunks with the same rows apart. */
+/** Returns the key for a chunk's checksum, which distinguishes chunks with the same rows. */
 function nameOf({ group, index, number }: ChunkPosition): string {
   return `chunk ${number} of the snapshot of group ${group} at ${index}`;
 }

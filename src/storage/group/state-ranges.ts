@@ -1,9 +1,8 @@
 /**
- * StateRanges keeps track of a group's state ranges beside the current one: the range into which a
- * snapshot is being written, and old ranges, whose rows are removed by the next saves.
+ * Tracks a group's state ranges other than the current one: the staged range, into which a snapshot is being written, and stale ranges,
+ * whose rows are removed by later saves.
  *
- * Invariants: each generation is used once. A range is removed only when nothing is written into it
- * any more.
+ * Invariants: each generation is used once. A range is removed only after all writes to it have ended.
  */
 import { invariant } from "../../util/assert.ts";
 import { decodeNumber, prefixRange, statePrefix, stateRoot } from "../base/keys.ts";
@@ -15,7 +14,7 @@ export interface RemovedRows {
   readonly values: (Uint8Array | null)[];
 }
 
-/** Most rows that one save removes, so that none becomes slow. */
+/** Maximum number of rows that one save removes, to keep saves short. */
 const REMOVE_ROWS_MAX = 1024;
 
 /**
@@ -43,7 +42,7 @@ export async function staleGenerations(
   }
 }
 
-/** The ranges of one group's state beside its current one. */
+/** The staged and stale ranges of one group's state. */
 export class StateRanges {
   readonly #store: KeyValueStore;
   readonly #group: number;
@@ -52,10 +51,7 @@ export class StateRanges {
   readonly #stale: Set<number>;
   #keys: string[] = [];
   #isReading = false;
-  /**
-   * True while somebody may still read the range that was current before. Set by readers in another
-   * thread.
-   */
+  /** Returns true while a reader may still use the previous range. Set when the state is read by another thread. */
   isFormerRead: () => boolean = () => false;
 
   /** `current` is the generation that is read. `stale` has old generations that still have rows. */
@@ -69,7 +65,7 @@ export class StateRanges {
     this.#stale = new Set(stale);
   }
 
-  /** Generation that is being filled; null when there is none. */
+  /** Generation that is being staged; null when there is none. */
   get staged(): number | null {
     return this.#staged;
   }
@@ -85,7 +81,7 @@ export class StateRanges {
     return !this.isFormerRead();
   }
 
-  /** Begins a new range and returns its generation. */
+  /** Starts staging a new range and returns its generation. */
   begin(): number {
     invariant(this.#staged === null, () => `generation ${this.#staged} is being filled already`);
     this.#newest += 1;
@@ -93,39 +89,33 @@ export class StateRanges {
     return this.#newest;
   }
 
-  /** Gives up the range that is being filled. */
+  /** Abandons the staged range. */
   abandon(): void {
     if (this.#staged === null) return;
     this.#stale.add(this.#staged);
     this.#staged = null;
   }
 
-  /**
-   * Notes that the range that was being filled is now the current one. The former one becomes old.
-   */
+  /** Records that the staged range is now current. The previous one becomes stale. */
   switched(former: number): void {
     invariant(this.#staged !== null, "no range was being filled");
     this.#staged = null;
     this.#stale.add(former);
   }
 
-  /**
-   * Notes that a save has written into a range. If the range was given up meanwhile, its rows are
-   * removed.
-   */
+  /** Records that a save has written to a range. If the range was abandoned meanwhile, it is marked stale again. */
   written(generation: number, current: number): void {
     if (generation !== this.#staged && generation !== current) this.#stale.add(generation);
   }
 
-  /** Finds rows to remove. When it finds none, there are no old ranges any more. */
+  /** Finds the next rows to remove. If there are none, the stale ranges have been removed completely. */
   async read(): Promise<void> {
     this.#isReading = true;
     try {
-      // Only the ranges that are old now: one that is replaced during the look may still be read.
+      // Scan only the ranges that are stale now: one that is replaced during the scan may still have readers.
       const generations = [...this.#stale];
       for (const generation of generations) {
-        // The generation is dropped before the look. Rows that become durable during it bring it
-        // back.
+        // Delete the generation before the scan, so that a write that becomes durable during the scan adds it back.
         this.#stale.delete(generation);
         const range = prefixRange(statePrefix({ group: this.#group, generation }));
         const keys: string[] = [];
@@ -143,7 +133,7 @@ export class StateRanges {
     }
   }
 
-  /** Adds the rows that were found to a batch. */
+  /** Adds deletions of the rows found by {@link read} to a batch. */
   take(rows: RemovedRows): void {
     for (const key of this.#keys) {
       rows.keys.push(key);

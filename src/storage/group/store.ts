@@ -1,14 +1,13 @@
 /**
- * GroupStore is the durable part of one group. The journal has its log and hard state; the database
- * has its state, with configuration and applied index.
+ * The durable storage of one group, with its rules for trimming the log and the precondition checks for its writes. The journal holds the
+ * log and hard state; the database holds the state, configuration and applied index.
  *
- * It is a LogStorage for the consensus core, and synchronous. Terms and sizes are in memory, and so
- * are the newest entries; older entries are read from the journal one by one.
+ * GroupStore is the synchronous LogStorage of the Raft core. Terms, sizes and the newest entries are in memory; older entries are read
+ * from the journal one at a time.
  *
- * Invariants: readers see only what is durable. applied <= last, trimmed <= applied. The state is
- * one range of rows. A snapshot goes into another range, which nobody reads before the switch. The
- * state may be behind the log: after a restart, entries that were applied and not saved are applied
- * again.
+ * Invariants: readers see only durable data. trimmed <= applied <= last. The state is one range of rows. A snapshot is written to another
+ * range, which is not read before the switch. The state may lag the log: after a restart, entries that were applied but not saved are
+ * applied again.
  */
 import { StorageCorruptedError } from "../../errors/index.ts";
 import type { StateReader } from "../../model/state-reader.ts";
@@ -52,10 +51,10 @@ import type {
 import { GroupSnapshot } from "./snapshot.ts";
 import { StateRanges } from "./state-ranges.ts";
 
-/** What GroupStore needs; see loader.ts. */
+/** Inputs of GroupStore; see loader.ts. */
 export interface GroupStoreParts {
   readonly store: KeyValueStore;
-  /** Data directory, for messages. */
+  /** Data directory, for error messages. */
   readonly location: string;
   readonly record: GroupRecord;
   readonly log: LoadedLog;
@@ -66,20 +65,20 @@ export interface GroupStoreParts {
   readonly stale: readonly number[];
 }
 
-/** The durable part of one group. NodeStore makes it. */
+/** The durable storage of one group. Created by NodeStore. */
 export class GroupStore implements LogStorage {
   readonly group: number;
   readonly replicaId: number;
   readonly #store: KeyValueStore;
   readonly #location: string;
   readonly #limits: TrailingLimits;
-  /** Ranges of the state beside the current one. */
+  /** The staged and stale ranges of the state. */
   readonly ranges: StateRanges;
-  /** True when the core may have a snapshot to send now. Set by the replica. */
+  /** Returns true if the Raft core may send a snapshot now. Set by the replica. */
   maySnapshot: () => boolean = () => false;
   #index: LogIndex;
   readonly #cache: EntryCache = new EntryCache(0);
-  #places: EntryPositions;
+  #positions: EntryPositions;
   readonly #readEntry: GroupStoreParts["readEntry"];
   readonly #metaKey: string;
   readonly #diskState: PrefixReader;
@@ -96,7 +95,7 @@ export class GroupStore implements LogStorage {
     this.#location = parts.location;
     this.#limits = parts.limits;
     this.#index = parts.log.index;
-    this.#places = parts.log.places;
+    this.#positions = parts.log.places;
     this.#hardState = parts.log.hardState;
     this.#toldIndex = parts.log.toldIndex;
     this.#readEntry = parts.readEntry;
@@ -108,7 +107,7 @@ export class GroupStore implements LogStorage {
     });
     const { store, stale } = parts;
     this.ranges = new StateRanges({ store, group }, { current: generation, stale });
-    // The journal removes whole files, so it may have more entries than were kept.
+    // The journal removes only whole files, so it may hold entries that were already trimmed.
     this.#trim();
   }
 
@@ -141,22 +140,19 @@ export class GroupStore implements LogStorage {
     return { group, hardState: this.#hardState, toldIndex: this.#toldIndex, last: { index, term } };
   }
 
-  /**
-   * Index through which entries have been applied, in this life or an earlier one, and their
-   * effects told to listeners.
-   */
+  /** Index through which entries have been applied and their effects reported to listeners, by this process or an earlier one. */
   get toldIndex(): number {
     return this.#toldIndex;
   }
 
-  /** Index of the entry before the first one that is kept. */
+  /** Index of the entry before the first retained one. */
   get trimmedIndex(): number {
     return this.#index.trimmedIndex;
   }
 
   /**
-   * The state on disk, under the state machine's own keys. It is of the newest generation, once the
-   * switch to that is durable as a whole.
+   * The state on disk, under the state machine's own keys. Reads move to a new generation once the switch is durable in both the database
+   * and the journal.
    */
   get diskState(): StateReader {
     return this.#diskState;
@@ -200,8 +196,8 @@ export class GroupStore implements LogStorage {
   }
 
   /**
-   * The state on disk as the core announces it; its rows come from {@link openSnapshot}.
-   * "unavailable" while `maySnapshot` returns false, and while there is no state.
+   * Returns the metadata of the state on disk for the Raft core; the rows come from {@link openSnapshot}. Returns "unavailable" if
+   * `maySnapshot` returns false or there is no state.
    */
   snapshot(): Snapshot | Unavailable {
     const { appliedIndex: index, appliedTerm: term, confState } = this.#record;
@@ -210,10 +206,10 @@ export class GroupStore implements LogStorage {
   }
 
   /**
-   * Opens the state on disk as it is now. It may be newer than the answer of {@link snapshot},
-   * because a save is durable before anybody hears of it. Must be closed.
+   * Opens a snapshot of the current state on disk, which the caller must close. It may be newer than the result of {@link snapshot},
+   * because a save is durable before its completion is reported.
    *
-   * @throws {StorageCorruptedError} when the database contradicts itself.
+   * @throws {StorageCorruptedError} when the database is inconsistent.
    */
   openSnapshot({ chunkBytes }: { readonly chunkBytes: number }): GroupSnapshot {
     const view = this.#store.snapshot();
@@ -221,26 +217,19 @@ export class GroupStore implements LogStorage {
   }
 
   /**
-   * Keeps the log behind `index`, up to `catchUpBytes` of it, until it is called with another index
-   * or null. A node that takes a snapshot needs the entries after it, or it would need another
-   * snapshot.
+   * Retains the log after `index`, up to `catchUpBytes`, until called with another index or null. A node that is installing a snapshot
+   * needs the entries after it; otherwise it would need another snapshot.
    */
   holdLog(index: number | null): void {
     this.#heldIndex = index;
   }
 
-  /**
-   * Sets how many bytes of entries stay in memory. NodeStore calls it, to divide them among its
-   * groups.
-   */
+  /** Sets the size of the entry cache, in bytes. NodeStore divides its cache budget among the groups. */
   setCacheBytes(bytesMax: number): void {
     this.#cache.setBytesMax(bytesMax);
   }
 
-  /**
-   * Returns what the journal has to write for a flush. Nothing is visible before
-   * {@link completeFlush}. Called by NodeStore.
-   */
+  /** Returns the journal part for a flush. Nothing is visible before {@link completeFlush}. Called by NodeStore. */
   prepareFlush(part: GroupFlush): JournalPart {
     const { group, entries, installed } = part;
     const hardState = part.hardState ?? this.#hardState;
@@ -250,10 +239,7 @@ export class GroupStore implements LogStorage {
     return { group, hardState, toldIndex, origin, entries };
   }
 
-  /**
-   * The part that tells the journal where this group stands, for a journal that does not know.
-   * Called by NodeStore.
-   */
+  /** The journal part that starts this group's log, for a journal that has no record of it. Used by NodeStore. */
   get originPart(): JournalPart {
     const { group, hardState, toldIndex, last } = this.standing;
     return { group, hardState, toldIndex, origin: last, entries: [] };
@@ -266,20 +252,20 @@ export class GroupStore implements LogStorage {
     this.#toldIndex = toldIndex;
     if (origin !== null) {
       this.#index = new LogIndex(origin);
-      this.#places = new EntryPositions(origin.index);
+      this.#positions = new EntryPositions(origin.index);
       this.#cache.truncateFrom(0);
-      // The rows are switched only here. Until the switch is told, readers go by the former state.
+      // Move readers only now: until the switch is reported to them, they rely on the previous state.
       this.#diskState.moveTo(statePrefix(this.#record));
     }
     const first = entries[0];
     if (first !== undefined) {
       this.#index.truncateFrom(first.index);
-      this.#places.truncateFrom(first.index);
+      this.#positions.truncateFrom(first.index);
       this.#cache.truncateFrom(first.index);
       for (let at = 0; at < entries.length; at += 1) {
         const entry = entries[at] as Entry;
         this.#index.append({ index: entry.index, term: entry.term, bytes: entryBytes(entry) });
-        this.#places.append(places[at] as EntryPosition);
+        this.#positions.append(places[at] as EntryPosition);
         this.#cache.append(entry);
       }
     }
@@ -332,16 +318,13 @@ export class GroupStore implements LogStorage {
     );
   }
 
-  /** Notes that the switch is durable. {@link completeFlush} follows. Called by NodeStore. */
+  /** Records that the switch is durable. {@link completeFlush} follows. Called by NodeStore. */
   completeSwitch(record: GroupRecord): void {
     this.ranges.switched(this.#record.generation);
     this.#record = record;
   }
 
-  /**
-   * Drops entries behind the state *on disk*, many at a time. The journal removes a file when
-   * nothing else is in it.
-   */
+  /** Trims, in chunks, entries that the state *on disk* covers. The journal removes a file once all its entries are trimmed. */
   #trim(): void {
     const through = trimmedThrough(this.#index, {
       record: this.#record,
@@ -349,7 +332,7 @@ export class GroupStore implements LogStorage {
       heldIndex: this.#heldIndex,
     });
     this.#index.trimThrough(through);
-    this.#places.trimThrough(through);
+    this.#positions.trimThrough(through);
   }
 
   #put(
@@ -373,7 +356,7 @@ export class GroupStore implements LogStorage {
 
   #read(index: number): Entry {
     const { group } = this;
-    const place = this.#places.get(index);
+    const place = this.#positions.get(index);
     const term = this.#index.term(index);
     const data = this.#readEntry(place);
     if (isWhole(data, { group, index, term, place }))
@@ -385,29 +368,26 @@ export class GroupStore implements LogStorage {
   }
 }
 
-// How much of a group's log stays behind its state on disk, for nodes that are behind.
+// Trimming: how many applied entries the log retains for lagging nodes.
 
 /**
- * Most entries for which trimming waits. It waits for a quarter of `trailingEntries` or a sixteenth
- * of the bytes, if that is less.
+ * Trimming waits until this many entries are in excess, or a quarter of `trailingEntries` or a sixteenth of `trailingBytes` if that comes
+ * first.
  */
 const TRIM_ENTRIES = 256;
-/**
- * Entries that a group with one member keeps behind its state; the next constant limits their
- * bytes.
- */
-const LONE_ENTRIES = 1000;
-const LONE_BYTES = 1024 * 1024;
+/** Applied entries retained by a group with a single member. The next constant limits their size. */
+const SINGLE_MEMBER_ENTRIES = 1000;
+const SINGLE_MEMBER_BYTES = 1024 * 1024;
 
-/** What says how much stays. */
+/** Inputs that determine how much of the log is retained. */
 interface Trailing {
   readonly record: Pick<GroupRecord, "appliedIndex" | "confState">;
   readonly limits: TrailingLimits;
-  /** Entries after it are kept, up to `catchUpBytes`; null for none. */
+  /** Entries after this index are retained, up to `catchUpBytes`; null for no hold. */
   readonly heldIndex: number | null;
 }
 
-/** Index through which entries may go; the one through which they have gone while it is too early for more. */
+/** Returns the index through which to trim, or the current trimmed index if the excess is still too small. */
 function trimmedThrough(
   index: Pick<LogIndex, "trimmedIndex" | "bytesBetween">,
   { record: { appliedIndex: applied, confState }, limits, heldIndex }: Trailing,
@@ -428,10 +408,7 @@ function trimmedThrough(
   return trimmed;
 }
 
-/**
- * How much is kept for other nodes: hardly anything when there are none. A node that joins begins
- * with a snapshot.
- */
+/** Returns the retention limits. A group with a single member retains little, because a joining node starts from a snapshot. */
 function trailingOf(
   { voters, votersOutgoing, learners, learnersNext }: ConfState,
   limits: TrailingLimits,
@@ -439,13 +416,12 @@ function trailingOf(
   const peers = voters.length + votersOutgoing.length + learners.length + learnersNext.length;
   if (peers > 1) return limits;
   return {
-    trailingEntries: Math.min(limits.trailingEntries, LONE_ENTRIES),
-    trailingBytes: Math.min(limits.trailingBytes, LONE_BYTES),
+    trailingEntries: Math.min(limits.trailingEntries, SINGLE_MEMBER_ENTRIES),
+    trailingBytes: Math.min(limits.trailingBytes, SINGLE_MEMBER_BYTES),
   };
 }
 
-// Checks what callers of the storage must never do, before anything of a flush or a save is
-// written.
+// Precondition checks, run before any part of a flush or save is written.
 
 /** The state of a group's log before a flush. */
 interface FlushBase {
@@ -483,10 +459,7 @@ function checkFlush(part: GroupFlush, base: FlushBase): void {
   invariant(installed.term <= term, () => `a snapshot of term ${installed.term} in term ${term}`);
 }
 
-/**
- * Checks the switch to a snapshot. @throws {InvariantError} when its range is not the one that was
- * filled.
- */
+/** Checks the switch to a snapshot. @throws {InvariantError} when its generation is not the staged one. */
 function checkSwitch(generation: number, ranges: StateRanges): void {
   invariant(
     generation === ranges.staged,

@@ -1,13 +1,11 @@
 /**
- * JournalOnDisk keeps the files of the journal in a directory of their own.
+ * Stores the journal files in their own directory.
  *
- * Layout: `<number>.log`, with the number as in keys (keys.ts), so that names sort;
- * `<number>.log.new` while a file is being made; `spare`, the file that was removed last, from
- * which the next one is made. Other names are left alone.
+ * Layout: `<number>.log`, with the number encoded as in keys.ts so that names sort; `<number>.log.new` while a file is being created;
+ * `spare`, the most recently removed file, which is recycled as the next one. Other names are ignored.
  *
- * Invariants: a file under its final name has its full size on disk, so a write into it changes no
- * metadata. All files that `list` names are durable, whatever the last process left behind. After a
- * failed write there is no other one.
+ * Invariants: a file under its final name is fully allocated on disk, so writing to it changes no metadata. All files that `list` returns
+ * are durable, however the previous process ended. After a failed write, all later writes fail.
  */
 import { closeSync, fdatasync, fdatasyncSync, openSync, readSync, write, writeSync } from "node:fs";
 import { access, mkdir, open, readdir, rename, rm, stat } from "node:fs/promises";
@@ -21,73 +19,62 @@ import type { JournalFiles } from "../table/key-value-store.ts";
 
 /** Options for the directory of a journal. */
 export interface JournalDiskOptions {
-  /** Directory of the journal alone. The first file makes it. */
+  /** Directory used only by the journal. It is created with the first file. */
   readonly directory: string;
-  /**
-   * Keeps the thread awake while bytes are written, see util/busy-poll.ts. @defaultValue the thread
-   * sleeps
-   */
+  /** Keeps the thread awake during writes; see util/busy-poll.ts. @defaultValue the thread sleeps */
   readonly busyPoll?: Pick<BusyPollOptions, "lingerMs" | "watch"> | undefined;
   /**
-   * True for a thread that has little else to do. While the disk is fast, it makes small writes
-   * itself and stands still until they are durable. That is quicker than waking another thread and
-   * being woken by it.
-   *
+   * Set for a thread that has little other work. While the disk is fast, the thread performs small writes synchronously and blocks until
+   * they are durable. That is faster than a round trip through the thread pool.
    * @defaultValue false
    */
   readonly writesItself?: boolean | undefined;
 }
 
 /**
- * Largest write that a thread makes itself, in bytes, and the usual time of a write up to which it
- * does so, in ms. A single step is not larger. While a thread stands still it gathers nothing: with
- * 8 KiB, 64 runs at once made half as many steps.
+ * Limits for synchronous writes: the size in bytes, and the average write duration in ms. A single step fits in this size. A blocked
+ * thread cannot batch more work: with a limit of 8 KiB, the step throughput of 64 concurrent runs halved.
  */
-const OWN_WRITE_BYTES_MAX = 1024;
-const OWN_WRITE_MS_MAX = 1;
-/** Number of writes in the moving mean of the usual time. */
-const USUAL_OF = 8;
+const BLOCKING_WRITE_BYTES_MAX = 1024;
+const BLOCKING_WRITE_MS_MAX = 1;
+/** Number of writes in the moving average of the write duration. */
+const AVERAGE_WINDOW = 8;
 
-/**
- * Size of the pieces in which a new file is filled, in bytes. With larger ones ext4 makes every
- * later write pay for whole large folios.
- */
+/** Size of the writes that fill a new file, in bytes. With larger ones, ext4 makes every later write pay for whole large folios. */
 const FILL_BYTES = 64 * 1024;
 const FILE_SUFFIX = ".log";
 const NEW_SUFFIX = ".new";
 const SPARE_NAME = "spare";
 
 /** The write in progress. */
-interface Flight {
+interface PendingWrite {
   readonly file: number;
   readonly descriptor: number;
   readonly at: number;
   readonly bytes: Uint8Array;
-  /** Number of bytes that the system has taken so far. */
+  /** Number of bytes written so far. */
   done: number;
   resolve(): void;
   reject(error: StorageFailedError): void;
 }
 
-/**
- * The journal's files on disk. A directory may be open in one process, and there in one instance.
- */
+/** The journal files on disk. Only one instance in one process may have a directory open. */
 export class JournalOnDisk implements JournalFiles {
   readonly #directory: string;
   readonly #poll: BusyPoll | undefined;
   readonly #writesItself: boolean;
-  #usualMs = 0;
-  #beganAt = 0;
+  #averageMs = 0;
+  #startedAt = 0;
   /** Descriptors of files that were written or read, by file number. */
   readonly #descriptors: Map<number, number> = new Map();
-  #flight: Flight | null = null;
-  #onLanded: (() => void) | null = null;
+  #pending: PendingWrite | null = null;
+  #onFinished: (() => void) | null = null;
   #failure: StorageFailedError | null = null;
-  /** The last call that changes or lists names. Such calls run one after the other. */
-  #turn: Promise<unknown> = Promise.resolve();
+  /** The most recent operation that changes or lists file names. These operations are serialized. */
+  #lastOperation: Promise<unknown> = Promise.resolve();
   #isCreating = false;
   #isDirectoryMade = false;
-  #isSettled = false;
+  #isSynced = false;
   #closing: Promise<void> | null = null;
 
   /** Does not touch the disk yet. */
@@ -98,7 +85,7 @@ export class JournalOnDisk implements JournalFiles {
   }
 
   list(): Promise<readonly number[]> {
-    return this.#inTurn("listing the journal", () => this.#list());
+    return this.#serialized("listing the journal", () => this.#list());
   }
 
   async create(file: number, bytes: number): Promise<void> {
@@ -107,7 +94,7 @@ export class JournalOnDisk implements JournalFiles {
     invariant(Number.isSafeInteger(bytes) && bytes >= 0, () => `a file of ${bytes} bytes`);
     this.#isCreating = true;
     try {
-      await this.#inTurn("making a file of the journal", () => this.#create(file, bytes));
+      await this.#serialized("making a file of the journal", () => this.#create(file, bytes));
     } finally {
       this.#isCreating = false;
     }
@@ -143,21 +130,22 @@ export class JournalOnDisk implements JournalFiles {
     return new Promise((resolve, reject) => {
       this.#expectOpen();
       if (this.#failure !== null) throw this.#failure;
-      invariant(this.#flight === null, "a second write began before the first was durable");
+      invariant(this.#pending === null, "a second write began before the first was durable");
       invariant(Number.isSafeInteger(at) && at >= 0, () => `a write at ${at}`);
       const descriptor = this.#openToWrite(file);
-      const flight: Flight = { file, descriptor, at, bytes, done: 0, resolve, reject };
-      this.#flight = flight;
+      const pending: PendingWrite = { file, descriptor, at, bytes, done: 0, resolve, reject };
+      this.#pending = pending;
       this.#poll?.began();
-      this.#beganAt = performance.now();
-      const isSmall = bytes.length <= OWN_WRITE_BYTES_MAX && this.#usualMs <= OWN_WRITE_MS_MAX;
-      if (isSmall && this.#writesItself) this.#writeNow(flight);
-      else this.#writeRest(flight);
+      this.#startedAt = performance.now();
+      const isSmall =
+        bytes.length <= BLOCKING_WRITE_BYTES_MAX && this.#averageMs <= BLOCKING_WRITE_MS_MAX;
+      if (isSmall && this.#writesItself) this.#writeNow(pending);
+      else this.#writeRest(pending);
     });
   }
 
   remove(file: number): Promise<void> {
-    return this.#inTurn("removing a file of the journal", () => this.#remove(file));
+    return this.#serialized("removing a file of the journal", () => this.#remove(file));
   }
 
   /** Waits for calls in progress, then closes the files. Idempotent. */
@@ -166,49 +154,49 @@ export class JournalOnDisk implements JournalFiles {
     return this.#closing;
   }
 
-  #writeRest({ descriptor, at, bytes, done }: Flight): void {
+  #writeRest({ descriptor, at, bytes, done }: PendingWrite): void {
     write(descriptor, bytes, done, bytes.length - done, at + done, this.#onWritten);
   }
 
-  #writeNow(flight: Flight): void {
-    const { descriptor, at, bytes } = flight;
+  #writeNow(pending: PendingWrite): void {
+    const { descriptor, at, bytes } = pending;
     try {
-      while (flight.done < bytes.length) {
-        const { done } = flight;
+      while (pending.done < bytes.length) {
+        const { done } = pending;
         const count = writeSync(descriptor, bytes, done, bytes.length - done, at + done);
         if (count === 0) throw new Error("the file takes no more bytes");
-        flight.done += count;
+        pending.done += count;
       }
       if (!WRITES_ARE_SYNCED) fdatasyncSync(descriptor);
     } catch (error) {
-      return this.#land(error as Error);
+      return this.#finishWrite(error as Error);
     }
-    this.#land(null);
+    this.#finishWrite(null);
   }
 
-  // One function serves all writes, so that a write makes hardly any garbage.
+  // One callback is shared by all writes, so that a write allocates almost nothing.
   readonly #onWritten = (error: Error | null, count: number): void => {
-    const flight = this.#flight;
-    invariant(flight !== null, "a write ended that nobody began");
-    if (error !== null) return this.#land(error);
-    flight.done += count;
-    if (flight.done < flight.bytes.length) {
-      if (count === 0) return this.#land(new Error("the file takes no more bytes"));
-      return this.#writeRest(flight);
+    const pending = this.#pending;
+    invariant(pending !== null, "a write completed, but none is pending");
+    if (error !== null) return this.#finishWrite(error);
+    pending.done += count;
+    if (pending.done < pending.bytes.length) {
+      if (count === 0) return this.#finishWrite(new Error("the file takes no more bytes"));
+      return this.#writeRest(pending);
     }
-    if (WRITES_ARE_SYNCED) return this.#land(null);
-    fdatasync(flight.descriptor, this.#land);
+    if (WRITES_ARE_SYNCED) return this.#finishWrite(null);
+    fdatasync(pending.descriptor, this.#finishWrite);
   };
 
-  readonly #land = (error: Error | null): void => {
-    const flight = this.#flight;
-    invariant(flight !== null, "a sync ended that nobody began");
-    this.#flight = null;
+  readonly #finishWrite = (error: Error | null): void => {
+    const pending = this.#pending;
+    invariant(pending !== null, "a sync completed, but no write is pending");
+    this.#pending = null;
     this.#poll?.ended();
-    this.#usualMs += (performance.now() - this.#beganAt - this.#usualMs) / USUAL_OF;
-    if (error === null) flight.resolve();
-    else flight.reject(this.#fail(error));
-    this.#onLanded?.();
+    this.#averageMs += (performance.now() - this.#startedAt - this.#averageMs) / AVERAGE_WINDOW;
+    if (error === null) pending.resolve();
+    else pending.reject(this.#fail(error));
+    this.#onFinished?.();
   };
 
   #fail(cause: unknown): StorageFailedError {
@@ -239,16 +227,13 @@ export class JournalOnDisk implements JournalFiles {
       const file = numberOf(name);
       if (file !== undefined) files.push(file);
     }
-    if (!this.#isSettled && files.length > 0) await this.#settle(files);
-    this.#isSettled = true;
+    if (!this.#isSynced && files.length > 0) await this.#syncExisting(files);
+    this.#isSynced = true;
     return files.sort((one, other) => one - other);
   }
 
-  /**
-   * Makes the files of a killed process durable: it had written and named them, but perhaps not
-   * synced them.
-   */
-  async #settle(files: readonly number[]): Promise<void> {
+  /** Syncs the existing files: a killed process may have written and renamed them without syncing. */
+  async #syncExisting(files: readonly number[]): Promise<void> {
     for (const file of files) {
       const handle = await open(this.#pathOf(file), "r+");
       try {
@@ -271,7 +256,7 @@ export class JournalOnDisk implements JournalFiles {
       await rename(spare, path);
     } else {
       await rm(spare, { force: true });
-      await makeFilled(path + NEW_SUFFIX, bytes);
+      await createZeroed(path + NEW_SUFFIX, bytes);
       await rename(path + NEW_SUFFIX, path);
     }
     await syncDirectory(this.#directory);
@@ -280,29 +265,28 @@ export class JournalOnDisk implements JournalFiles {
   async #makeDirectory(): Promise<void> {
     if (this.#isDirectoryMade) return;
     await mkdir(this.#directory, { recursive: true });
-    // The directory is synced even if it exists: its maker may have died before it did so.
+    // Sync even if the directory exists: the process that created it may have crashed before syncing.
     await syncDirectory(dirname(this.#directory));
     this.#isDirectoryMade = true;
   }
 
   async #remove(file: number): Promise<void> {
-    invariant(this.#flight?.file !== file, () => `file ${file} is removed while it is written`);
+    invariant(this.#pending?.file !== file, () => `file ${file} is removed while it is written`);
     await rename(this.#pathOf(file), join(this.#directory, SPARE_NAME));
-    // This comes after the renaming, because a read may have opened the file until then. Its number
-    // may be used again.
+    // Close after the rename, because a read may open the file until then, and its number may be reused.
     const descriptor = this.#descriptors.get(file);
     if (descriptor === undefined) return;
     this.#descriptors.delete(file);
     closeSync(descriptor);
   }
 
-  async #inTurn<T>(operation: string, work: () => Promise<T>): Promise<T> {
+  async #serialized<T>(operation: string, work: () => Promise<T>): Promise<T> {
     this.#expectOpen();
-    const turn = this.#turn.then(work);
-    // The caller of the turn hears of a failure.
-    this.#turn = turn.catch(() => {});
+    const result = this.#lastOperation.then(work);
+    // The caller receives the failure below.
+    this.#lastOperation = result.catch(() => {});
     try {
-      return await turn;
+      return await result;
     } catch (cause) {
       if (cause instanceof InvariantError) throw cause;
       throw new StorageFailedError({ operation, cause });
@@ -310,12 +294,12 @@ export class JournalOnDisk implements JournalFiles {
   }
 
   async #close(): Promise<void> {
-    if (this.#flight !== null) {
+    if (this.#pending !== null) {
       await new Promise<void>((resolve) => {
-        this.#onLanded = resolve;
+        this.#onFinished = resolve;
       });
     }
-    await this.#turn;
+    await this.#lastOperation;
     this.#poll?.stop();
     for (const descriptor of this.#descriptors.values()) closeSync(descriptor);
     this.#descriptors.clear();
@@ -330,8 +314,8 @@ export class JournalOnDisk implements JournalFiles {
   }
 }
 
-/** Makes a file of zeros. Its bytes and its size are durable, its name is not. */
-async function makeFilled(path: string, bytes: number): Promise<void> {
+/** Creates a zero-filled file. Its contents and size are durable; its name is not. */
+async function createZeroed(path: string, bytes: number): Promise<void> {
   const zeros = new Uint8Array(Math.min(FILL_BYTES, bytes));
   const file = await open(path, "w");
   try {
@@ -341,8 +325,7 @@ async function makeFilled(path: string, bytes: number): Promise<void> {
     }
     await file.datasync();
   } catch (error) {
-    // The file may have taken the last free room, and the database needs some. If it stays, the
-    // next listing removes it.
+    // The file may have used the last free space, which the database needs. If removal fails, the next `list` removes it.
     await rm(path, { force: true }).catch(() => {});
     throw error;
   } finally {
@@ -355,7 +338,7 @@ function numberOf(name: string): number | undefined {
   return decodeNumber(name.slice(0, -FILE_SUFFIX.length));
 }
 
-/** True for a file whose maker died before it was finished. */
+/** True for a file whose creation was interrupted by a crash. */
 function isUnfinished(name: string): boolean {
   return name.endsWith(NEW_SUFFIX) && numberOf(name.slice(0, -NEW_SUFFIX.length)) !== undefined;
 }

@@ -1,17 +1,17 @@
 /**
- * The byte format of the journal. Each append is one frame. Each file begins with a frame that says
- * where its groups stood.
+ * The byte format of the journal. Each append is one frame. The first frame of each file also holds a base: the hard state and last entry
+ * of every group at that point.
  *
  * ```
  * frame    magic, length of the head, length of the body, checksum: 4 bytes each;
- *          head: a JournalRecord; body: the data of its entries, one behind the other;
+ *          head: a JournalRecord; body: the data of its entries, concatenated;
  *          zeros up to a multiple of 8
  * ```
  *
- * The checksum is a CRC-32 over the number of the file, the lengths and the head. The data of each
- * entry have a checksum of their own, in the head, because they are read alone later.
+ * The checksum is a CRC-32 over the file number, the lengths and the head. Each entry's data has its own checksum in the head, because
+ * entries are later read individually.
  *
- * Invariant: a torn frame, or one from an earlier file, is never taken for a whole one.
+ * Invariant: a torn frame, or a frame left over from a recycled file, is never accepted as valid.
  */
 import { crc32 } from "node:zlib";
 import { MalformedBytesError } from "../../errors/index.ts";
@@ -21,7 +21,7 @@ import { ENTRY_TYPES, type Entry, type HardState } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
 import { decodeIdentity, type NodeIdentity } from "./records.ts";
 
-/** Begin or end of a log: an entry, or the place before the first one. */
+/** Start or end of a log: an entry, or the position before the first one. */
 export interface LogPosition {
   readonly index: number;
   readonly term: number;
@@ -31,11 +31,11 @@ export interface LogPosition {
 export interface JournalPart {
   readonly group: number;
   readonly hardState: HardState;
-  /** Index through which entries have been applied and their effects told to listeners. */
+  /** Index through which entries have been applied and their effects reported to listeners. */
   readonly toldIndex: number;
-  /** The log begins anew behind this entry; null when it goes on. */
+  /** The log restarts after this entry; null if it continues. */
   readonly origin: LogPosition | null;
-  /** New entries. They replace the log from the first of them on. */
+  /** New entries. They replace the log from the index of the first one onwards. */
   readonly entries: readonly Entry[];
 }
 
@@ -48,7 +48,7 @@ export interface GroupStanding {
   readonly last: LogPosition;
 }
 
-/** The first frame of a file: where things stood before its first flush. */
+/** Stored in the first frame of a file: the node's identity and the state of its logs before the file's first flush. */
 export interface JournalBase {
   readonly identity: NodeIdentity;
   readonly groups: readonly GroupStanding[];
@@ -57,13 +57,13 @@ export interface JournalBase {
 /** One append to the journal. */
 export interface JournalAppend {
   readonly number: number;
-  /** Number of the newest batch of the database that was durable before the append. */
+  /** Number of the newest database batch that was durable before the append. */
   readonly saved: number;
   readonly base: JournalBase | null;
   readonly parts: readonly JournalPart[];
 }
 
-/** Place of the data of an entry, and their checksum. */
+/** Location and checksum of an entry's data. */
 export interface EntryPosition {
   readonly file: number;
   readonly at: number;
@@ -91,16 +91,13 @@ export interface FoundAppend extends Omit<JournalAppend, "parts"> {
   readonly end: number;
 }
 
-/**
- * The journal is in a state that no crash can have left. Callers that know the directory translate
- * it.
- */
+/** The journal is in a state that a crash cannot explain. Callers that know the data directory translate this error. */
 export class JournalDamage extends Error {}
 
-/** "RWJL", as it stands in the file. */
+/** "RWJL" in little-endian order. */
 const MAGIC = 0x4c4a5752;
 const FRAME_BYTES = 16;
-/** Frames begin at multiples of this, in bytes. */
+/** Frames start at multiples of this, in bytes. */
 export const ALIGNMENT = 8;
 
 const TYPE_NUMBERS: ReadonlyMap<string, number> = new Map(
@@ -113,12 +110,9 @@ const TYPE_NUMBERS: ReadonlyMap<string, number> = new Map(
  */
 export interface PreparedFrame {
   readonly bytes: number;
-  /** Writes the frame to the beginning of `into`, over what was there. */
+  /** Writes the frame to the start of `into`, overwriting its contents. */
   write(into: Buffer): void;
-  /**
-   * Returns the future places of the data of each entry, part by part, when the frame begins at
-   * `at`.
-   */
+  /** Returns the position that each entry's data will have, per part, if the frame starts at `at`. */
   places(at: number): readonly (readonly EntryPosition[])[];
 }
 
@@ -169,9 +163,9 @@ export function prepareFrame(append: JournalAppend, file: number): PreparedFrame
 }
 
 /**
- * Reads the frame at a position of a file; null when there is no whole one.
+ * Reads the frame at a position in a file. Returns null if there is no complete, valid frame.
  *
- * @throws {MalformedBytesError} when a whole frame holds something that no version has written.
+ * @throws {MalformedBytesError} when a frame with a valid checksum holds content that no version writes.
  */
 export function readFrame(
   bytes: Uint8Array,
@@ -212,9 +206,7 @@ export function readFrame(
   };
 }
 
-/**
- * True when a whole frame with a number above `number` lies anywhere behind a position of a file.
- */
+/** Returns true if the file has a valid frame with a number above `number` anywhere from `at` onwards. */
 export function hasLaterFrame(
   bytes: Uint8Array,
   { file, at, number }: { readonly file: number; readonly at: number; readonly number: number },
@@ -222,7 +214,7 @@ export function hasLaterFrame(
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   const magic = Buffer.alloc(4);
   magic.writeUInt32LE(MAGIC);
-  // Most files have megabytes of zeros behind their last frame, which are searched natively.
+  // Most files have megabytes of zeros after their last frame; `indexOf` skips them in native code.
   let place = view.indexOf(magic, aligned(at));
   for (; place !== -1; place = view.indexOf(magic, place + 1)) {
     if (place !== aligned(place)) continue;
@@ -230,14 +222,14 @@ export function hasLaterFrame(
       const found = readFrame(bytes, { file, at: place });
       if (found !== null && found.number > number) return true;
     } catch (error) {
-      // The bytes of a torn frame may look like anything.
+      // A torn frame may contain arbitrary bytes.
       if (!(error instanceof MalformedBytesError)) throw error;
     }
   }
   return false;
 }
 
-/** True when the data of an entry are those that were written. */
+/** Returns true if an entry's data matches its checksum. */
 export function isWhole(data: Uint8Array, entry: FoundEntry & { readonly group: number }): boolean {
   const { group, index, term, place } = entry;
   return entryChecksum(group, { index, term, type: place.type, data }) === place.checksum;
@@ -264,7 +256,7 @@ function checksumOf(
 
 function entryChecksum(group: number, { index, term, type, data }: Entry): number {
   const place = crc32(`${group}/${index}/${term}/${type}`);
-  // An empty array may have no memory, and then zlib would start anew.
+  // An empty array may have no backing memory, in which case zlib would reset the checksum.
   return data.length === 0 ? place : crc32(data, place);
 }
 
@@ -312,7 +304,7 @@ function foundBase(record: raftwork.IJournalBase | null | undefined): JournalBas
   return { identity: decodeIdentity(record.identity), groups };
 }
 
-/** Reads a part whose data begin at the cursor, and moves the cursor behind them. */
+/** Reads a part whose data starts at the cursor, and advances the cursor past that data. */
 function foundPart(
   record: raftwork.IJournalGroupRecord,
   cursor: { readonly file: number; at: number },

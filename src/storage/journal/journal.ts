@@ -1,14 +1,12 @@
 /**
- * Journal is the write-ahead log of a node: the hard states and entries of all its groups, one
- * frame for each flush. Files are made before they are written, so that a flush is one write that
- * changes nothing but bytes. (ADR 8 compares this with a growing file and with LevelDB.)
+ * The write-ahead log of a node: the hard states and entries of all its groups, one frame per flush. Files are preallocated, so a flush is
+ * a single write that changes no metadata. (ADR 8 compares this with a growing file and with LevelDB.)
  *
- * A file is removed when no group needs an entry of it any more. Each file begins with where its
- * groups stood, so that any file may be the first one.
+ * A file is removed once no group needs any of its entries; JournalPins tracks that. Each file starts with a base, the hard state and last
+ * entry of every group, so any file can become the first one.
  *
- * Invariants: appends are made one at a time. Frames are contiguous, and their numbers have no gap.
- * No frame is used before it is durable. When a journal is opened, its newest frame is made durable
- * before anything is built on it.
+ * Invariants: one append at a time. Frames are contiguous and numbered without gaps. No frame is used before it is durable. On opening,
+ * the newest frame is made durable before anything depends on it.
  */
 import { invariant } from "../../util/assert.ts";
 import type { JournalFiles } from "../table/key-value-store.ts";
@@ -23,27 +21,26 @@ import type { LoadedJournal } from "./loader.ts";
 import type { NodeIdentity } from "./records.ts";
 
 const MIB = 1024 * 1024;
-/** Largest size of a file, in bytes. The first files are smaller. */
+/** Maximum size of a file, in bytes. The first files are smaller. */
 export const JOURNAL_FILE_BYTES: number = 16 * MIB;
 const FIRST_FILE_BYTES = MIB;
 /** Each file is this many times larger than the one before, up to the limit. */
 const GROWTH = 4;
-/** Largest buffer for frames that is kept for the next flush, in bytes. */
+/** Maximum size of a frame buffer that is reused for the next flush, in bytes. */
 const KEPT_BUFFER_BYTES = MIB;
 
-/** What Journal needs. */
 export interface JournalOptions {
   readonly files: JournalFiles;
-  /** Largest size of a file, in bytes. */
+  /** Maximum size of a file, in bytes. */
   readonly fileBytes: number;
 }
 
 /** Contents of one append. */
 export interface JournalFlush {
   readonly parts: readonly JournalPart[];
-  /** Number of the newest durable batch of the database. */
+  /** Number of the newest durable database batch. */
   readonly saved: number;
-  /** Returns where all groups stand before the append. */
+  /** Returns the hard state and last entry of every group before the append. */
   readonly standings: () => readonly GroupStanding[];
 }
 
@@ -64,14 +61,14 @@ export class Journal {
   #number: number;
   #firstFile: number;
   /**
-   * Files that a crash has brought back. They are removed with the first release, because only a
-   * journal that was opened without damage may be cleaned up.
+   * Removed files that reappeared after a crash. They are removed by the first `release`, because a journal may be cleaned up only after
+   * the storage has opened without corruption.
    */
   #leftOver: readonly number[] = [];
   /** Number of the file with the newest durable frame. */
   #durableFile: number;
-  /** The making of the next file; null when nobody has asked for it. */
-  #ahead: Promise<void> | null = null;
+  /** Creation of the next file; null until it is started. */
+  #nextCreation: Promise<void> | null = null;
   #buffer: Buffer = Buffer.alloc(0);
   #isAppending = false;
   /** The removal of files in progress. Never rejects. */
@@ -99,10 +96,10 @@ export class Journal {
     this.#pins = parts.pins;
   }
 
-  /** Begins an empty journal. Its first frame says to which node it belongs. */
+  /** Creates an empty journal. Its first frame holds the node's identity. */
   static async create(options: JournalOptions, identity: NodeIdentity): Promise<Journal> {
     const [first] = await options.files.list();
-    // A crash may have left the file of an earlier attempt.
+    // A crash may have left a file from an earlier attempt.
     if (first !== undefined) await options.files.remove(first);
     const position = { file: 0, at: 0, size: 0 };
     const pins = new JournalPins();
@@ -111,17 +108,17 @@ export class Journal {
     return journal;
   }
 
-  /** Goes on behind the journal that was loaded. */
+  /** Opens a loaded journal for further appends. */
   static async resume(options: JournalOptions, loaded: LoadedJournal): Promise<Journal> {
     const { identity, number, pins, firstFile, file, size, end: at, lastAt } = loaded;
     const { files } = options;
-    // The process that wrote the last frame may have ended before it was durable.
+    // Rewrite the last frame: the process that wrote it may have crashed before it was durable.
     const last = files.read(file, { at: lastAt, length: at - lastAt });
     await files.write(file, lastAt, last);
     const position = { file, at, size };
     const journal = new Journal(options, { identity, number, position, firstFile, pins });
     journal.#leftOver = loaded.leftOver;
-    if (loaded.hasNext) journal.#ahead = Promise.resolve();
+    if (loaded.hasNext) journal.#nextCreation = Promise.resolve();
     return journal;
   }
 
@@ -131,9 +128,9 @@ export class Journal {
   }
 
   /**
-   * Appends one flush. Resolves when it is durable, with the places of its entries, part by part.
+   * Appends one flush. Resolves when it is durable, with the positions of its entries, per part.
    *
-   * @throws {StorageFailedError} when it could not be written; then no later one can be, either.
+   * @throws {StorageFailedError} when the write failed; all later appends fail too.
    */
   async append(flush: JournalFlush): Promise<readonly (readonly EntryPosition[])[]> {
     invariant(!this.#isAppending, "a second append began before the first was durable");
@@ -160,19 +157,19 @@ export class Journal {
       if (last !== undefined) this.#pins.add(position.file, { group, index: last.index });
     }
     this.#isAppending = false;
-    // The next file is made early, so that no flush waits for it.
-    if (position.at > position.size / 2) void this.#makeAhead(0);
+    // Create the next file early, so that no flush waits for it.
+    if (position.at > position.size / 2) void this.#createNext(0);
     return places;
   }
 
-  /** Reads the data of an entry without checking them. */
+  /** Reads an entry's data without verifying its checksum. */
   read({ file, at, length }: EntryPosition): Uint8Array {
     return this.#files.read(file, { at, length });
   }
 
   /**
-   * Removes files that no group needs any more, beside appends. The last file with a durable frame
-   * always stays: it says where all groups stand.
+   * Removes files that no group needs, in the background. The last file with a durable frame is always kept, because it holds the hard
+   * state and last entry of every group.
    */
   release(trimmedIndexOf: (group: number) => number): void {
     for (const file of this.#leftOver) this.#remove(file);
@@ -188,9 +185,9 @@ export class Journal {
     }
   }
 
-  /** Waits for the work beside the appends. */
+  /** Waits for background creation and removal of files. */
   async close(): Promise<void> {
-    await this.#ahead?.catch(() => {});
+    await this.#nextCreation?.catch(() => {});
     await this.#removing;
     if (this.#removalFailure !== null) throw this.#removalFailure.error;
   }
@@ -200,40 +197,41 @@ export class Journal {
       try {
         await this.#files.remove(file);
       } catch (error) {
-        // One file too many does no harm, but all later ones would fill the disk. The caller of
-        // `close()` hears of the first failure.
+        // One leftover file is harmless, but skipping all later removals would fill the disk. `close()` throws the first failure.
         this.#removalFailure ??= { error };
       }
     });
   }
 
   async #nextFile(frameBytes: number): Promise<void> {
-    const earlier = this.#ahead;
+    const earlier = this.#nextCreation;
     try {
-      await this.#makeAhead(frameBytes);
+      await this.#createNext(frameBytes);
     } catch (error) {
-      // The disk was full then, and may have room now. A file that already has its name stays as it
-      // is.
+      // Retry if the early attempt failed: the disk may have been full then. Do not retry if the file already has its final name.
       const isNamed = (await this.#files.list()).includes(this.#position.file + 1);
       if (earlier === null || isNamed) throw error;
-      this.#ahead = null;
-      await this.#makeAhead(frameBytes);
+      this.#nextCreation = null;
+      await this.#createNext(frameBytes);
     }
-    this.#ahead = null;
+    this.#nextCreation = null;
     const position = this.#position;
     position.file += 1;
     position.at = 0;
     position.size = await this.#files.size(position.file);
   }
 
-  #makeAhead(leastBytes: number): Promise<void> {
-    if (this.#ahead !== null) return this.#ahead;
+  #createNext(bytesMin: number): Promise<void> {
+    if (this.#nextCreation !== null) return this.#nextCreation;
     const file = this.#position.file + 1;
-    const usual = Math.min(this.#fileBytes, FIRST_FILE_BYTES * GROWTH ** Math.min(8, file - 1));
-    this.#ahead = this.#files.create(file, Math.max(usual, leastBytes));
-    // The append that needs the file hears of a failure.
-    this.#ahead.catch(() => {});
-    return this.#ahead;
+    const standardBytes = Math.min(
+      this.#fileBytes,
+      FIRST_FILE_BYTES * GROWTH ** Math.min(8, file - 1),
+    );
+    this.#nextCreation = this.#files.create(file, Math.max(standardBytes, bytesMin));
+    // The append that needs the file receives the failure.
+    this.#nextCreation.catch(() => {});
+    return this.#nextCreation;
   }
 
   #bufferOf(bytes: number): Buffer {
@@ -246,27 +244,24 @@ export class Journal {
   }
 }
 
-// JournalPins knows why each file of the journal is still needed: the last entry of each group in
-// it.
-
 /** The last entry of a group in a file. */
 interface Pin {
   readonly group: number;
   readonly index: number;
 }
 
-/** Files of the journal with the last entry of each group in them. */
+/** Tracks which journal files are still needed: records the last entry of each group in each file. */
 export class JournalPins {
   readonly #files = new Map<number, Map<number, number>>();
 
-  /** Notes that a file holds entries of a group through an index. */
+  /** Records that a file holds entries of a group up to `index`. */
   add(file: number, { group, index }: Pin): void {
     const pins = this.#files.get(file) ?? new Map<number, number>();
     pins.set(group, Math.max(index, pins.get(group) ?? 0));
     this.#files.set(file, pins);
   }
 
-  /** Drops all earlier entries of a group, because its log begins anew. */
+  /** Unpins all earlier entries of a group, because its log restarts. */
   forget(group: number): void {
     for (const pins of this.#files.values()) pins.delete(group);
   }

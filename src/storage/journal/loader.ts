@@ -1,11 +1,9 @@
 /**
- * Reads the journal when a node opens, and checks all that can be known without the database.
- * Frames are whole, and their numbers have no gap. Terms never decrease. Every file begins where
- * the one before it has ended.
+ * Reads the journal when a node opens, and checks everything that does not need the database: frames are valid and numbered without gaps,
+ * terms never decrease, and each file continues where the previous one ended.
  *
- * A crash may leave a torn frame at the end, a file behind it that was made but never written, and
- * files that had been removed. Everything else is damage, above all a torn frame with a whole one
- * behind it.
+ * A crash may leave a torn frame at the end, a next file that was created but never written, and files that had been removed. Anything
+ * else is corruption, in particular a torn frame followed by a valid one.
  */
 import { entryBytes } from "../../raft/entry-size.ts";
 import { type HardState, NO_BYTES } from "../../raft/types.ts";
@@ -27,7 +25,7 @@ import type { NodeIdentity } from "./records.ts";
 /** Log of a group as it was read from the journal. */
 export interface LoadedLog {
   hardState: HardState;
-  /** Index through which entries had been applied and their effects told to listeners. */
+  /** Index through which entries had been applied and their effects reported to listeners. */
   toldIndex: number;
   index: LogIndex;
   places: EntryPositions;
@@ -38,41 +36,35 @@ export interface LoadedJournal {
   readonly identity: NodeIdentity;
   /** Number of the newest flush. */
   readonly number: number;
-  /** Number of the newest batch of the database that was durable before that flush. */
+  /** Number of the newest database batch that was durable before that flush. */
   readonly saved: number;
   readonly groups: ReadonlyMap<number, LoadedLog>;
   readonly pins: JournalPins;
   /** Number of the first file that is needed. */
   readonly firstFile: number;
-  /** Files that are not needed: a crash has brought them back. */
+  /** Removed files that reappeared after a crash. They are not needed. */
   readonly leftOver: readonly number[];
-  /**
-   * The last file with a frame: its number, its size in bytes, and where its last frame begins and
-   * ends.
-   */
+  /** The last file with a frame: its number, its size in bytes, and the start and end of its last frame. */
   readonly file: number;
   readonly size: number;
   readonly lastAt: number;
   readonly end: number;
-  /** True when there is already a file behind it. */
+  /** True if the next file already exists. */
   readonly hasNext: boolean;
 }
 
-/**
- * Reads the journal; null when no frame was ever written. @throws {JournalDamage} when it is
- * damaged.
- */
+/** Reads the journal. Returns null if no frame was ever written. @throws {JournalDamage} when it is corrupt. */
 export async function loadJournal(files: JournalFiles): Promise<LoadedJournal | null> {
   const { numbers, leftOver } = contiguous(await files.list());
-  const loading = new Loading();
+  const reader = new JournalReader();
   let end: { file: number; size: number; lastAt: number; end: number } | null = null;
   let hasNext = false;
   for (const file of numbers) {
     const size = await files.size(file);
     const bytes = files.read(file, { at: 0, length: size });
-    const found = loading.takeFile(file, bytes);
+    const found = reader.takeFile(file, bytes);
     if (found === null) {
-      // Only the last file can have been made and not written yet.
+      // Only the last file can have been created but not yet written.
       if (file !== numbers.at(-1))
         throw new JournalDamage(`file ${file} of the journal has no beginning`);
       hasNext = end !== null;
@@ -85,12 +77,12 @@ export async function loadJournal(files: JournalFiles): Promise<LoadedJournal | 
     throw new JournalDamage(`the journal has no beginning behind file ${leftOver.at(-1)}`);
   }
   const [firstFile = end.file] = numbers;
-  return { ...loading.result(), ...end, firstFile, leftOver, hasNext };
+  return { ...reader.result(), ...end, firstFile, leftOver, hasNext };
 }
 
 /**
- * Returns the newest files without a gap. Older ones had been removed, and a crash has brought them
- * back. If one of the newest were missing, the logs of the groups would begin behind their states.
+ * Returns the newest files with consecutive numbers. Older files had been removed and reappeared after a crash. If the gap is a lost file
+ * instead, the groups' logs start after their states, which the group loader detects.
  */
 function contiguous(found: readonly number[]): { numbers: number[]; leftOver: readonly number[] } {
   let first = Math.max(0, found.length - 1);
@@ -98,28 +90,27 @@ function contiguous(found: readonly number[]): { numbers: number[]; leftOver: re
   return { numbers: found.slice(first), leftOver: found.slice(0, first) };
 }
 
-/** All that has been read so far. */
-class Loading {
+/** Accumulates the contents of the journal, file by file. */
+class JournalReader {
   readonly #groups = new Map<number, LoadedLog>();
   readonly #pins = new JournalPins();
   #identity: NodeIdentity | null = null;
   #number = 0;
   #saved = 0;
 
-  /** Reads the frames of a file; null when not even the first one is there. */
+  /** Reads the frames of a file. Returns null if it has no valid first frame. */
   takeFile(file: number, bytes: Uint8Array): Pick<LoadedJournal, "lastAt" | "end"> | null {
     let at = 0;
     let lastAt = 0;
     for (;;) {
       const found = readFrame(bytes, { file, at });
       if (found === null) break;
-      if (at === 0) this.#begin(file, found);
-      this.#take(file, found);
+      if (at === 0) this.#readBase(file, found);
+      this.#readAppend(file, found);
       lastAt = at;
       at = found.end;
     }
-    // This holds also for a file without a first frame: nothing can follow a frame that was never
-    // written.
+    // This also applies to a file without a first frame: no frame can follow one that was never written.
     if (hasLaterFrame(bytes, { file, at, number: this.#number })) {
       throw new JournalDamage(
         `flush ${this.#number + 1} in file ${file} of the journal is damaged: others follow it`,
@@ -139,28 +130,28 @@ class Loading {
     };
   }
 
-  /** Takes over the first frame of a file. */
-  #begin(file: number, { number, base }: FoundAppend): void {
+  /** Adopts the base of the first file, or checks the base of a later file against the frames read so far. */
+  #readBase(file: number, { number, base }: FoundAppend): void {
     if (base === null) throw new JournalDamage(`file ${file} of the journal has no base`);
     if (this.#identity === null) {
       this.#identity = base.identity;
       this.#number = number - 1;
-      for (const standing of base.groups) this.#stand(standing);
+      for (const standing of base.groups) this.#initGroup(standing);
       return;
     }
-    for (const standing of base.groups) this.#expectStanding(file, standing);
+    for (const standing of base.groups) this.#checkBase(file, standing);
   }
 
-  #stand({ group, hardState, toldIndex, last }: GroupStanding): void {
+  #initGroup({ group, hardState, toldIndex, last }: GroupStanding): void {
     this.#groups.set(group, { hardState, toldIndex, ...emptyLog(last) });
   }
 
-  /** A group that is missing in the file before has come without a log. */
-  #expectStanding(file: number, standing: GroupStanding): void {
+  /** Checks a group's base against the end of the previous file. A group that is missing there was added without a log. */
+  #checkBase(file: number, standing: GroupStanding): void {
     const { group, hardState, last } = standing;
     const found = this.#groups.get(group);
     if (found === undefined) {
-      this.#stand(standing);
+      this.#initGroup(standing);
       return;
     }
     const { index } = found;
@@ -178,7 +169,7 @@ class Loading {
     }
   }
 
-  #take(file: number, { number, saved, parts }: FoundAppend): void {
+  #readAppend(file: number, { number, saved, parts }: FoundAppend): void {
     if (number !== this.#number + 1) {
       throw new JournalDamage(`flush ${this.#number + 1} is missing before ${number}`);
     }
@@ -189,10 +180,10 @@ class Loading {
     }
     this.#number = number;
     this.#saved = saved;
-    for (const part of parts) this.#takePart(file, part);
+    for (const part of parts) this.#readPart(file, part);
   }
 
-  #takePart(file: number, part: FoundPart): void {
+  #readPart(file: number, part: FoundPart): void {
     const { group, hardState, toldIndex, origin, entries } = part;
     const known = this.#groups.get(group);
     const log: LoadedLog | undefined =
@@ -218,10 +209,7 @@ class Loading {
   }
 }
 
-/**
- * Checks that entries go on where the log ends, or replace only uncommitted ones, and that their
- * terms fit.
- */
+/** Checks that entries continue the log or replace only uncommitted entries, and that their terms are valid. */
 function checkEntries(
   { group, hardState, entries }: FoundPart,
   { log, committed }: { readonly log: LoadedLog; readonly committed: number },
@@ -233,35 +221,34 @@ function checkEntries(
       `entry ${first} of group ${group} follows ${lastIndex}, committed through ${committed}`,
     );
   }
-  // The entry before a replaced one may have been in a file that is gone.
-  let least = first > trimmedIndex ? log.index.term(first - 1) : 0;
+  // The entry before a replaced one may have been in a removed file.
+  let termMin = first > trimmedIndex ? log.index.term(first - 1) : 0;
   for (const { index, term } of entries) {
-    if (term < least || term > hardState.term) {
+    if (term < termMin || term > hardState.term) {
       throw new JournalDamage(
-        `entry ${index} of group ${group} has term ${term}, expected ${least} to ${hardState.term}`,
+        `entry ${index} of group ${group} has term ${term}, expected ${termMin} to ${hardState.term}`,
       );
     }
-    least = term;
+    termMin = term;
   }
 }
 
 /**
- * Puts checked entries into the log. The entries of the first file may replace some that its base
- * names, and some from earlier files. Those files were removed later, when all of it had been
- * applied, so nothing up to there is needed.
+ * Appends checked entries to the log. Entries in the first file may overwrite entries up to its base, which were in earlier files. Those
+ * files were removed only after these indexes had been applied, so entries up to there are skipped.
  */
 function appendTo(log: LoadedLog, entries: readonly FoundEntry[]): void {
   const { trimmedIndex } = log.index;
   const first = entries[0]?.index ?? 0;
-  const passed = entries.findLast(({ index }) => index <= trimmedIndex);
-  if (passed === undefined) {
+  const lastSkipped = entries.findLast(({ index }) => index <= trimmedIndex);
+  if (lastSkipped === undefined) {
     log.index.truncateFrom(first);
     log.places.truncateFrom(first);
   } else {
-    Object.assign(log, emptyLog(passed));
+    Object.assign(log, emptyLog(lastSkipped));
   }
   for (const { index, term, place } of entries) {
-    if (index <= (passed?.index ?? 0)) continue;
+    if (index <= (lastSkipped?.index ?? 0)) continue;
     const bytes = entryBytes({ type: place.type, index, term, data: NO_BYTES }) + place.length;
     log.index.append({ index, term, bytes });
     log.places.append(place);

@@ -1,10 +1,10 @@
 /**
- * LogIndex keeps the term and size of each entry of a group's durable log in memory, so that the
- * questions of the consensus core never touch the disk.
+ * In-memory structures over a group's durable log: LogIndex (terms and sizes, so that the Raft core's queries for them never touch the
+ * disk), EntryPositions (locations in the journal) and EntryCache (the newest entries).
  *
- * Terms are stored as runs, because entries of one term follow each other. Sizes are stored as
- * running sums, 8 bytes for an entry. Invariants: indexes are contiguous behind the trimmed entry;
- * terms never decrease.
+ * Terms are run-length encoded, because entries of one term are consecutive. Sizes are stored as running sums, 8 bytes per entry.
+ *
+ * Invariants: indexes are contiguous after the trimmed entry; terms never decrease.
  */
 
 import { entryBytes } from "../../raft/entry-size.ts";
@@ -12,14 +12,12 @@ import type { Entry } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
 import type { EntryPosition } from "./journal-record.ts";
 
-/** Free slots at the front of an array before it is copied. */
+/** Maximum number of unused slots at the front of an array before it is compacted. */
 const SLACK_MAX = 4096;
 
-/** Terms and sizes of the entries behind `trimmedIndex` up to `lastIndex`. */
+/** Terms and sizes of the entries in (`trimmedIndex`, `lastIndex`]. */
 export class LogIndex {
-  /**
-   * First index of each run of one term. The first run begins at the trimmed entry or before it.
-   */
+  /** First index of each run of equal terms. The first run starts at or before the trimmed entry. */
   readonly #runStarts: number[];
   readonly #runTerms: number[];
   #trimmedIndex: number;
@@ -58,7 +56,7 @@ export class LogIndex {
       () => `term of ${index} outside of [${this.#trimmedIndex}, ${this.#lastIndex}]`,
     );
     let run = this.#runStarts.length - 1;
-    // Nearly all questions are about the newest term.
+    // Nearly all lookups are for the newest term.
     if ((this.#runStarts[run] ?? 0) > index) {
       let low = 0;
       while (run - low > 1) {
@@ -79,7 +77,7 @@ export class LogIndex {
     return this.#sumThrough(through) - this.#sumThrough(after);
   }
 
-  /** Adds the entry behind the last one. */
+  /** Appends the next entry. */
   append(entry: { readonly index: number; readonly term: number; readonly bytes: number }): void {
     const { index, term, bytes } = entry;
     invariant(
@@ -138,13 +136,9 @@ export class LogIndex {
   }
 }
 
-// EntryPositions knows where the data of each entry of a group's log are in the journal.
-//
-// Invariant: indexes are contiguous behind the trimmed entry, as in the LogIndex beside it.
-
-/** Places of the entries behind the trimmed one. */
+/** Journal positions of the data of a group's entries. Invariant: indexes are contiguous after the trimmed entry, as in LogIndex. */
 export class EntryPositions {
-  #places: (EntryPosition | null)[] = [];
+  #positions: (EntryPosition | null)[] = [];
   #head = 0;
   #trimmedIndex: number;
 
@@ -152,47 +146,43 @@ export class EntryPositions {
     this.#trimmedIndex = trimmedIndex;
   }
 
-  /** Adds the place of the entry behind the last one. */
-  append(place: EntryPosition): void {
-    this.#places.push(place);
+  /** Appends the position of the next entry. */
+  append(position: EntryPosition): void {
+    this.#positions.push(position);
   }
 
-  /** Returns the place of an entry. */
   get(index: number): EntryPosition {
-    const place = this.#places[this.#head + index - this.#trimmedIndex - 1];
-    invariant(place !== undefined && place !== null, () => `entry ${index} has no place`);
-    return place;
+    const position = this.#positions[this.#head + index - this.#trimmedIndex - 1];
+    invariant(position !== undefined && position !== null, () => `entry ${index} has no position`);
+    return position;
   }
 
   /** Drops the entries from `index` on. */
   truncateFrom(index: number): void {
     const length = this.#head + index - this.#trimmedIndex - 1;
-    if (length < this.#places.length) this.#places.length = length;
+    if (length < this.#positions.length) this.#positions.length = length;
   }
 
   /** Drops the entries up to and including `index`. */
   trimThrough(index: number): void {
     for (; this.#trimmedIndex < index; this.#trimmedIndex += 1) {
-      this.#places[this.#head] = null;
+      this.#positions[this.#head] = null;
       this.#head += 1;
     }
     if (this.#head <= SLACK_MAX) return;
-    this.#places = this.#places.slice(this.#head);
+    this.#positions = this.#positions.slice(this.#head);
     this.#head = 0;
   }
 }
 
-// EntryCache keeps the newest durable entries of one group in memory, up to a number of bytes. So
-// applying and replicating them needs no read from disk.
-//
-// Invariant: the cached entries are contiguous and end at the last durable one.
-
-/** Free slots at the front of the array before it is copied. */
+/** Maximum number of unused slots at the front of the cache's array before it is compacted. */
 const CACHE_SLACK_MAX = 1024;
 
 /**
- * The newest entries of a log: at most `bytesMax` bytes as the core measures them, and no entry
- * that is larger.
+ * Caches the newest durable entries of one group, so that applying and replicating them needs no disk read. Holds at most `bytesMax`
+ * bytes, as the Raft core measures them; a larger entry is not cached.
+ *
+ * Invariant: the cached entries are contiguous and end at the last durable one.
  */
 export class EntryCache {
   #entries: (Entry | undefined)[] = [];
@@ -222,12 +212,12 @@ export class EntryCache {
     return this.#entries[this.#head + index - first.index];
   }
 
-  /** Adds the entry behind the last durable one. */
+  /** Appends the next durable entry. */
   append(entry: Entry): void {
     const last = this.#entries[this.#entries.length - 1];
     invariant(
       last === undefined || last.index + 1 === entry.index,
-      () => `entry ${entry.index} cached behind ${last?.index ?? "none"}`,
+      () => `entry ${entry.index} cached after ${last?.index ?? "none"}`,
     );
     this.#entries.push(entry);
     this.#bytes += entryBytes(entry);

@@ -1,9 +1,8 @@
 /**
- * The byte formats of the witness and of all database records that are not state.
+ * The byte formats of the watermark file and of all database records other than state.
  *
- * Invariant: a decoder checks what it returns. Numbers are safe integers, enums are known, and a
- * record belongs to the group and index under which it was found. Everything else is a
- * MalformedBytesError.
+ * Invariant: decoders validate what they return. Numbers are safe integers, enums are known, and a record belongs to the group and index
+ * under which it was found. Otherwise they throw MalformedBytesError.
  */
 import { MalformedBytesError } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
@@ -17,7 +16,7 @@ export const STORAGE_FORMAT_VERSION = 2;
 export interface NodeIdentity {
   readonly clusterId: string;
   readonly nodeId: string;
-  /** Number of this life of the node id: a wiped node comes back under a higher one. */
+  /** Incarnation of the node id: a wiped node rejoins with a higher one. */
   readonly incarnation: number;
   /** See {@link STORAGE_FORMAT_VERSION}. */
   readonly formatVersion: number;
@@ -44,17 +43,14 @@ export interface GroupRecord {
   readonly saveNumber: number;
   /** Number of the newest flush that was durable before that batch. */
   readonly flushNumber: number;
-  /**
-   * True when the state came as a snapshot with this batch. Then the journal need not know of it
-   * yet.
-   */
+  /** True if this batch installed the state from a snapshot. The journal may not have recorded that yet. */
   readonly isInstalled: boolean;
 }
 
 /** Contents of the file WITNESS. */
 export interface WitnessRecord {
   readonly identity: NodeIdentity;
-  /** Number of a flush that was durable when the witness was written. */
+  /** Number of a flush that was durable when the file was written. */
   readonly flushNumber: number;
 }
 
@@ -106,7 +102,7 @@ export function encodeWatermark(record: WitnessRecord): Uint8Array {
   return raftwork.WitnessRecord.encode(record).finish();
 }
 
-/** Decodes the file WITNESS. @throws {MalformedBytesError} when the bytes are not a witness. */
+/** Decodes the file WITNESS. @throws {MalformedBytesError} when the bytes are not such a record. */
 export function decodeWatermark(value: Uint8Array): WitnessRecord {
   const record = decodeWith("witness", () => raftwork.WitnessRecord.decode(value));
   return {
@@ -141,7 +137,7 @@ export function decodeIdentity(record: raftwork.IIdentityRecord | null | undefin
   };
 }
 
-/** Converts a configuration to the form in which other records hold it. */
+/** Converts a configuration to the form that is embedded in other records. */
 export function confStateRecord(confState: ConfState): raftwork.IConfStateRecord {
   return {
     voters: [...confState.voters],

@@ -1,8 +1,7 @@
 /**
- * CheckedStore puts a checksum on every value before it goes to a KeyValueStore, and checks it on
- * every read. The checksum covers key and value.
+ * Wraps a KeyValueStore: adds a checksum over key and value to every write, and verifies it on every read.
  *
- * Invariant: changed bytes never get past it.
+ * Invariant: corrupted bytes never reach the caller.
  */
 import { StorageCorruptedError } from "../../errors/index.ts";
 import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../../model/state-reader.ts";

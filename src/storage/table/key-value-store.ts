@@ -1,23 +1,19 @@
 /**
- * KeyValueStore is the ordered store below all that a node keeps: LevelDB on disk, or memory for
- * tests and the simulator. One conformance suite tests both.
+ * The interfaces of a storage backend: an ordered key-value store, the journal files and two small files. They are implemented on disk
+ * (LevelDB) and in memory, for tests and the simulator. One conformance suite tests both stores.
  *
- * Invariants: a write is atomic, and durable when its promise resolves. Writes are made one at a
- * time and in order, and none without a sync. Keys are ordered by their UTF-8 bytes. Returned
- * values are private copies, or views that nobody changes.
+ * Invariants of the store: a write is atomic, and durable when its promise resolves. Writes are made one at a time and in order, and each
+ * is synced. Keys are ordered by their UTF-8 bytes. Returned values are private copies, or views that never change.
  */
 import type { KeyRange, ScanOptions, StateChanges, StateRow } from "../../model/state-reader.ts";
 
 /** One atomic batch: `values[i]` is written under `keys[i]`; null removes the key. */
 export interface WriteBatch extends StateChanges {
-  /**
-   * Makes the bytes that are written for a value, when they are needed. @defaultValue the value
-   * itself
-   */
+  /** Returns the bytes to store for a value; called as each row is written. @defaultValue the value itself */
   readonly seal?: ((key: string, value: Uint8Array) => Uint8Array) | undefined;
 }
 
-/** A consistent view of the store at the moment when it was made. */
+/** A consistent view of the store as of its creation. */
 export interface KeyValueSnapshot {
   get(key: string): Uint8Array | undefined;
   scan(range: KeyRange, options?: ScanOptions): AsyncIterable<readonly StateRow[]>;
@@ -27,10 +23,7 @@ export interface KeyValueSnapshot {
 
 /** An ordered store of keys and values. */
 export interface KeyValueStore {
-  /**
-   * Reads one value synchronously. A batch that is being written shows up at some moment, as a
-   * whole.
-   */
+  /** Reads one value synchronously. A batch in progress becomes visible atomically, at an unspecified moment. */
   get(key: string): Uint8Array | undefined;
   scan(range: KeyRange, options?: ScanOptions): AsyncIterable<readonly StateRow[]>;
   snapshot(): KeyValueSnapshot;
@@ -44,7 +37,7 @@ export interface KeyValueStore {
   close(): Promise<void>;
 }
 
-/** A small file beside the database. It is replaced as a whole and synced. */
+/** A small file next to the database. Each write replaces its contents and is synced. */
 export interface WatermarkFile {
   /** Returns its bytes; undefined when there is no file. */
   read(): Promise<Uint8Array | undefined>;
@@ -52,7 +45,7 @@ export interface WatermarkFile {
   write(bytes: Uint8Array): Promise<void>;
 }
 
-/** A small file beside the database that may get lost, or come back with older contents. */
+/** A small file next to the database that may be lost, or revert to older contents. */
 export interface HintFile {
   /** Returns its bytes; undefined when there is no file. */
   read(): Promise<Uint8Array | undefined>;
@@ -61,23 +54,22 @@ export interface HintFile {
 }
 
 /**
- * Files for the journal. They lie beside the database and are written from front to back; each
- * write is durable at once.
+ * The journal files. They are stored next to the database and written sequentially; each write is synced.
  *
- * A file has a number, and keeps its name. Before it is written it may hold anything: zeros, or the
- * contents of an earlier file. A crash can leave a part of a write.
+ * A file is identified by its number. Unwritten parts may hold zeros or the contents of an earlier file. A crash can leave a partial
+ * write.
  */
 export interface JournalFiles {
   /** Numbers of the existing files, ascending. */
   list(): Promise<readonly number[]>;
   /**
-   * Makes a file of at least `bytes` bytes. File and name are durable when the promise resolves.
-   * One call at a time, beside writes.
+   * Creates a file of at least `bytes` bytes. File and name are durable when the promise resolves. One call at a time; writes may run
+   * concurrently.
    */
   create(file: number, bytes: number): Promise<void>;
-  /** Size in bytes: as the file was made, or more when it was written beyond its end. */
+  /** Size in bytes: the size at creation, or more if the file was written beyond its end. */
   size(file: number): Promise<number>;
-  /** Reads a part of a file into bytes of its own. Returns less where the file ends. */
+  /** Returns a copy of a part of a file. The result is shorter if the file ends first. */
   read(file: number, part: { readonly at: number; readonly length: number }): Uint8Array;
   /**
    * Writes into a file, also beyond its end; durable when the promise resolves. One write at a time
@@ -86,13 +78,13 @@ export interface JournalFiles {
    * @throws {StorageFailedError} when the write or the sync failed; every later write fails too.
    */
   write(file: number, at: number, bytes: Uint8Array): Promise<void>;
-  /** Removes a file to which nobody writes. A crash may bring it back. */
+  /** Removes a file that is not being written. It may reappear after a crash. */
   remove(file: number): Promise<void>;
 }
 
-/** The stores and files on which a node's storage stands. */
+/** The store and files underlying a node's storage. */
 export interface StorageBackend {
-  /** Directory or name, for messages. */
+  /** Directory or name, for error messages. */
   readonly location: string;
   readonly keyValue: KeyValueStore;
   readonly journal: JournalFiles;

@@ -1,9 +1,8 @@
 /**
- * Checks a LevelDB directory before LevelDB may open it. LevelDB drops what it cannot read and
- * opens all the same. Where files are missing it makes a new database. After that the traces are
- * gone.
+ * Checks a LevelDB directory before LevelDB opens it: the manifest, the tables and the write-ahead files. LevelDB silently drops what it
+ * cannot read, and creates a new database when files are missing. Either destroys the evidence of corruption.
  *
- * Invariant: the check changes nothing.
+ * Invariant: the check modifies nothing.
  */
 import { type FileHandle, open, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -11,7 +10,7 @@ import { crc32c, isLost, LevelDamage, maskCrc, scanLevelLog } from "./level-log.
 
 /** Bytes of a sequence number and a count of rows. */
 const BATCH_HEADER_BYTES = 12;
-/** Tag of a row that is written. 0 is the tag of a row that is removed. */
+/** Tag of a put. A deletion has the tag 0. */
 const PUT = 1;
 
 /** "missing" when there is no database yet, "intact" when LevelDB may open it. */
@@ -57,14 +56,13 @@ async function checkTables(
   for (const [number, bytes] of manifest.tables) {
     const name = found.get(number);
     if (name === undefined) throw new LevelDamage(`table ${number} is missing`);
-    await naming(name, () => checkLevelTable(join(directory, name), bytes));
+    await withFileName(name, () => checkLevelTable(join(directory, name), bytes));
   }
 }
 
 /**
- * Checks all write-ahead files that LevelDB will read. Each of their records is one batch. It
- * begins with the sequence number of its first row and the count of its rows, so a missing record
- * shows.
+ * Checks all write-ahead files that LevelDB will read. Each record is one batch, which starts with the sequence number of its first row
+ * and its row count. That reveals a missing record.
  */
 async function checkWriteAheadFiles(
   directory: string,
@@ -84,21 +82,20 @@ async function checkWriteAheadFiles(
   }
   let torn: string | null = null;
   let expected: number | null = null;
-  const joined = new Joined();
+  const buffer = new RecordBuffer();
   for (const { name } of files) {
-    await naming(name, async () => {
+    await withFileName(name, async () => {
       const { records, tornAt } = scanLevelLog(
         await readFile(join(directory, name)),
         (fragments, offset) => {
-          const { sequence, count } = readBatch(joined.of(fragments), offset);
-          // The tables may already hold batches of the file, so its first batch may be older than
-          // their end.
+          const { sequence, count } = readBatch(buffer.of(fragments), offset);
+          // The tables may already hold batches from this file, so its first batch may be older than `lastSequence`.
           const isExpected =
             expected === null ? sequence <= manifest.lastSequence + 1 : sequence === expected;
           if (!isExpected) {
-            const wanted = expected ?? manifest.lastSequence + 1;
+            const expectedSequence = expected ?? manifest.lastSequence + 1;
             throw new LevelDamage(
-              `the batch at ${offset} has sequence number ${sequence}, expected ${wanted}`,
+              `the batch at ${offset} has sequence number ${sequence}, expected ${expectedSequence}`,
             );
           }
           expected = sequence + count;
@@ -112,11 +109,11 @@ async function checkWriteAheadFiles(
   }
 }
 
-/** Joined puts the fragments of one record after the other together in the same memory: to ask for new memory costs more than to copy. */
-class Joined {
+/** Concatenates the fragments of a record into a reused buffer, because allocating costs more than copying. */
+class RecordBuffer {
   #memory = Buffer.alloc(0);
 
-  /** The record; valid until the next call. */
+  /** Returns the record. It is valid until the next call. */
   of(fragments: readonly Uint8Array[]): Uint8Array {
     const [first] = fragments;
     if (fragments.length === 1 && first !== undefined) return first;
@@ -131,7 +128,7 @@ class Joined {
   }
 }
 
-/** Reads a batch and checks that it has as many rows as its header says. */
+/** Reads a batch and checks its row count against its header. */
 function readBatch(bytes: Uint8Array, offset: number): { sequence: number; count: number } {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (bytes.length < BATCH_HEADER_BYTES) {
@@ -153,8 +150,8 @@ function readBatch(bytes: Uint8Array, offset: number): { sequence: number; count
   return { sequence, count };
 }
 
-/** Adds the name of the file to the damage that `check` finds. A lost file is damage, too. */
-async function naming(name: string, check: () => Promise<void>): Promise<void> {
+/** Adds the file name to any corruption that `check` finds. A lost file also counts as corruption. */
+async function withFileName(name: string, check: () => Promise<void>): Promise<void> {
   try {
     await check();
   } catch (cause) {
@@ -164,16 +161,15 @@ async function naming(name: string, check: () => Promise<void>): Promise<void> {
   }
 }
 
-// Reads the manifest of a LevelDB. It says which tables are live, which write-ahead files count,
-// and up to which sequence number the tables go.
+// The manifest: lists the live tables, the live write-ahead files, and the last sequence number in the tables.
 
 /** Contents of a manifest. */
 interface LevelManifest {
   /** File name, such as `MANIFEST-000012`. */
   readonly name: string;
-  /** Lowest number of a write-ahead file that counts; 0 when none was made yet. */
+  /** Lowest number of a live write-ahead file; 0 if none has been created yet. */
   readonly logNumber: number;
-  /** Number of one more write-ahead file that counts; 0 for none. */
+  /** Number of one more live write-ahead file; 0 for none. */
   readonly previousLogNumber: number;
   /** Highest sequence number in the tables. */
   readonly lastSequence: number;
@@ -201,7 +197,7 @@ interface Draft {
 /**
  * Reads the manifest that the file CURRENT names.
  *
- * @throws {LevelDamage} when the manifest is lost, or one of the two is not as LevelDB writes it.
+ * @throws {LevelDamage} when the manifest is lost, or either file is malformed.
  */
 export async function readLevelManifest(directory: string): Promise<LevelManifest> {
   const current = await readFile(join(directory, "CURRENT"), "latin1");
@@ -267,14 +263,12 @@ function readEdit(reader: ByteReader, draft: Draft): void {
   }
 }
 
-// Checks a table file of LevelDB. classic-level verifies no checksum when it reads, so a flipped
-// bit in a key, an index or a filter makes rows vanish silently. Therefore every block is checked
-// once, when the database opens.
+// Tables: classic-level verifies no checksums on reads, so a flipped bit in a key, an index or a filter silently loses rows. Every block
+// is therefore checked once, when the database opens.
 //
-// A table has data blocks, a filter block, an index of the filters, an index of the data blocks,
-// and a footer. Each block is followed by its type (1 byte) and a checksum (4). The check also
-// makes sure that the blocks in the indexes fill the file without a gap, so that no byte is without
-// a checksum.
+// A table has data blocks, a filter block, an index of the filters, an index of the data blocks, and a footer. Each block is followed by
+// its type (1 byte) and a checksum (4). The check also verifies that the indexed blocks fill the file without gaps, so that every byte is
+// covered by a checksum.
 
 const FOOTER_BYTES = 48;
 const TRAILER_BYTES = 5;
@@ -310,9 +304,7 @@ export async function checkLevelTable(path: string, expectedBytes: number): Prom
   }
 }
 
-/**
- * Checks that the blocks follow each other from the first byte to `end`, and the checksum of each.
- */
+/** Checks that the blocks are contiguous from the first byte to `end`, and verifies their checksums. */
 async function checkBlocks(
   file: FileHandle,
   handles: readonly BlockHandle[],
@@ -383,10 +375,7 @@ function readHandle(reader: ByteReader): BlockHandle {
   return { offset, size: reader.varint() };
 }
 
-/**
- * Returns the handles in an index block. They are its values; its keys are compressed by their
- * common prefixes.
- */
+/** Returns the block handles in an index block, which are its values. The prefix-compressed keys are skipped. */
 function handlesOf(block: Uint8Array): BlockHandle[] {
   const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
   if (block.length < 4) throw new LevelDamage("an index is too short");
@@ -416,12 +405,7 @@ async function readAt(file: FileHandle, position: number, length: number): Promi
   return bytes;
 }
 
-// ByteReader reads the number formats of LevelDB's files, one after the other.
-
-/**
- * A cursor over bytes. Every method throws LevelDamage where the bytes end too early or make no
- * sense.
- */
+/** A cursor that reads LevelDB's encodings. Every method throws LevelDamage if the bytes are truncated or invalid. */
 class ByteReader {
   readonly #bytes: Uint8Array;
   #at: number;
@@ -435,7 +419,7 @@ class ByteReader {
     return this.#at >= this.#bytes.length;
   }
 
-  /** Reads a number of seven bits per byte, lowest first. It has to be a safe integer. */
+  /** Reads a varint: seven bits per byte, least significant first. It must be a safe integer. */
   varint(): number {
     let value = 0;
     let factor = 1;
@@ -455,19 +439,19 @@ class ByteReader {
     return this.take(this.varint());
   }
 
-  /** Passes over a length and as many bytes. A view of them would cost more than all else in a check. */
+  /** Skips a length-prefixed value. Creating a view of it would dominate the cost of a check. */
   skipLengthPrefixed(): void {
-    this.#pass(this.varint());
+    this.#skip(this.varint());
   }
 
   /** Returns the next `length` bytes, as a view. */
   take(length: number): Uint8Array {
     const start = this.#at;
-    this.#pass(length);
+    this.#skip(length);
     return this.#bytes.subarray(start, this.#at);
   }
 
-  #pass(length: number): void {
+  #skip(length: number): void {
     const end = this.#at + length;
     if (end > this.#bytes.length) throw new LevelDamage("bytes are cut off");
     this.#at = end;

@@ -1,26 +1,21 @@
 /**
- * Reads the format of LevelDB's write-ahead files and manifests. LevelDB's own reader skips what it
- * cannot read; here that is damage.
+ * Reads the log format of LevelDB's write-ahead files and manifests, and computes LevelDB's checksum. LevelDB's own reader skips
+ * unreadable records; this one reports them as corruption.
  *
- * A file is a row of blocks of 32 KiB. A block holds physical records: checksum (4 bytes), length
- * (2), type (1), payload. A logical record is one physical record of type FULL, or several over
- * more than one block: FIRST, MIDDLE…, LAST. The end of a block is filled with zeros when a header
- * does not fit.
+ * A file is a sequence of 32 KiB blocks. A block holds physical records: checksum (4 bytes), length (2), type (1), payload. A logical
+ * record is one physical record of type FULL, or several that span blocks: FIRST, MIDDLE…, LAST. The end of a block is padded with zeros
+ * when a header does not fit.
  *
- * A crash can only leave an incomplete last record. It is cut off, or has holes of zeros where a
- * file system had made the file longer before it wrote the bytes. LevelDB never appends to a file
- * of an earlier opening, so nothing can follow it.
+ * A crash can only leave an incomplete last record: it is truncated, or has zero-filled holes where the file system extended the file
+ * before writing the data. LevelDB never appends to a file after reopening, so nothing can follow that record.
  */
 
-/**
- * LevelDB's files are in a state that no crash can have left. Callers translate it to
- * StorageCorruptedError.
- */
+/** LevelDB's files are in a state that a crash cannot explain. Callers translate it to StorageCorruptedError. */
 export class LevelDamage extends Error {}
 
 /**
- * True when the error says that a file, or a part of it, is gone. A disk reports a lost sector as
- * EIO. Any other error (no right, no file handle, no memory) says nothing about the file.
+ * Returns true if the error means that a file, or part of it, is lost. A disk reports a lost sector as EIO. Other errors (no permission,
+ * file handle or memory) imply nothing about the file.
  */
 export function isLost(error: unknown): boolean {
   const code = (error as NodeJS.ErrnoException | null)?.code;
@@ -32,14 +27,11 @@ const HEADER_BYTES = 7;
 const FULL = 1;
 const FIRST = 2;
 const LAST = 4;
-/**
- * Unit in which file systems leave holes, in bytes. HOLE_BYTES_MIN zeros count where a record
- * shares it.
- */
+/** Unit in which file systems leave holes, in bytes. If a record starts within a sector, HOLE_BYTES_MIN zeros count as a hole. */
 const SECTOR_BYTES = 512;
 const HOLE_BYTES_MIN = 8;
 
-/** Result of a scan: the end of a file. */
+/** Result of scanning a file. */
 export interface LogScan {
   /** Number of complete logical records. */
   readonly records: number;
@@ -53,7 +45,7 @@ type RecordVisitor = (fragments: readonly Uint8Array[], offset: number) => void;
 /**
  * Visits all complete records of a file.
  *
- * @throws {LevelDamage} when something is unreadable that is not an incomplete last record.
+ * @throws {LevelDamage} when anything other than an incomplete last record is unreadable.
  */
 export function scanLevelLog(file: Uint8Array, visit: RecordVisitor): LogScan {
   let records = 0;
@@ -92,7 +84,7 @@ export function scanLevelLog(file: Uint8Array, visit: RecordVisitor): LogScan {
   return { records, tornAt: open === null ? null : openedAt };
 }
 
-/** Returns the end of the physical record at `at`; null when no readable one begins there. */
+/** Returns the end of the physical record at `at`, or null if no valid record starts there. */
 function endOfRecord(file: Uint8Array, at: number): number | null {
   const end = at + HEADER_BYTES + lengthAt(file, at);
   if (end > endOfBlock(at) || end > file.length) return null;
@@ -101,10 +93,7 @@ function endOfRecord(file: Uint8Array, at: number): number | null {
   return checksumAt(file, at) === maskCrc(crc32c(file, at + 6, end)) ? end : null;
 }
 
-/**
- * Passes when the unreadable bytes at `at` are the rest of a last write. Otherwise throws, with the
- * reason.
- */
+/** Throws unless the unreadable bytes at `at` are a torn last write. */
 function expectTorn(file: Uint8Array, at: number): void {
   const follower = recordAfter(file, at);
   if (follower !== null) {
@@ -113,8 +102,7 @@ function expectTorn(file: Uint8Array, at: number): void {
   if (at + HEADER_BYTES > file.length) return;
   const end = at + HEADER_BYTES + lengthAt(file, at);
   if (end > file.length && end <= endOfBlock(at)) {
-    // The record is cut off. Or it is whole and only its length is wrong: the checksum does not
-    // cover that.
+    // Either the record is truncated, or it is complete with a corrupt length, which the checksum does not cover.
     if (checksumAt(file, at) !== maskCrc(crc32c(file, at + 6, file.length))) return;
     throw new LevelDamage(`the record at ${at} has a wrong length`);
   }
@@ -123,8 +111,7 @@ function expectTorn(file: Uint8Array, at: number): void {
 
 /** Returns the position of the first readable record after `at`; null when there is none. */
 function recordAfter(file: Uint8Array, at: number): number | null {
-  // In the rest of this block a record may begin at any byte. In later blocks one begins at the
-  // first byte.
+  // In the rest of this block a record may start at any byte. In later blocks one starts at the first byte.
   const blockEnd = Math.min(endOfBlock(at), file.length);
   for (let next = at + 1; next + HEADER_BYTES <= blockEnd; next += 1) {
     const type = file[next + 6];
@@ -142,7 +129,7 @@ function recordAfter(file: Uint8Array, at: number): number | null {
   return null;
 }
 
-/** True when a sector, or the part of it behind `at`, is all zeros: it was never written. */
+/** Returns true if a sector, or its part from `at` onwards, is all zeros, which means that it was never written. */
 function hasHole(file: Uint8Array, at: number): boolean {
   let start = at;
   while (start < file.length) {
@@ -168,9 +155,8 @@ function checksumAt(file: Uint8Array, at: number): number {
   return view.getUint32(at, true);
 }
 
-// CRC-32C (Castagnoli) is the checksum inside of LevelDB's files. Node only has the other CRC-32.
-// This one takes eight bytes at a time with eight tables: about 2 GB/s, four times as fast as byte
-// by byte.
+// LevelDB's files use CRC-32C (Castagnoli); Node provides only CRC-32. This implementation uses slicing-by-8: about 2 GB/s, four times as
+// fast as byte by byte.
 
 const TABLES: Int32Array<ArrayBuffer> = makeTables();
 
@@ -196,10 +182,7 @@ export function crc32c(bytes: Uint8Array, start: number, end: number): number {
   return ~crc >>> 0;
 }
 
-/**
- * Rotates and shifts a checksum as LevelDB stores it, so that a checksum over checksums is still a
- * good one.
- */
+/** Masks a checksum as LevelDB stores it, so that checksums over data that contains checksums stay reliable. */
 export function maskCrc(crc: number): number {
   return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }

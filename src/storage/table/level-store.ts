@@ -1,11 +1,10 @@
 /**
- * LevelStore is the KeyValueStore on disk: LevelDB through the package `level`.
+ * The KeyValueStore on disk: LevelDB through the package `level`, plus a probe for LevelDB's lock.
  *
- * Invariants: every write is one chained batch with `sync: true`. `clear()`, which never syncs, is
- * not used. After a failed write there is no other one.
+ * Invariants: every write is one chained batch with `sync: true`. `clear()`, which never syncs, is not used. After a failed write, all
+ * later writes fail.
  *
- * Caveats: this file relies on others for LevelDB's weak lock and its silence about damage. See
- * process-lock.ts and level-check.ts.
+ * Caveats: LevelDB's lock is weak, and LevelDB does not report corruption. base/data-dir.ts and level-check.ts make up for that.
  */
 
 import { access, link, mkdir, rm, symlink } from "node:fs/promises";
@@ -23,21 +22,20 @@ import type { KeyValueSnapshot, KeyValueStore, WriteBatch } from "./key-value-st
 
 /** Options for opening LevelDB. */
 export interface LevelStoreOptions {
-  /** Directory of the database alone. */
+  /** Directory used only by the database. */
   readonly directory: string;
-  /** True makes a new database; false needs an existing one. */
+  /** If true, a missing database is created; if false, it must exist. */
   readonly createIfMissing: boolean;
   /**
-   * Bytes that LevelDB collects in memory, and in one log file, before it writes a table. It holds
-   * up to twice as much, and reads as much when it opens.
-   *
+   * Bytes that LevelDB buffers in memory, and in one log file, before it writes a table. It holds up to twice this amount, and reads as
+   * much when it opens.
    * @defaultValue 64 MiB
    */
   readonly writeBufferBytes?: number | undefined;
-  /** Bytes of table blocks kept in memory. @defaultValue 16 MiB */
+  /** Size of the block cache, in bytes. @defaultValue 16 MiB */
   readonly cacheBytes?: number | undefined;
   /**
-   * True when other threads of this process open it, too; all of them need this option.
+   * True if other threads of this process also open the database; all of them must set this option.
    * @defaultValue false
    */
   readonly multithreading?: boolean | undefined;
@@ -45,39 +43,38 @@ export interface LevelStoreOptions {
 
 const MIB = 1024 * 1024;
 /**
- * Size of tables, in bytes. It is larger than LevelDB's own 2 MiB, as are the blocks: that halves
- * the work of compaction on a busy node.
+ * Size of tables, in bytes. Tables (2 MiB by default) and blocks are larger than LevelDB's defaults, which halves compaction work on a
+ * busy node.
  */
 const TABLE_BYTES = 8 * MIB;
 const BLOCK_BYTES = 16 * 1024;
-/** Rows of a batch that go to LevelDB in one turn of the event loop: about half a millisecond. */
+/** Rows added to a batch per event loop turn: about half a millisecond of work. */
 const ROWS_AT_ONCE = 256;
 /**
- * Bytes written since the opening from which on `close` makes a table of them: the next opening
- * would have to read them row by row from the write-ahead file.
+ * If at least this many bytes were written since opening, `close` flushes them to a table. Otherwise the next open would have to replay
+ * them row by row from the write-ahead file.
  */
 const TABLE_AT_CLOSE_BYTES = MIB;
-/** Most rows of one page of a scan. A page also ends when it has more bytes than PAGE_BYTES. */
+/** Maximum number of rows in one page of a scan. A page also ends when it exceeds PAGE_BYTES. */
 const PAGE_ROWS_MAX = 1000;
 const PAGE_BYTES = 256 * 1024;
 
 /**
- * Longest key that may be looked up the fast way, in encoded bytes. `getSync` of classic-level
- * 3.0.0 writes keys into a buffer that grows only when a key fills it to the last byte. A last
- * character of several bytes that does not fit is cut off, and the value of another key comes back.
- * So the store makes the buffer this large at once and never gives it a longer key.
+ * Maximum encoded size of a key for the fast lookup path, in bytes. `getSync` of classic-level 3.0.0 writes keys into a buffer that grows
+ * only when a key fills it exactly. A final multi-byte character that does not fit is cut off, and the value of another key is returned.
+ * So the store grows the buffer to this size on opening, and never passes it a longer key.
  */
 const FAST_KEY_BYTES = 4096;
-/** Most UTF-8 bytes that one UTF-16 unit takes. */
+/** Maximum number of UTF-8 bytes per UTF-16 code unit. */
 const BYTES_PER_UNIT_MAX = 3;
 
-/** The types of `level` leave out what it has in Node.js only. */
+/** The types of `level` omit methods that exist only in Node.js. */
 type Database = Level<string, Uint8Array> & {
   compactRange(start: string, end: string): Promise<void>;
 };
 type ReadSnapshot = ReturnType<Database["snapshot"]>;
 
-/** The store on disk. A directory may be open in one process, and there in one instance. */
+/** The store on disk. Only one instance in one process may have a directory open. */
 export class LevelStore implements KeyValueStore {
   readonly #database: Database;
   #writing: Promise<void> | null = null;
@@ -164,11 +161,11 @@ export class LevelStore implements KeyValueStore {
   }
 
   async #close(): Promise<void> {
-    // The caller of `write` hears of a failure.
+    // The caller of `write` receives the failure.
     await this.#writing?.catch(() => {});
     try {
       if (this.#failure === null && this.#writtenBytes >= TABLE_AT_CLOSE_BYTES) {
-        // To compact a range without rows writes a table of what is in memory, and does no more.
+        // Compacting an empty range only flushes the memtable to a table.
         await this.#database.compactRange("", "");
       }
     } finally {
@@ -193,10 +190,7 @@ function getSync(database: Database, key: string, snapshot?: ReadSnapshot): Uint
   });
 }
 
-/**
- * Scans a range in pages. The iterator, and with it the view of the database, is made before this
- * returns.
- */
+/** Scans a range in pages. The iterator, which fixes the view of the database, is created before this returns. */
 function scanPages(
   database: Database,
   scan: {
@@ -238,9 +232,11 @@ async function* pagesOf(iterator: RowIterator): AsyncGenerator<readonly StateRow
   }
 }
 
-// LevelDB is loaded when a database is opened: programs that open none need no native code, and others load it while a thread starts.
-
-/** The package `level`. @throws {PackageIncompleteError} when its native part is not there. */
+/**
+ * Imports the package `level` lazily: programs that open no database need no native code, and others load it while a thread starts.
+ *
+ * @throws {PackageIncompleteError} when its native module is missing.
+ */
 async function loadLevel(): Promise<typeof import("level")> {
   try {
     return await import("level");
@@ -249,52 +245,51 @@ async function loadLevel(): Promise<typeof import("level")> {
   }
 }
 
-// Whether another process has a LevelDB database open, asked without leaving a trace in it.
+// Lock probe: detects whether another process has a database open, without modifying the database.
 
 /**
- * Rejects when somebody holds LevelDB's lock who does not hold ours: a container that is about to
- * end, a tool. Its files must not be judged while it writes them.
+ * Rejects if another process holds LevelDB's lock without holding ours, such as a terminating container or a tool. The database files must
+ * not be checked while that process writes them.
  *
- * Only LevelDB can ask for the lock, and it renames the file LOG of a database before it does: also
- * that of one which is in use. So it is asked in a directory of its own, `askIn`, where LOCK leads
- * to the lock of the database.
+ * Only LevelDB can test the lock, and it first renames the file LOG, even of a database that is in use. So the probe runs in a separate
+ * directory, `probeDir`, in which LOCK is a link to the database's lock file.
  */
-export async function expectUnlocked(database: string, askIn: string): Promise<void> {
+export async function expectUnlocked(database: string, probeDir: string): Promise<void> {
   const lock = join(database, "LOCK");
-  const isThere = await access(lock).then(
+  const exists = await access(lock).then(
     () => true,
     () => false,
   );
-  // Nobody has had it open yet.
-  if (!isThere) return;
-  // One that is there was left by a process that died while it asked.
-  await rm(askIn, { recursive: true, force: true });
-  await mkdir(askIn);
+  // The database has never been opened.
+  if (!exists) return;
+  // A process that crashed during a probe may have left the directory behind.
+  await rm(probeDir, { recursive: true, force: true });
+  await mkdir(probeDir);
   try {
-    await leadTo(lock, join(askIn, "LOCK"));
-    await ask(askIn);
+    await linkTo(lock, join(probeDir, "LOCK"));
+    await probeLock(probeDir);
   } finally {
-    await rm(askIn, { recursive: true, force: true });
+    await rm(probeDir, { recursive: true, force: true });
   }
 }
 
-/** Whether an error says that the lock is taken. */
+/** Returns true if the error means that LevelDB's lock is held. */
 export function isLocked(error: unknown): boolean {
   return causeOf(error)?.code === "LEVEL_LOCKED";
 }
 
-/** What LevelDB has said, which `level` puts below an error of its own. */
+/** Returns LevelDB's own error, which `level` wraps as the cause of its error. */
 export function causeOf(error: unknown): (Error & { readonly code?: string }) | null {
   return error instanceof Error && error.cause instanceof Error ? error.cause : null;
 }
 
-/** Windows lets not everybody make symbolic links, and some file systems have no others. */
-async function leadTo(lock: string, path: string): Promise<void> {
+/** Tries a symbolic link, then a hard link: Windows restricts symbolic links, and some file systems have no hard links. */
+async function linkTo(lock: string, path: string): Promise<void> {
   await symlink(lock, path).catch(() => link(lock, path));
 }
 
-/** There is no database in the directory, so that nothing but the lock can be told. */
-async function ask(directory: string): Promise<void> {
+/** Throws if the lock is held. The directory contains no database, so all other errors are ignored. */
+async function probeLock(directory: string): Promise<void> {
   const { Level } = await loadLevel();
   const probe = new Level(directory, { createIfMissing: false });
   try {

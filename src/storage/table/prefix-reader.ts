@@ -1,7 +1,4 @@
-/**
- * PrefixReader shows the rows below one key prefix of a store as a StateReader. The prefix is not
- * part of the keys it returns.
- */
+/** Exposes the rows under one key prefix of a store as a StateReader. The prefix is stripped from the returned keys. */
 import { type MalformedBytesError, StorageCorruptedError } from "../../errors/index.ts";
 import type { KeyRange, ScanOptions, StateReader, StateRow } from "../../model/state-reader.ts";
 import type { KeyValueSnapshot } from "./key-value-store.ts";
@@ -9,13 +6,13 @@ import type { KeyValueSnapshot } from "./key-value-store.ts";
 /** The part of a store that rows are read from. */
 type Rows = Pick<KeyValueSnapshot, "get" | "scan">;
 
-/** Rows of a store below a prefix. */
+/** The rows of a store under a prefix. */
 export class PrefixReader implements StateReader {
   readonly #store: Rows;
   readonly #location: string;
   #prefix: string;
 
-  /** `location` is the data directory, for messages. */
+  /** `location` is the data directory, for error messages. */
   constructor(
     store: Rows,
     { prefix, location }: { readonly prefix: string; readonly location: string },
@@ -25,7 +22,7 @@ export class PrefixReader implements StateReader {
     this.#prefix = prefix;
   }
 
-  /** Shows the rows of another prefix from now on. Running scans go on with the old one. */
+  /** Switches to another prefix. Scans in progress continue with the old one. */
   moveTo(prefix: string): void {
     this.#prefix = prefix;
   }
