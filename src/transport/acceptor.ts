@@ -1,13 +1,12 @@
 /**
- * Acceptor takes the streams that others open and reads their Opening. It hands a stream on when
- * the sender is who it must be and means this node.
+ * Accepts the streams that other nodes open and reads their Opening. Passes a stream on if the sender's identity is valid and the stream
+ * is addressed to this node.
  *
- * Invariant: nothing of a stream reaches a queue, a handler or a snapshot before its Opening was
- * checked. A stream that is silent for the dial timeout is broken.
+ * Invariant: nothing from a stream reaches a queue, a handler or a snapshot before its Opening has been checked. A stream that sends
+ * nothing within the dial timeout is cancelled.
  *
- * A node that is starting or empty does not know its cluster yet. Whoever means a node of a cluster
- * is told to ask again; nobody is refused. Calls that mean no cluster (greeting, joining) are
- * answered.
+ * A node that is starting or empty does not know its cluster yet. It responds "not ready" to a stream that names a cluster, so that the
+ * sender retries; this is not an identity refusal. Calls that name no cluster (gossip, joining) are handled.
  */
 import type { TimerHandle } from "../util/scheduler.ts";
 import type { CallServer } from "./calls.ts";
@@ -24,21 +23,21 @@ import {
 import type { Peer } from "./transport.ts";
 import type { WireHandler, WireMethod, WireStream } from "./wire.ts";
 
-/** What Acceptor needs: the parts to which it hands streams. */
+/** The components to which the acceptor passes streams. */
 export interface AcceptorParts {
   readonly common: TransportCommon;
   readonly calls: CallServer;
   readonly peerOf: (nodeId: string) => Peer | undefined;
-  /** Takes a stream for frames from a peer. Returns what to call when the stream closes. */
+  /** Accepts a peer's stream for frames. Returns a function to call when the stream closes. */
   readonly openFrames: (opener: Opener, stream: WireStream) => () => void;
-  /** Takes the stream of a peer that comes for a snapshot. */
+  /** Accepts the stream of a peer that fetches a snapshot. */
   readonly openSnapshot: (opener: Opener, want: SnapshotWant, stream: WireStream) => WireHandler;
 }
 
 /** The node that opens a stream. */
 export type Opener = Pick<Opening, "from" | "life">;
 
-/** Answer of a node that is still starting: ask again. */
+/** Response of a node that is still starting; the sender should retry. */
 const NOT_READY: Partial<Answer> & Pick<Answer, "status"> = {
   status: "notReady",
   found: "the node is not ready",
@@ -47,25 +46,25 @@ const NOT_READY: Partial<Answer> & Pick<Answer, "status"> = {
 /** Handler for the rest of a stream. */
 type Rest = WireHandler | null;
 
-/** Takes the streams that other nodes open. */
+/** Accepts the streams that other nodes open. */
 export class Acceptor {
   readonly #parts: AcceptorParts;
   /** Timers of the streams that have sent nothing yet. */
-  readonly #silent = new Set<TimerHandle>();
+  readonly #openingTimers = new Set<TimerHandle>();
   #isClosed = false;
 
   constructor(parts: AcceptorParts) {
     this.#parts = parts;
   }
 
-  /** Stops accepting. Every new stream is broken, and silent ones are not waited for. */
+  /** Stops accepting: cancels every new stream, and clears the timers of streams that have sent nothing. */
   close(): void {
     this.#isClosed = true;
-    for (const timer of this.#silent) this.#parts.common.scheduler.clearTimeout(timer);
-    this.#silent.clear();
+    for (const timer of this.#openingTimers) this.#parts.common.scheduler.clearTimeout(timer);
+    this.#openingTimers.clear();
   }
 
-  /** Takes a new stream. */
+  /** Accepts a new stream and returns its handler. */
   accept(method: WireMethod, stream: WireStream): WireHandler {
     if (this.#isClosed) {
       stream.cancel();
@@ -75,13 +74,13 @@ export class Acceptor {
     let rest: Rest = null;
     let isOpen = false;
     const timer = scheduler.setTimeout(() => {
-      this.#silent.delete(timer);
+      this.#openingTimers.delete(timer);
       stream.cancel();
     }, settings.dialTimeoutMs);
-    this.#silent.add(timer);
-    const heard = (): void => {
+    this.#openingTimers.add(timer);
+    const clearTimer = (): void => {
       scheduler.clearTimeout(timer);
-      this.#silent.delete(timer);
+      this.#openingTimers.delete(timer);
     };
     return {
       onMessage: (message) => {
@@ -90,13 +89,13 @@ export class Acceptor {
           return;
         }
         isOpen = true;
-        heard();
+        clearTimer();
         if (this.#isClosed) stream.cancel();
         else rest = this.#open(method, stream, message);
       },
       onEnd: () => rest?.onEnd?.(),
       onClose: (error) => {
-        heard();
+        clearTimer();
         rest?.onClose(error);
       },
     };
@@ -123,15 +122,15 @@ export class Acceptor {
       return { onMessage: () => {}, onEnd: onGone, onClose: onGone };
     }
     if (common.listener === null || !identity.isKnown) return this.#refuse(stream, NOT_READY);
-    const stranger = this.strangerIn(opening);
-    if (stranger !== null) return this.#refuseIdentity(stream, opening, stranger);
+    const mismatch = this.strangerIn(opening);
+    if (mismatch !== null) return this.#refuseIdentity(stream, opening, mismatch);
     if (want !== null) return this.#parts.openSnapshot(opening, want, stream);
     stream.write(encodeAnswer({ status: "done", name: identity.name, life: identity.life }));
     const onGone = this.#parts.openFrames(opening, stream);
     return { onMessage: () => {}, onClose: onGone };
   }
 
-  /** Returns why the sender of an Opening is no peer of this node; null when it is one. */
+  /** Returns why the sender of an Opening is not a peer of this node, or null if it is one. */
   strangerIn({ from }: Pick<Opening, "from">): NameDifference | null {
     const peer = this.#parts.peerOf(from.nodeId);
     const { clusterId } = this.#parts.common.identity.name;

@@ -17,35 +17,26 @@ const BRACKETED = /^\[([0-9a-fA-F:.]+)\]:(\d{1,5})$/;
 const PLAIN = /^([A-Za-z0-9._-]+):(\d{1,5})$/;
 const NAME = /^[A-Za-z0-9._-]+$/;
 
-/**
- * True when a host can stand in an address: an ASCII name, or an IP address without a zone. Without
- * brackets.
- */
+/** Returns true if a host is valid in an address: an ASCII name, or an IP address without a zone or brackets. */
 export function isHost(host: string): boolean {
   if (host.length > HOST_CHARACTERS_MAX) return false;
   return NAME.test(host) || (isIPv6(host) && !host.includes("%"));
 }
 
-/**
- * Every way to write these as a URL writes them: all interfaces, in IPv4, IPv6, and IPv4 within
- * IPv6.
- */
+/** The wildcard addresses in canonical URL form: IPv4, IPv6 and IPv4-mapped IPv6. */
 const UNSPECIFIED: ReadonlySet<string> = new Set(["0.0.0.0", "[::]", "[::ffff:0:0]"]);
 
-/**
- * Whether a host stands for all interfaces of a machine, as 0.0.0.0 does. One can listen there;
- * whoever dials it reaches himself.
- */
+/** Returns true if a host means all interfaces, as 0.0.0.0 does. A node can listen on it, but a peer that dials it reaches its own machine. */
 export function isUnspecified(host: string): boolean {
   return UNSPECIFIED.has(urlHost(host));
 }
 
-/** Whether a host is the machine itself, whoever asks. */
+/** Returns true if a host is `localhost` or a loopback address. */
 export function isLoopback(host: string): boolean {
   return /^(?:localhost|127\.[\d.]+|\[::1\]|\[::ffff:7f[\da-f]{2}:[\da-f]+\])$/.test(urlHost(host));
 }
 
-/** A host in the one form that URLs have for it; "" when they have none. */
+/** Returns the canonical URL form of a host, or "" if it has none. */
 function urlHost(host: string): string {
   const url = `http://${isIPv6(host) ? `[${host}]` : host}/`;
   return URL.canParse(url) ? new URL(url).hostname : "";
@@ -53,19 +44,19 @@ function urlHost(host: string): string {
 
 /** Splits an address. @throws {InvalidArgumentError} naming `field` when it is not `host:port`. */
 export function parseAddress(address: string, field: string): HostPort {
-  const given: unknown = address;
-  const match = typeof given === "string" ? (BRACKETED.exec(given) ?? PLAIN.exec(given)) : null;
+  const input: unknown = address;
+  const match = typeof input === "string" ? (BRACKETED.exec(input) ?? PLAIN.exec(input)) : null;
   const [, host = "", digits = ""] = match ?? [];
   const port = Number(digits);
   if (isHost(host) && port > 0 && port <= 65_535) return { host, port };
   throw new InvalidArgumentError({
     field,
     expected: "host:port with a port of 1 to 65535, an IPv6 address in brackets",
-    found: JSON.stringify(given)?.slice(0, 300) ?? typeof given,
+    found: JSON.stringify(input)?.slice(0, 300) ?? typeof input,
   });
 }
 
-/** Joins host and port to an address. */
+/** Formats host and port as an address. */
 export function formatAddress({ host, port }: HostPort): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

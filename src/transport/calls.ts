@@ -1,10 +1,9 @@
 /**
- * CallClient makes unary calls. Each call is a stream of its own, on a connection that is kept for
- * its address.
+ * Unary calls between nodes: CallClient makes them and CallServer handles them. Each call is a separate stream on a connection that is
+ * shared per address.
  *
- * After a failure the connection is left to the calls that are still on it, and closed with the
- * last of them. The next call dials again. So no call waits for a back-off, and one broken stream
- * breaks no other call.
+ * After a failure, a connection is retired: calls in flight keep using it, it closes with the last of them, and the next call dials a new
+ * one. So no call waits for a backoff, and a broken stream does not break other calls.
  */
 import {
   CallTimeoutError,
@@ -34,38 +33,38 @@ import { NeverConnectedError, type WireConnection, type WireStream } from "./wir
 
 const CALL_TIMEOUT_MS = 10_000;
 
-/** Where a call goes, and which node must be there. */
+/** Destination of a call, and the node that is expected there. */
 export interface CallDestination {
-  /** Node id or address, for errors. */
+  /** Node id or address, for error messages. */
   readonly peer: string;
   readonly address: string;
   readonly expect: ExpectedName;
-  /** True when the connection stays open without a call on it. */
+  /** True if the connection stays open while it is idle. */
   readonly isKept: boolean;
 }
 
-interface Line {
+interface SharedConnection {
   readonly connection: WireConnection;
   calls: number;
   isKept: boolean;
   isRetired: boolean;
 }
 
-/** A call in progress. */
-interface Flight {
+/** A call in flight. */
+interface PendingCall {
   readonly destination: CallDestination;
   readonly method: string;
-  readonly line: Line;
+  readonly line: SharedConnection;
   readonly settle: (end: () => void) => void;
   resolve(payload: Uint8Array): void;
   reject(error: unknown): void;
 }
 
-/** Makes the calls of this node. */
+/** Makes this node's outgoing calls. */
 export class CallClient {
   readonly #common: TransportCommon;
-  readonly #lines = new Map<string, Line>();
-  readonly #flights = new ChurnSet<Flight>();
+  readonly #connections = new Map<string, SharedConnection>();
+  readonly #pending = new ChurnSet<PendingCall>();
   #isClosed = false;
 
   constructor(common: TransportCommon) {
@@ -84,7 +83,7 @@ export class CallClient {
     abortSignal?.throwIfAborted();
     if (this.#isClosed) throw new RuntimeClosedError();
     assertFits(`the payload of ${method}`, payload.length, frameBytesMax);
-    if (this.#flights.size >= callsMax) {
+    if (this.#pending.size >= callsMax) {
       throw new RemoteCallError({
         peer: destination.peer,
         method,
@@ -97,9 +96,9 @@ export class CallClient {
     });
   }
 
-  /** Keeps connections to these addresses open. Others close with their last call. */
+  /** Keeps connections to these addresses open. Others close after their last call. */
   keepOnly(addresses: ReadonlySet<string>): void {
-    for (const [address, line] of this.#lines) {
+    for (const [address, line] of this.#connections) {
       line.isKept = addresses.has(address);
       this.#closeIdle(address, line);
     }
@@ -107,11 +106,11 @@ export class CallClient {
 
   close(): void {
     this.#isClosed = true;
-    for (const flight of this.#flights) {
-      flight.settle(() => flight.reject(new RuntimeClosedError()));
+    for (const pending of this.#pending) {
+      pending.settle(() => pending.reject(new RuntimeClosedError()));
     }
-    for (const line of this.#lines.values()) line.connection.close();
-    this.#lines.clear();
+    for (const line of this.#connections.values()) line.connection.close();
+    this.#connections.clear();
   }
 
   #start(call: {
@@ -124,23 +123,22 @@ export class CallClient {
     const { destination, method, options, resolve, reject } = call;
     const { scheduler, identity } = this.#common;
     const { abortSignal, timeoutMs, payload } = options;
-    const line = this.#line(destination);
+    const line = this.#acquireConnection(destination);
     let timer: TimerHandle | null = null;
     let stream: WireStream | null = null;
     const settle = (end: () => void): void => {
-      if (!this.#flights.delete(flight)) return;
+      if (!this.#pending.delete(pending)) return;
       if (timer !== null) scheduler.clearTimeout(timer);
       abortSignal?.removeEventListener("abort", onAbort);
-      // Ends the stream after an answer. Without an answer this tells the handler that its caller
-      // has given up.
+      // If there is no response yet, ending the stream notifies the handler that the caller has given up.
       stream?.end();
       line.calls -= 1;
       this.#closeIdle(destination.address, line);
       end();
     };
-    const flight: Flight = { destination, method, line, settle, resolve, reject };
+    const pending: PendingCall = { destination, method, line, settle, resolve, reject };
     const onAbort = (): void => settle(() => reject(abortSignal?.reason));
-    this.#flights.add(flight);
+    this.#pending.add(pending);
     abortSignal?.addEventListener("abort", onAbort, { once: true });
     if (timeoutMs !== Infinity) {
       const { peer } = destination;
@@ -150,24 +148,23 @@ export class CallClient {
       );
     }
     stream = line.connection.open("Call", {
-      onMessage: (message) => this.#answered(flight, message),
-      onClose: (error) => this.#broken(flight, error),
+      onMessage: (message) => this.#onAnswer(pending, message),
+      onClose: (error) => this.#onStreamClosed(pending, error),
     });
-    const to: NodeName = { ...NO_NAME, ...given(destination.expect) };
-    // The stream is ended only when nobody waits any more. That tells the other side, without a
-    // reset.
+    const to: NodeName = { ...NO_NAME, ...definedFields(destination.expect) };
+    // The stream stays open until the call settles. Ending it then notifies the other side without a stream reset.
     stream.write(encodeOpening({ from: identity.name, to, method, payload }));
   }
 
-  #answered(flight: Flight, message: Uint8Array): void {
+  #onAnswer(pending: PendingCall, message: Uint8Array): void {
     let answer: Answer;
     try {
       answer = decodeAnswer(message);
     } catch (error) {
-      const { peer } = flight.destination;
+      const { peer } = pending.destination;
       this.#common.malformed(peer, error);
-      flight.settle(() =>
-        flight.reject(
+      pending.settle(() =>
+        pending.reject(
           new PeerUnreachableError(
             { peer, maybeDelivered: true, reason: "its answer could not be read" },
             { cause: error },
@@ -176,14 +173,14 @@ export class CallClient {
       );
       return;
     }
-    const failure = this.#failureOf(flight, answer);
-    flight.settle(() => {
-      if (failure === null) flight.resolve(answer.payload);
-      else flight.reject(failure);
+    const failure = this.#failureOf(pending, answer);
+    pending.settle(() => {
+      if (failure === null) pending.resolve(answer.payload);
+      else pending.reject(failure);
     });
   }
 
-  #failureOf({ destination, method }: Flight, answer: Answer): Error | null {
+  #failureOf({ destination, method }: PendingCall, answer: Answer): Error | null {
     const { peer, expect } = destination;
     const { status, field, expected, found } = answer;
     const remote = (reason: RemoteCallError["reason"]): Error =>
@@ -220,15 +217,15 @@ export class CallClient {
     }
   }
 
-  #broken(flight: Flight, error: Error | null): void {
-    if (!this.#flights.has(flight)) return;
-    flight.line.isRetired = true;
-    const { address, peer } = flight.destination;
-    if (this.#lines.get(address) === flight.line) this.#lines.delete(address);
+  #onStreamClosed(pending: PendingCall, error: Error | null): void {
+    if (!this.#pending.has(pending)) return;
+    pending.line.isRetired = true;
+    const { address, peer } = pending.destination;
+    if (this.#connections.get(address) === pending.line) this.#connections.delete(address);
     const reason = error?.message ?? "the stream ended without an answer";
     const maybeDelivered = !(error instanceof NeverConnectedError);
-    flight.settle(() =>
-      flight.reject(
+    pending.settle(() =>
+      pending.reject(
         new PeerUnreachableError(
           { peer, maybeDelivered, reason },
           error === null ? {} : { cause: error },
@@ -237,26 +234,26 @@ export class CallClient {
     );
   }
 
-  #line({ address, isKept }: CallDestination): Line {
-    let line = this.#lines.get(address);
+  #acquireConnection({ address, isKept }: CallDestination): SharedConnection {
+    let line = this.#connections.get(address);
     if (line === undefined) {
       const connection = this.#common.wire.connect(address);
       line = { connection, calls: 0, isKept, isRetired: false };
-      this.#lines.set(address, line);
+      this.#connections.set(address, line);
     }
     line.isKept ||= isKept;
     line.calls += 1;
     return line;
   }
 
-  #closeIdle(address: string, line: Line): void {
+  #closeIdle(address: string, line: SharedConnection): void {
     if (line.calls > 0 || (line.isKept && !line.isRetired)) return;
-    if (this.#lines.get(address) === line) this.#lines.delete(address);
+    if (this.#connections.get(address) === line) this.#connections.delete(address);
     line.connection.close();
   }
 }
 
-function given(expect: ExpectedName): Partial<NodeName> {
+function definedFields(expect: ExpectedName): Partial<NodeName> {
   const found: Partial<Record<keyof NodeName, string | number>> = {};
   for (const field of ["clusterId", "nodeId", "incarnation"] as const) {
     const value = expect[field];
@@ -279,15 +276,12 @@ function assertFits(field: string, actualBytes: number, limitBytes: number): voi
   throw new FrameTooLargeError({ field, limitName: "frameBytesMax", limitBytes, actualBytes });
 }
 
-// CallServer answers unary calls. It finds the handler, limits how many calls run, and tells a
-// handler when its caller waits no more.
-
 /** Abort reason of a handler whose caller is gone. */
 class CallerGoneError extends Error {
   override readonly name: string = "CallerGoneError";
 }
 
-/** Answers calls to this node. */
+/** Handles incoming calls: finds the handler, limits the number of concurrent calls, and aborts a handler when its caller is gone. */
 export class CallServer {
   readonly #common: TransportCommon;
   readonly #handlers = new Map<string, CallHandler>();
@@ -305,7 +299,7 @@ export class CallServer {
     this.#handlers.set(method, handler);
   }
 
-  /** Answers one call. Returns what to call when the caller waits no more. */
+  /** Handles one call. Returns a function to call when the caller stops waiting. */
   accept(opening: Opening, stream: WireStream): () => void {
     const handler = this.#handlers.get(opening.method);
     if (handler === undefined) {

@@ -1,6 +1,4 @@
-/**
- * TransportCommon is what the parts of one transport share: identity, limits, clock and counters.
- */
+/** State shared by the parts of one transport: identity, limits, clock and counters. */
 import type { Logger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import type { Scheduler } from "../util/scheduler.ts";
@@ -9,9 +7,9 @@ import type { TransportSettings } from "./options.ts";
 import type { TransportListener, TransportStats } from "./transport.ts";
 import type { Wire } from "./wire.ts";
 
-/** The cluster id of a node without a cluster, as it stands in a refusal. */
-const NOT_YET = JSON.stringify("");
-/** Words for what a node must be to open a stream. */
+/** The cluster id of a node without a cluster, as it appears in a refusal. */
+const NO_CLUSTER_ID = JSON.stringify("");
+/** The `expected` text in the refusal of a node that is not a peer. */
 export const A_PEER = "a peer of this node";
 
 /** {@link TransportStats} in writable form. */
@@ -34,9 +32,9 @@ export class TransportCommon {
     identityRefused: 0,
     malformed: 0,
   };
-  /** Listener of the transport; null before the host attaches itself and after the close. */
+  /** Listener of the transport; null before `attach` and after `close`. */
   listener: TransportListener | null = null;
-  readonly #told = new Set<string>();
+  readonly #logged = new Set<string>();
 
   constructor(parts: CommonParts) {
     this.wire = parts.wire;
@@ -54,26 +52,25 @@ export class TransportCommon {
     const peer = nodeId === "" ? "?" : nodeId;
     this.counters.identityRefused += 1;
     const key = `${peer}/${field}/${expected}/${found}`;
-    if (this.#told.has(key) || this.#told.size > 1000) return;
-    this.#told.add(key);
+    if (this.#logged.has(key) || this.#logged.size > 1000) return;
+    this.#logged.add(key);
     const text = "node refused: not the one that was meant";
-    // Two nodes of a cluster that is being formed learn of it one after the other.
-    const isForming = found === NOT_YET || expected === A_PEER;
-    if (isForming) this.logger.info({ peer, field, expected, found }, text);
+    // During bootstrap, nodes learn of the cluster at different times, so these refusals are expected.
+    const isBootstrapping = found === NO_CLUSTER_ID || expected === A_PEER;
+    if (isBootstrapping) this.logger.info({ peer, field, expected, found }, text);
     else this.logger.warn({ peer, field, expected, found }, text);
   }
 
-  /** Counts bytes in a wrong format, and logs the first ones of each peer. */
+  /** Counts a malformed message, and logs the first one from each peer. */
   malformed(peer: string, error: unknown): void {
     this.counters.malformed += 1;
     const key = `${peer}/malformed`;
-    if (this.#told.has(key) || this.#told.size > 1000) return;
-    this.#told.add(key);
+    if (this.#logged.has(key) || this.#logged.size > 1000) return;
+    this.#logged.add(key);
     this.logger.warn({ peer, err: error }, "malformed bytes from a node");
   }
 }
 
-/** What TransportCommon needs. */
 export interface CommonParts {
   readonly wire: Wire;
   readonly identity: LocalIdentity;

@@ -1,9 +1,8 @@
 /**
  * The byte format of a frame: route, checksum, and the messages of all groups.
  *
- * Invariants: the bytes of entries are copied once into the frame, and once out of it. So a decoded
- * message owns all its bytes and keeps no frame in memory. A frame that cannot be decoded has no
- * effect.
+ * Invariants: entry data is copied once into the frame and once out of it, so a decoded message owns its bytes and does not keep the frame
+ * in memory. A frame that cannot be decoded has no effect.
  */
 import { crc32 } from "node:zlib";
 import protobuf from "protobufjs/minimal.js";
@@ -43,17 +42,14 @@ const TAG_CHECKSUM = 0x15;
 const TAG_MESSAGE = 0x1a;
 /** Bytes of the checksum with its tag. */
 const CHECKSUM_BYTES = 5;
-/**
- * Most bytes of a message beside its entries: twelve numbers and flags with tags, its own tag and
- * length.
- */
+/** Maximum bytes of a message without its entries: twelve tagged numbers and flags, plus its own tag and length. */
 const MESSAGE_OVERHEAD_BYTES = 160;
-/** Most bytes of an entry beside its data. */
+/** Maximum bytes of an entry without its data. */
 const ENTRY_OVERHEAD_BYTES = 48;
-/** Most bytes of route and checksum: four names of 256 bytes, two numbers, tags and lengths. */
+/** Maximum bytes of route and checksum: four names of 256 bytes, two numbers, tags and lengths. */
 export const FRAME_OVERHEAD_BYTES = 2048;
 
-/** Returns the most bytes that a message adds to a frame. Cheap, because nothing is encoded. */
+/** Returns an upper bound on the bytes that a message adds to a frame. Cheap, because nothing is encoded. */
 export function messageBytesMax(message: Message): number {
   let size = MESSAGE_OVERHEAD_BYTES + message.context.length;
   for (const entry of message.entries) size += ENTRY_OVERHEAD_BYTES + entry.data.length;
@@ -66,7 +62,7 @@ export function messageBytesMax(message: Message): number {
   return size;
 }
 
-/** Encodes the route, with which every frame between two nodes begins. */
+/** Encodes the route, which is the prefix of every frame between two nodes. */
 export function encodeRoute(route: Route): Uint8Array {
   const writer = protobuf.Writer.create();
   raftwork.Route.encode(route, writer.uint32(TAG_ROUTE).fork()).ldelim();
@@ -87,17 +83,14 @@ export function encodeFrame(route: Uint8Array, messages: readonly GroupMessage[]
   return frame;
 }
 
-/** True when a frame begins with this route. */
+/** Returns true if a frame starts with this route. */
 export function hasRoute(frame: Uint8Array, route: Uint8Array): boolean {
   if (frame.length < route.length) return false;
   for (let at = 0; at < route.length; at += 1) if (frame[at] !== route[at]) return false;
   return true;
 }
 
-/**
- * Decodes the route of a frame with an unexpected one. @throws {MalformedBytesError} when it has
- * none.
- */
+/** Decodes a frame's route; used when it is not the expected one. @throws {MalformedBytesError} when the frame has none. */
 export function decodeRoute(frame: Uint8Array): Route {
   const record = decodeWith("frame", () => {
     const reader = protobuf.Reader.create(frame);
@@ -122,8 +115,7 @@ export function decodeFrame(frame: Uint8Array, routeBytes: number): readonly Gro
   const expected = view.getUint32(start - 4, true);
   const found = crc32(body);
   if (found !== expected) malformed("frame.checksum", `${expected}`, `${found}`);
-  // Route and checksum stand before the body. The decoder for frames reads a body without them,
-  // too.
+  // The body excludes the route and checksum. It is still a valid Frame, because both fields are optional.
   const record = decodeWith("frame", () => raftwork.Frame.decode(body));
   return (record.messages ?? []).map(messageOf);
 }

@@ -1,7 +1,4 @@
-/**
- * GrpcCredentials makes the credentials with which gRPC connects and listens: for plain text, or
- * for TLS from files that may change.
- */
+/** Credentials for gRPC clients and servers: plaintext, or TLS from files that are reloaded when they change. */
 import { isIP } from "node:net";
 import { checkServerIdentity, createSecureContext, type SecureContextOptions } from "node:tls";
 import { ChannelCredentials, type ChannelOptions, ServerCredentials } from "@grpc/grpc-js";
@@ -11,12 +8,9 @@ import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { parseAddress } from "./address.ts";
 import { checkTlsOptions, readTls, type TlsMaterial, type TlsOptions, tlsVersion } from "./tls.ts";
 
-const WATCH_MS = 10_000;
-/**
- * Server name for addresses that are numbers. RFC 6066 allows no IP address there, and Node warns
- * of one.
- */
-const NAME_OF_NUMBERS = "node.raftwork.invalid";
+const WATCH_INTERVAL_MS = 10_000;
+/** TLS server name (SNI) sent to IP addresses. RFC 6066 does not allow an IP address there, and Node warns about one. */
+const IP_SERVER_NAME = "node.raftwork.invalid";
 
 /** Credentials and options for a channel. */
 interface ChannelParts {
@@ -24,9 +18,8 @@ interface ChannelParts {
   readonly options: ChannelOptions;
 }
 
-/** What GrpcCredentials needs. */
 interface GrpcCredentialsOptions {
-  /** TLS options; null for plain text. */
+  /** TLS options; null for plaintext. */
   readonly tls: TlsOptions | null;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
@@ -46,28 +39,28 @@ export class GrpcCredentials {
     this.#watch();
   }
 
-  /** @throws {InvalidArgumentError} when TLS is asked for and not possible. */
+  /** @throws {InvalidArgumentError} when the TLS options or files are invalid. */
   static async open(options: GrpcCredentialsOptions): Promise<GrpcCredentials> {
     const { tls } = options;
     if (tls === null) return new GrpcCredentials(options, null);
     checkTlsOptions(tls);
-    return new GrpcCredentials(options, await readWarning(tls, options.logger));
+    return new GrpcCredentials(options, await readTlsAndWarn(tls, options.logger));
   }
 
-  /** Credentials for listening. They follow changes of the files by themselves. */
+  /** Returns the server credentials. They are updated when the files are reloaded. */
   server(): ServerCredentials {
     const { tls } = this.#options;
     if (tls === null) return ServerCredentials.createInsecure();
-    invariant(this.#material !== null, "TLS is asked for and there are no files");
+    invariant(this.#material !== null, "TLS is enabled but no files are loaded");
     this.#server = new ReloadableCredentials(this.#material.context, tls.mutual ?? true);
     return this.#server;
   }
 
-  /** Credentials for one connection, with the files as they are now. */
+  /** Returns the credentials for one connection, from the most recently loaded files. */
   channel(address: string): ChannelParts {
     const { tls } = this.#options;
     if (tls === null) return { credentials: ChannelCredentials.createInsecure(), options: {} };
-    invariant(this.#material !== null, "TLS is asked for and there are no files");
+    invariant(this.#material !== null, "TLS is enabled but no files are loaded");
     const { host } = parseAddress(address, "address");
     const { serverName } = tls;
     const isMutual = tls.mutual ?? true;
@@ -78,18 +71,15 @@ export class GrpcCredentials {
     const credentials = ChannelCredentials.createFromSecureContext(context, {
       checkServerIdentity: (_sent, found) => checkServerIdentity(serverName ?? host, found),
     });
-    const sent = serverName ?? (isIP(host) === 0 ? host : NAME_OF_NUMBERS);
+    const sent = serverName ?? (isIP(host) === 0 ? host : IP_SERVER_NAME);
     return { credentials, options: { "grpc.ssl_target_name_override": sent } };
   }
 
-  /**
-   * Reads the files again. @throws {InvalidArgumentError} when they cannot be used; the old ones
-   * stay in use.
-   */
+  /** Reloads the files. @throws {InvalidArgumentError} when they are invalid; the previous ones stay in use. */
   async reload(): Promise<void> {
     const { tls, logger } = this.#options;
     if (tls === null) return;
-    const material = await readWarning(tls, logger);
+    const material = await readTlsAndWarn(tls, logger);
     if (this.#isClosed) return;
     this.#material = material;
     this.#server?.update(material.context);
@@ -104,7 +94,7 @@ export class GrpcCredentials {
 
   #watch(): void {
     const { tls, scheduler, logger } = this.#options;
-    const watchMs = tls?.watchMs ?? WATCH_MS;
+    const watchMs = tls?.watchMs ?? WATCH_INTERVAL_MS;
     if (tls === null || watchMs === 0 || this.#isClosed) return;
     this.#timer = scheduler.setTimeout(() => {
       this.#reloadIfChanged(tls)
@@ -121,7 +111,7 @@ export class GrpcCredentials {
   }
 }
 
-async function readWarning(tls: TlsOptions, logger: Logger): Promise<TlsMaterial> {
+async function readTlsAndWarn(tls: TlsOptions, logger: Logger): Promise<TlsMaterial> {
   const material = await readTls(tls);
   for (const certificate of material.expired) {
     logger.warn(certificate, "a certificate beside the others of its file has expired");
@@ -144,16 +134,15 @@ class ReloadableCredentials extends ServerCredentials {
   }
 }
 
-// ClosableCredentials wraps channel credentials so that a closed channel never connects again.
+// ClosableCredentials wraps channel credentials so that a closed channel never reconnects.
 //
-// A channel of @grpc/grpc-js that is closed while it waits to redial connects all the same when its
-// back-off is over, and goes on until it succeeds. That connection belongs to nobody, and stays
-// open as long as both processes live. But a channel asks its connector before every attempt, and
-// tells it when it is closed.
+// In @grpc/grpc-js, a channel that is closed during its backoff still connects when the backoff ends, and retries until it succeeds. That
+// connection leaks for as long as both processes run. The workaround uses the connector, which the channel consults before every attempt
+// and destroys on close.
 
 type Create = ChannelCredentials["_createSecureConnector"];
 
-/** Credentials for one channel. */
+/** Credentials for one channel that refuse to connect once it is closed. */
 export class ClosableCredentials extends ChannelCredentials {
   readonly #inner: ChannelCredentials;
 

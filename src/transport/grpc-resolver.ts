@@ -1,4 +1,7 @@
-/** The way from the name of a host to its addresses for @grpc/grpc-js, whose own begins a lookup for every connection (host-lookups.ts). */
+/**
+ * A name resolver for @grpc/grpc-js. The built-in one starts a lookup for every connection; this one shares and serializes lookups
+ * (HostLookups).
+ */
 
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
@@ -7,23 +10,23 @@ import { parseAddress } from "./address.ts";
 
 const { registerResolver, statusOrFromError, statusOrFromValue } = experimental;
 const SCHEME = "raftwork";
-/** A connection that cannot be made asks again and again; it is told no more often than this, in ms. */
-const BETWEEN_MS = 1000;
+/** Minimum interval between resolutions for one connection, in ms. A failing connection requests them repeatedly. */
+const RESOLVE_INTERVAL_MS = 1000;
 
-/** What the library is to connect to. */
+/** Returns the gRPC target for an address. */
 export function targetOf(address: string): string {
   const { host } = parseAddress(address, "address");
-  // An IP address is a name that resolves to itself.
+  // An IP address needs no lookup, so the built-in resolver is used.
   return isIP(host) === 0 ? `${SCHEME}:${address}` : `dns:${address}`;
 }
 
-/** The addresses of one connection. */
+/** Resolves the host of one connection. */
 class NameResolver implements experimental.Resolver {
   readonly #address: string;
   readonly #listener: experimental.ResolverListener;
   readonly #lookups: HostLookups = hostLookups;
-  /** Counts up when it is destroyed: answers from before are for nobody. */
-  #life = 0;
+  /** Incremented by `destroy`, so that results of earlier lookups are ignored. */
+  #generation = 0;
   #timer: NodeJS.Timeout | null = null;
   #nextAt = 0;
 
@@ -40,22 +43,22 @@ class NameResolver implements experimental.Resolver {
     if (this.#timer !== null) return;
     const waitMs = Math.max(0, this.#nextAt - performance.now());
     this.#timer = setTimeout(() => {
-      void this.#resolve(this.#life);
+      void this.#resolve(this.#generation);
     }, waitMs);
     this.#timer.unref();
   }
 
   destroy(): void {
-    this.#life += 1;
+    this.#generation += 1;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
   }
 
-  async #resolve(life: number): Promise<void> {
+  async #resolve(generation: number): Promise<void> {
     const found = await this.#found();
-    if (life !== this.#life) return;
+    if (generation !== this.#generation) return;
     this.#timer = null;
-    this.#nextAt = performance.now() + BETWEEN_MS;
+    this.#nextAt = performance.now() + RESOLVE_INTERVAL_MS;
     this.#listener(found, {}, null, "");
   }
 
@@ -74,22 +77,22 @@ class NameResolver implements experimental.Resolver {
 
 registerResolver(SCHEME, NameResolver);
 
-// HostLookups finds the IP addresses of hosts, one at a time. The system's own lookup cannot be taken back, and a process has room for two of
-// them under way: while a name server is silent, lookups that are begun anew for every dial would leave none for the rest of the program.
+// HostLookups resolves host names, one at a time. A system lookup cannot be cancelled, and a process runs at most two at once. If every
+// dial started its own while the name server is unresponsive, they would starve the rest of the program.
 //
-// Whoever waits for a slow lookup gets what was found the last time: a peer is dialled where it was.
+// If a lookup is slow, the caller gets the previous result, so a peer is dialled at its last known address.
 
-/** Finds the IP addresses of a host, and does not end before the system has answered. */
+/** Resolves a host to its IP addresses. Settles only when the system lookup has completed. */
 type FindHost = (host: string) => Promise<readonly string[]>;
 
-/** What was found before is given out when there is no answer within this time, in ms. */
-const PATIENCE_MS = 250;
+/** Time to wait for a lookup before returning the previous result, in ms. */
+const USE_PREVIOUS_AFTER_MS = 250;
 
-/** Lookups of one thread. */
+/** The host name lookups of one thread. */
 export class HostLookups {
   readonly #find: FindHost;
-  /** The same answer for all who ask meanwhile. */
-  readonly #waiting = new Map<string, Promise<readonly string[]>>();
+  /** Lookups in flight, by host. Concurrent callers share one. */
+  readonly #pending = new Map<string, Promise<readonly string[]>>();
   readonly #found = new Map<string, readonly string[]>();
   #last: Promise<unknown> = Promise.resolve();
 
@@ -97,47 +100,47 @@ export class HostLookups {
     this.#find = find;
   }
 
-  /** The addresses of a host. Rejects with what the system says. */
+  /** Returns the addresses of a host. Rejects with the system's error. */
   async addressesOf(host: string): Promise<readonly string[]> {
-    const finding = this.#waiting.get(host) ?? this.#begin(host);
-    const before = this.#found.get(host);
-    if (before === undefined) return finding;
+    const pending = this.#pending.get(host) ?? this.#start(host);
+    const previous = this.#found.get(host);
+    if (previous === undefined) return pending;
     let timer: NodeJS.Timeout | undefined;
-    const patience = new Promise<readonly string[]>((resolve) => {
-      timer = setTimeout(() => resolve(before), PATIENCE_MS);
+    const fallback = new Promise<readonly string[]>((resolve) => {
+      timer = setTimeout(() => resolve(previous), USE_PREVIOUS_AFTER_MS);
     });
     try {
-      return await Promise.race([finding, patience]);
+      return await Promise.race([pending, fallback]);
     } finally {
       clearTimeout(timer);
     }
   }
 
-  /** Whether nothing has been heard of a host yet. */
+  /** Returns true if a lookup of the host is pending and there is no previous result. */
   isWaitingFor(host: string): boolean {
-    return this.#waiting.has(host) && !this.#found.has(host);
+    return this.#pending.has(host) && !this.#found.has(host);
   }
 
-  #begin(host: string): Promise<readonly string[]> {
-    const finding = this.#inLine(host);
-    this.#waiting.set(host, finding);
-    this.#last = finding.catch(() => {});
-    return finding;
+  #start(host: string): Promise<readonly string[]> {
+    const pending = this.#lookUpInOrder(host);
+    this.#pending.set(host, pending);
+    this.#last = pending.catch(() => {});
+    return pending;
   }
 
-  async #inLine(host: string): Promise<readonly string[]> {
+  async #lookUpInOrder(host: string): Promise<readonly string[]> {
     await this.#last;
     try {
       const found = await this.#find(host);
       this.#found.set(host, found);
       return found;
     } finally {
-      this.#waiting.delete(host);
+      this.#pending.delete(host);
     }
   }
 }
 
-/** Those of this thread. */
+/** The shared instance of this thread. */
 const hostLookups: HostLookups = new HostLookups(async (host) => {
   const found = await lookup(host, { all: true });
   return found.map(({ address }) => address);

@@ -1,4 +1,4 @@
-/** The transport between real nodes: gRPC, with or without TLS. */
+/** The transport between real nodes, and the Wire below it: gRPC, with or without TLS. */
 
 import {
   Client,
@@ -41,21 +41,21 @@ import {
 /** Options of a transport over gRPC. */
 interface GrpcTransportOptions {
   readonly nodeId: string;
-  /** TLS options. @defaultValue plain text: only for loopback and networks that nobody else uses */
+  /** TLS options. @defaultValue plaintext, which is safe only on loopback and private networks */
   readonly tls?: TlsOptions | undefined;
   readonly settings?: (TransportLimits & TransportTiming) | undefined;
   readonly logger?: Logger | undefined;
-  /** @defaultValue the clocks of this process */
+  /** @defaultValue the system scheduler */
   readonly scheduler?: Scheduler | undefined;
-  /** Dice for the jitter of redials. @defaultValue seeded by the clock */
+  /** Random numbers for the jitter of redials. @defaultValue seeded from the clock */
   readonly random?: Random | undefined;
 }
 
 /**
- * Opens a transport over gRPC. It listens only after `listen`.
+ * Opens a transport over gRPC. It accepts connections only after `listen`.
  *
- * @throws {InvalidArgumentError} when an option is out of range, or TLS is asked for and not
- * possible.
+ * @throws {InvalidArgumentError} when an option is out of range, or the TLS options or files are invalid.
+ *
  * @example
  * const transport = await openGrpcTransport({ nodeId: "a", tls: { ca, cert, key } }); const address
  * = await transport.listen({ host: "0.0.0.0", port: 7400 });
@@ -64,32 +64,32 @@ export async function openGrpcTransport(options: GrpcTransportOptions): Promise<
   const { tls, logger = silentLogger, scheduler = systemScheduler } = options;
   const settings = checkSettings(options.settings);
   const wire = await GrpcWire.open({ settings, scheduler, logger, tls: tls ?? null });
-  // A file of its own in the bundle: a network of the user's own needs it without gRPC.
+  // Imported dynamically to get a separate file in the bundle: a custom network needs it without gRPC.
   const { openWireTransport } = await import("./node-transport.ts");
   return openWireTransport({ ...options, wire });
 }
 
-// GrpcWire is the wire over @grpc/grpc-js. It only uses streams of bytes: no generated stubs, no
-// retries, no name service, no proxy. Each purpose has a connection of its own, so that a snapshot
-// holds up no heartbeat.
+// GrpcWire implements Wire on @grpc/grpc-js. It uses only byte streams: no generated stubs, retries, service config or proxy. Frames,
+// calls and snapshots use separate connections, so that a snapshot does not delay heartbeats.
 //
-// Caveats of the library, and what this file does about them: its servers ignore the flow-control
-// window, so the side that receives much dials. Clients to one address share a connection, unless
-// told not to. Its own back-off would delay redials, so a failed connection is thrown away. It
-// reads proxies from the environment and service settings from DNS, unless told not to. A status
-// may come before the last messages are read.
+// Caveats of the library, and their workarounds:
+// - Servers ignore the flow-control window option, so the side that receives the bulk of the data dials.
+// - By default, clients share a connection per address, and read proxies from the environment and service config from DNS. All three are
+//   disabled.
+// - Its backoff would delay redials, so a failed connection is discarded.
+// - A status may arrive before the last messages are read, so it is handled one turn later.
 
 /** Options of a wire over gRPC. */
 interface GrpcWireOptions {
   readonly settings: TransportSettings;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
-  /** TLS options; null for plain text. */
+  /** TLS options; null for plaintext. */
   readonly tls: TlsOptions | null;
 }
 
 const SERVICE = "raftwork.Transport";
-/** Receive window of the side that dials, in bytes: enough for a link of 100 ms and 40 MB/s. */
+/** Receive window of the dialling side, in bytes: enough for 40 MB/s at a round trip of 100 ms. */
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
 const METHODS: Readonly<Record<WireMethod, MethodDefinition<Buffer, Buffer>>> = Object.freeze({
@@ -103,7 +103,7 @@ export class GrpcWire implements Wire {
   readonly #options: GrpcWireOptions;
   readonly #credentials: GrpcCredentials;
   readonly #connections = new Set<GrpcConnection>();
-  /** Streams that others opened. */
+  /** Streams that other nodes opened. */
   readonly #served = new Set<WireStream>();
   #server: Server | null = null;
   #isClosed = false;
@@ -113,7 +113,7 @@ export class GrpcWire implements Wire {
     this.#credentials = credentials;
   }
 
-  /** @throws {InvalidArgumentError} when TLS is asked for and not possible. */
+  /** @throws {InvalidArgumentError} when the TLS options or files are invalid. */
   static async open(options: GrpcWireOptions): Promise<GrpcWire> {
     const { tls, scheduler, logger } = options;
     return new GrpcWire(options, await GrpcCredentials.open({ tls, scheduler, logger }));
@@ -181,7 +181,7 @@ export class GrpcWire implements Wire {
     this.#isClosed = true;
     this.#credentials.close();
     for (const connection of this.#connections) connection.close();
-    // The library leaves connections half open when it shuts down, and who opened a stream on one hears nothing: each stream has to be broken.
+    // On shutdown the library leaves connections half open, and their clients are not notified. So cancel each stream.
     for (const stream of this.#served) stream.cancel();
     await new Promise<void>((resolve) => {
       setImmediate(resolve);
@@ -196,8 +196,7 @@ export class GrpcWire implements Wire {
   #commonOptions(): Record<string, number> {
     const { frameBytesMax, keepaliveMs } = this.#options.settings;
     return {
-      // This limit is on what is received. It does not follow `frameBytesMax`, because the other
-      // side may have larger limits.
+      // The receive limit is not just `frameBytesMax`, because the other side may have larger limits.
       "grpc.max_receive_message_length":
         Math.max(frameBytesMax, LONE_FRAME_BYTES_MAX) + OPENING_OVERHEAD_BYTES,
       "grpc.max_send_message_length": -1,
@@ -215,7 +214,7 @@ interface ConnectionParts {
   readonly onClose: () => void;
 }
 
-/** A connection with a channel of its own. */
+/** A connection with its own gRPC channel. */
 class GrpcConnection implements WireConnection {
   readonly #parts: ConnectionParts;
   readonly #streams = new Set<ClientStream>();
@@ -232,23 +231,22 @@ class GrpcConnection implements WireConnection {
       scheduler.clearTimeout(timer);
       this.#streams.delete(stream);
     });
-    // A stream may be silent for long, a connection may not. So only connections are timed.
+    // A stream may be idle for a long time, so the timeout applies only to the connection.
     const timer: TimerHandle = scheduler.setTimeout(() => {
       const state = client.getChannel().getConnectivityState(false);
       if (state === connectivityState.READY) return;
       const reason = `no connection within ${dialTimeoutMs} ms`;
-      const isNever = !stream.wasConnected;
-      stream.fail(isNever ? new NeverConnectedError(reason) : new Error("the connection was lost"));
+      const isNeverConnected = !stream.wasConnected;
+      stream.fail(
+        isNeverConnected ? new NeverConnectedError(reason) : new Error("the connection was lost"),
+      );
     }, dialTimeoutMs);
     this.#streams.add(stream);
     this.#watch(stream);
     return stream;
   }
 
-  /**
-   * Notes that the stream has a connection. A server that closes in good order takes no new
-   * streams, but answers those it has.
-   */
+  /** Records when the stream gets a connection. A server that shuts down gracefully accepts no new streams, but still serves existing ones. */
   #watch(stream: ClientStream): void {
     const channel = this.#parts.client.getChannel();
     const state = channel.getConnectivityState(false);
@@ -266,7 +264,7 @@ class GrpcConnection implements WireConnection {
   }
 }
 
-/** The side of a stream that dialled. */
+/** The client side of a stream. */
 class ClientStream implements WireStream {
   readonly #call: ClientDuplexStream<Buffer, Buffer>;
   readonly #handler: WireHandler;
@@ -283,7 +281,7 @@ class ClientStream implements WireStream {
       if (!this.#isOver) handler.onMessage(message);
     });
     call.on("error", () => {});
-    // Messages that came before the status are read in the same turn.
+    // Messages that arrived before the status are read in the same turn, so close in the next one.
     call.on("status", ({ code, details }) => {
       setImmediate(() => this.#close(code === Status.OK ? null : errorOf(details)));
     });
@@ -302,11 +300,11 @@ class ClientStream implements WireStream {
 
   cancel(): void {
     if (this.#isOver) return;
-    this.#over();
+    this.#markOver();
     this.#call.cancel();
   }
 
-  /** Breaks the stream. The handler is told one turn later. */
+  /** Aborts the stream. The handler is notified one turn later. */
   fail(error: Error): void {
     if (this.#isOver) return;
     this.#call.cancel();
@@ -315,11 +313,11 @@ class ClientStream implements WireStream {
 
   #close(error: Error | null): void {
     if (this.#isOver) return;
-    this.#over();
+    this.#markOver();
     this.#handler.onClose(error);
   }
 
-  #over(): void {
+  #markOver(): void {
     this.#isOver = true;
     this.#onOver();
   }
@@ -331,8 +329,8 @@ function serve(
   accept: (stream: WireStream) => WireHandler,
 ): void {
   let isOver = false;
-  /** It hears nothing more: it has cancelled the stream, or was told its end. */
-  let isDeaf = false;
+  /** True once the handler must not be called again: it has cancelled the stream, or `onClose` was called. */
+  let isDetached = false;
   const stream: WireStream = {
     write: (message, sent) => {
       if (isOver) return;
@@ -348,15 +346,15 @@ function serve(
     cancel: () => {
       if (isOver) return;
       isOver = true;
-      isDeaf = true;
+      isDetached = true;
       call.emit("error", Object.assign(new Error("cancelled"), { code: Status.ABORTED }));
     },
   };
   const handler = accept(stream);
   const close = (error: Error): void => {
-    if (isDeaf) return;
+    if (isDetached) return;
     isOver = true;
-    isDeaf = true;
+    isDetached = true;
     handler.onClose(error);
   };
   call.on("data", (message: Buffer) => {
@@ -368,8 +366,7 @@ function serve(
   call.on("error", (error) => {
     if (!isOver) close(error);
   });
-  // This comes also after this side has ended the stream: a handler may still have to hear that its
-  // caller is gone.
+  // Also emitted after this side has ended the stream: a handler may still need to learn that its caller is gone.
   call.on("cancelled", () => close(new Error("the stream broke")));
 }
 
@@ -387,16 +384,15 @@ function methodOf(method: WireMethod): MethodDefinition<Buffer, Buffer> {
 }
 
 /**
- * Returns the error for a broken stream. The library says only in words that there never was a
- * connection. If the words change, callers are told that the call may have arrived, which is the
- * safe side.
+ * Returns the error for a broken stream. The library reports only in its message text that there never was a connection. If that text
+ * changes, callers see that the call may have been delivered, which is the safe default.
  */
 function errorOf(details: string): Error {
-  const isNever = /^(No connection established|Name resolution failed)/.test(details);
-  return isNever ? new NeverConnectedError(reasonOf(details)) : new Error(details);
+  const isNeverConnected = /^(No connection established|Name resolution failed)/.test(details);
+  return isNeverConnected ? new NeverConnectedError(reasonOf(details)) : new Error(details);
 }
 
-/** What the library has heard last, without what it says around it. */
+/** Extracts the last underlying error from the library's message. */
 function reasonOf(details: string): string {
   const [, last = details] =
     /Last error: (?:Error: )?(.*?)\s*(?:\([-\d:.TZ]+\))?\. Resolution note:/s.exec(details) ?? [];

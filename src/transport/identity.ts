@@ -1,6 +1,6 @@
 /**
- * Identity tells who this node is, and whether another node is the expected one. A wiped node, or
- * one of another cluster that got the same address, is never taken for it.
+ * The identity of this node, and checks that another node is the expected one. A wiped node, or a node of another cluster at the same
+ * address, is never mistaken for it.
  */
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
@@ -25,16 +25,16 @@ const FIELDS: readonly (keyof NodeName)[] = ["clusterId", "nodeId", "incarnation
  */
 export function nameDifference(expected: ExpectedName, found: NodeName): NameDifference | null {
   for (const field of FIELDS) {
-    const wanted = expected[field];
-    if (wanted === undefined || wanted === "" || wanted === 0 || wanted === found[field]) continue;
-    return { field, expected: JSON.stringify(wanted), found: JSON.stringify(found[field]) };
+    const value = expected[field];
+    if (value === undefined || value === "" || value === 0 || value === found[field]) continue;
+    return { field, expected: JSON.stringify(value), found: JSON.stringify(found[field]) };
   }
   return null;
 }
 
 /**
- * Returns the difference between the node that a stream was for and the one that answered. A node
- * that is not ready may know only its own id.
+ * Returns the difference between the node that a stream was addressed to and the one that responded. A node that is not ready may know
+ * only its node id.
  */
 export function answererDifference(
   expected: ExpectedName,
@@ -44,17 +44,17 @@ export function answererDifference(
   return nameDifference(isNameless ? { nodeId: expected.nodeId } : expected, name);
 }
 
-/** A refusal in the words of the other side. */
+/** The fields of a refusal, as sent by the other side. */
 export interface RefusalWords {
   readonly field: string;
   readonly expected: string;
   readonly found: string;
 }
 
-/** Rejection of a handler whose caller is not the expected node. */
+/** Thrown by a handler whose caller is not the expected node. */
 export class CallerMismatchError extends Error {
   override readonly name: string = "CallerMismatchError";
-  /** The difference as the caller is told; its field begins with `from.`. */
+  /** The difference as reported to the caller; its field starts with `from.`. */
   readonly words: RefusalWords;
 
   constructor({ field, expected, found }: NameDifference) {
@@ -65,14 +65,14 @@ export class CallerMismatchError extends Error {
 
 /** Identity of this node: its id from the start, the rest once it belongs to a cluster. */
 export class LocalIdentity {
-  /** Id of this life, see life.ts. */
+  /** Boot id of this transport; see boot-id.ts. */
   readonly life: string;
   #name: NodeName;
 
   /** @throws {InvalidArgumentError} when the id is invalid. */
-  constructor(nodeId: string, life: string) {
+  constructor(nodeId: string, bootId: string) {
     assertWellFormed(nodeId, "nodeId");
-    this.life = life;
+    this.life = bootId;
     this.#name = { ...NO_NAME, nodeId };
   }
 
@@ -86,18 +86,12 @@ export class LocalIdentity {
     return this.#name.clusterId !== "";
   }
 
-  /**
-   * Returns the difference between the node that others mean and this one, as far as it knows
-   * itself.
-   */
-  differenceFrom(meant: NodeName): NameDifference | null {
-    return nameDifference(this.isKnown ? meant : { nodeId: meant.nodeId }, this.#name);
+  /** Returns the difference between the addressed node and this one. Compares only the node id until the cluster is known. */
+  differenceFrom(addressed: NodeName): NameDifference | null {
+    return nameDifference(this.isKnown ? addressed : { nodeId: addressed.nodeId }, this.#name);
   }
 
-  /**
-   * True when others mean a node of a cluster, or an incarnation, and this node does not know its
-   * own yet.
-   */
+  /** Returns true if the name includes a cluster or an incarnation, and this node does not know its own yet. */
   isTooEarlyFor({ clusterId, incarnation }: NodeName): boolean {
     return !this.isKnown && (clusterId !== "" || incarnation !== 0);
   }

@@ -1,9 +1,9 @@
 /**
- * NodeTransport builds a transport on a Wire. For each peer it has a way in and a way out; it also
- * makes calls, sends snapshots, and flushes at the end of a turn.
+ * Implements Transport on top of any Wire. NodeTransport has a sender and a receiver for each peer, makes and handles calls, transfers
+ * snapshots, and flushes queued messages at the end of an event loop turn.
  *
- * Invariants: frames and snapshots flow only when the node knows its cluster and has a listener.
- * The listener is never called from inside of a method, and never after the close.
+ * Invariants: frames and snapshots flow only once the node knows its cluster and has a listener. The listener is never called
+ * synchronously from a method, and never after `close`.
  */
 import { InvalidArgumentError, PeerUnreachableError, RuntimeClosedError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
@@ -39,16 +39,13 @@ import type {
 } from "./transport.ts";
 import type { Wire, WireStream } from "./wire.ts";
 
-/** What NodeTransport needs. */
 export interface NodeTransportOptions {
   readonly nodeId: string;
   readonly wire: Wire;
   readonly scheduler: Scheduler;
-  /** Dice for jitter and transfer ids. */
+  /** Random numbers for jitter and transfer ids. */
   readonly random: Random;
-  /**
-   * Id of this life: 16 bytes that no other transport has (life.ts). @defaultValue made by `random`
-   */
+  /** Boot id: 16 bytes that are unique to this transport (boot-id.ts). @defaultValue generated from `random` */
   readonly life?: Uint8Array | undefined;
   readonly logger?: Logger | undefined;
   readonly settings?: (TransportLimits & TransportTiming) | undefined;
@@ -57,7 +54,7 @@ export interface NodeTransportOptions {
 interface Link {
   peer: Peer;
   readonly sender: PeerSender;
-  /** The way in; null until frames may flow. */
+  /** Null until the node knows its cluster and has a listener. */
   receiver: PeerReceiver | null;
 }
 
@@ -72,7 +69,7 @@ export class NodeTransport implements Transport {
   readonly #snapshotSender: SnapshotSender;
   readonly #snapshotReceiver: SnapshotReceiver;
   #flushHandle: TimerHandle | null = null;
-  /** Groups whose messages were dropped, by node, until the listener is told. */
+  /** Groups with dropped messages, by node, not yet reported to the listener. */
   readonly #dropped = new Map<string, Set<number | null>>();
   #droppedHandle: TimerHandle | null = null;
   #listening: Promise<string> | null = null;
@@ -81,8 +78,8 @@ export class NodeTransport implements Transport {
   /** @throws {InvalidArgumentError} naming the option that is out of range. */
   constructor(options: NodeTransportOptions) {
     const { nodeId, wire, scheduler, random, logger = silentLogger } = options;
-    const life = bootIdOf(options.life ?? new SeededIds(random).id16());
-    const identity = new LocalIdentity(nodeId, life);
+    const bootId = bootIdOf(options.life ?? new SeededIds(random).id16());
+    const identity = new LocalIdentity(nodeId, bootId);
     const settings = checkSettings(options.settings);
     this.nodeId = nodeId;
     this.#common = new TransportCommon({
@@ -109,14 +106,14 @@ export class NodeTransport implements Transport {
       openFrames: (opener, stream) => this.#openFrames(opener, stream),
       openSnapshot: (opener, want, stream) => this.#snapshotSender.accept(opener, want, stream),
     });
-    this.#callServer.handle(SNAPSHOT_METHOD, (payload, call) => this.#offered(payload, call));
+    this.#callServer.handle(SNAPSHOT_METHOD, (payload, call) => this.#handleOffer(payload, call));
   }
 
   async listen(options: ListenOptions = {}): Promise<string> {
     this.#assertOpen();
     invariant(this.#listening === null, "a transport listens once");
     const { host = "127.0.0.1", port = 0 } = options;
-    // Port 0 stands for any free port. Everything else must be an address.
+    // Port 0 means any free port. Otherwise host and port must form a valid address.
     parseAddress(`${host.includes(":") ? `[${host}]` : host}:${port === 0 ? 1 : port}`, "listen");
     this.#listening = this.#common.wire.listen({ host, port }, (method, stream) =>
       this.#acceptor.accept(method, stream),
@@ -139,17 +136,17 @@ export class NodeTransport implements Transport {
 
   setPeers(peers: readonly Peer[]): void {
     this.#assertOpen();
-    const named = checkPeers(peers, this.nodeId);
+    const byId = checkPeers(peers, this.nodeId);
     for (const [nodeId, link] of this.#links) {
-      if (named.has(nodeId)) continue;
+      if (byId.has(nodeId)) continue;
       this.#links.delete(nodeId);
       link.sender.close();
       link.receiver?.close();
       this.#snapshotSender.forget(nodeId);
       this.#snapshotReceiver.forget(nodeId);
     }
-    for (const peer of named.values()) this.#setPeer(peer);
-    this.#callClient.keepOnly(new Set([...named.values()].map(({ address }) => address)));
+    for (const peer of byId.values()) this.#setPeer(peer);
+    this.#callClient.keepOnly(new Set([...byId.values()].map(({ address }) => address)));
     this.#dialPeers();
   }
 
@@ -162,7 +159,7 @@ export class NodeTransport implements Transport {
     const link = this.#links.get(nodeId);
     if (link === undefined) {
       this.#common.counters.messagesDropped += messages.length;
-      for (const { group } of messages) this.#tellDropped(nodeId, group);
+      for (const { group } of messages) this.#reportDropped(nodeId, group);
       return;
     }
     link.sender.send(messages);
@@ -224,7 +221,7 @@ export class NodeTransport implements Transport {
     this.#callClient.close();
     this.#snapshotSender.close();
     await Promise.all([this.#callServer.close(), this.#snapshotReceiver.close()]);
-    // A `listen` in progress is waited for, so that nothing listens afterwards.
+    // Wait for a `listen` in progress, so that no socket is listening after the close.
     await this.#listening?.catch(() => {});
     await this.#common.wire.close();
   }
@@ -237,16 +234,16 @@ export class NodeTransport implements Transport {
     const link = this.#links.get(peer.nodeId);
     if (link === undefined) {
       const sender = new PeerSender(peer.nodeId, this.#common, (nodeId, group) =>
-        this.#tellDropped(nodeId, group),
+        this.#reportDropped(nodeId, group),
       );
       this.#links.set(peer.nodeId, { peer, sender, receiver: null });
       return;
     }
-    const isOther =
+    const isOtherIncarnation =
       peer.incarnation !== undefined &&
       link.sender.name !== null &&
       link.sender.name.incarnation !== peer.incarnation;
-    if (isOther) link.sender.close();
+    if (isOtherIncarnation) link.sender.close();
     link.peer = peer;
     link.receiver?.update(peer);
   }
@@ -258,26 +255,23 @@ export class NodeTransport implements Transport {
     }
   }
 
-  /**
-   * Takes a stream for frames. A peer that opens one is alive, so the way in from it is dialled,
-   * too.
-   */
+  /** Accepts a stream for frames. A peer that opens one is alive, so a pending redial of it starts immediately. */
   #openFrames(opener: Opener, stream: WireStream): () => void {
-    const { life } = opener;
+    const { life: bootId } = opener;
     const { nodeId } = opener.from;
     const link = this.#links.get(nodeId);
     invariant(link !== undefined, "frames for a node that is no peer");
-    this.#snapshotSender.outlived(nodeId, life);
-    this.#snapshotReceiver.outlived(nodeId, life);
+    this.#snapshotSender.outlived(nodeId, bootId);
+    this.#snapshotReceiver.outlived(nodeId, bootId);
     link.sender.openWith(stream, opener);
-    link.receiver?.outlived(life);
+    link.receiver?.outlived(bootId);
     link.receiver?.nudge();
     return () => link.sender.closed(stream);
   }
 
-  async #offered(payload: Uint8Array, { from }: IncomingCall): Promise<Uint8Array> {
-    const stranger = this.#acceptor.strangerIn({ from });
-    if (stranger !== null) throw new CallerMismatchError(stranger);
+  async #handleOffer(payload: Uint8Array, { from }: IncomingCall): Promise<Uint8Array> {
+    const mismatch = this.#acceptor.strangerIn({ from });
+    if (mismatch !== null) throw new CallerMismatchError(mismatch);
     this.#snapshotReceiver.offered(from, payload);
     await Promise.resolve();
     return new Uint8Array(0);
@@ -305,7 +299,7 @@ export class NodeTransport implements Transport {
     return false;
   }
 
-  #tellDropped(nodeId: string, group: number | null): void {
+  #reportDropped(nodeId: string, group: number | null): void {
     if (this.#closing !== null) return;
     const groups = this.#dropped.get(nodeId);
     if (groups === undefined) this.#dropped.set(nodeId, new Set([group]));
@@ -323,50 +317,48 @@ export class NodeTransport implements Transport {
 }
 
 function checkPeers(peers: readonly Peer[], ownId: string): Map<string, Peer> {
-  const named = new Map<string, Peer>();
+  const byId = new Map<string, Peer>();
   for (const [at, peer] of peers.entries()) {
     assertWellFormed(peer.nodeId, `peers[${at}].nodeId`);
     parseAddress(peer.address, `peers[${at}].address`);
     if (peer.nodeId === ownId) continue;
-    if (named.has(peer.nodeId)) {
+    if (byId.has(peer.nodeId)) {
       throw new InvalidArgumentError({
         field: `peers[${at}].nodeId`,
         expected: "an id that is named once",
         found: JSON.stringify(peer.nodeId),
       });
     }
-    named.set(peer.nodeId, peer);
+    byId.set(peer.nodeId, peer);
   }
-  return named;
+  return byId;
 }
 
-// openWireTransport() makes the transport of a node over any wire: gRPC, or a network of the user's own.
-
-/** What a transport over a wire is made of. */
 interface WireTransportOptions {
   readonly nodeId: string;
   readonly wire: Wire;
   readonly settings?: (TransportLimits & TransportTiming) | undefined;
   readonly logger?: Logger | undefined;
-  /** @defaultValue the clocks of this process */
+  /** @defaultValue the system scheduler */
   readonly scheduler?: Scheduler | undefined;
-  /** Dice for the jitter of redials. @defaultValue seeded by the clock */
+  /** Random numbers for the jitter of redials. @defaultValue seeded from the clock */
   readonly random?: Random | undefined;
 }
 
-/** Makes a transport. It listens only after `listen`. @throws {InvalidArgumentError} when a setting is out of range. */
+/**
+ * Creates a transport over any wire: gRPC or a custom network. It accepts connections only after `listen`.
+ *
+ * @throws {InvalidArgumentError} when a setting is out of range.
+ */
 export function openWireTransport(options: WireTransportOptions): Transport {
   const { nodeId, wire, logger = silentLogger, scheduler = systemScheduler } = options;
   const settings = checkSettings(options.settings);
   const random = options.random ?? new SeededRandom(seedOf(nodeId, scheduler));
-  const life = secureIds.id16();
-  return new NodeTransport({ nodeId, wire, scheduler, random, life, logger, settings });
+  const bootId = secureIds.id16();
+  return new NodeTransport({ nodeId, wire, scheduler, random, life: bootId, logger, settings });
 }
 
-/**
- * Returns a seed that differs between nodes and between their lives, so that nodes do not redial in
- * step.
- */
+/** Returns a seed that differs between nodes and between restarts, so that nodes do not redial in lockstep. */
 function seedOf(nodeId: string, scheduler: Scheduler): number {
   let seed = Math.floor(scheduler.wallMs() + scheduler.now() * 1000) >>> 0;
   for (const character of nodeId)

@@ -1,59 +1,43 @@
-/**
- * Limits and times of a transport, with their default values. Every option has a unit, and is
- * checked where it enters.
- */
+/** Limits and timeouts of a transport, with their default values and validation. */
 import { InvalidArgumentError } from "../errors/index.ts";
 
-/** Limits on what one transport holds. */
+/** Limits on the sizes and queues of one transport. */
 export interface TransportLimits {
-  /**
-   * Bytes of a frame with several messages, of a call's payload or answer, or of a snapshot's
-   * header. @defaultValue 4 MiB
-   */
+  /** Maximum size of a frame with several messages, a call's payload or response, or a snapshot's header, in bytes. @defaultValue 4 MiB */
   readonly frameBytesMax?: number | undefined;
-  /**
-   * Bytes that may wait for one peer. Above it, replication messages are dropped. @defaultValue 32
-   * MiB
-   */
+  /** Maximum bytes queued for one peer. Above it, replication messages are dropped. @defaultValue 32 MiB */
   readonly queueBytesMax?: number | undefined;
-  /**
-   * Most calls in progress from this node, and most calls that it answers at once. @defaultValue
-   * 10,000
-   */
+  /** Maximum number of concurrent calls, counted separately for outgoing and incoming ones. @defaultValue 10,000 */
   readonly callsMax?: number | undefined;
-  /** Largest part of a snapshot, in bytes. @defaultValue 1 MiB */
+  /** Maximum size of a snapshot part, in bytes. @defaultValue 1 MiB */
   readonly chunkBytesMax?: number | undefined;
-  /**
-   * Bytes of a snapshot that may be on the way before the receiver takes them. @defaultValue 4 MiB
-   */
+  /** Maximum bytes of a snapshot that are sent but not yet consumed by the receiver. @defaultValue 4 MiB */
   readonly snapshotWindowBytes?: number | undefined;
-  /** Most snapshots that are received at once. @defaultValue 4 */
+  /** Maximum number of snapshots received concurrently. @defaultValue 4 */
   readonly snapshotsMax?: number | undefined;
 }
 
-/** Times after which a transport gives up or tries again. */
+/** Timeouts and retry delays of a transport. */
 export interface TransportTiming {
-  /** Time for a connection and the first word of the other side, in ms. @defaultValue 1000 */
+  /** Timeout for connecting and receiving the other side's first message, in ms. @defaultValue 1000 */
   readonly dialTimeoutMs?: number | undefined;
   /**
-   * Pause before the second redial of a peer, in ms. It doubles each time, with jitter.
+   * Delay before the second redial of a peer, in ms. It doubles each time, with jitter.
    * @defaultValue 50
    */
   readonly redialMinMs?: number | undefined;
-  /** Longest pause between two redials of a peer, in ms. @defaultValue 1000 */
+  /** Maximum delay between redials of a peer, in ms. @defaultValue 1000 */
   readonly redialMaxMs?: number | undefined;
   /**
-   * Time between two signs of life on a silent connection, in ms. It breaks after half of that
-   * without an answer. @defaultValue 5000
+   * Interval between keepalive pings on an idle connection, in ms. The connection is closed if a ping gets no response within half of this
+   * time. @defaultValue 5000
    */
   readonly keepaliveMs?: number | undefined;
-  /**
-   * Time that a snapshot waits for a new stream after its stream broke, in ms. @defaultValue 5000
-   */
+  /** Time that a snapshot transfer waits for a new stream after its stream broke, in ms. @defaultValue 5000 */
   readonly resumeTimeoutMs?: number | undefined;
 }
 
-/** {@link TransportLimits} and {@link TransportTiming} with all default values. */
+/** {@link TransportLimits} and {@link TransportTiming} with default values filled in. */
 export type TransportSettings = {
   readonly [K in keyof (TransportLimits & TransportTiming)]-?: number;
 };
@@ -62,18 +46,16 @@ const KIBIBYTE = 1024;
 const MEBIBYTE = 1024 * 1024;
 
 /**
- * Largest frame with a single message, in bytes. Every node takes and sends such a frame, however
- * small its own limits are: the largest entry that any member may write (64 MiB and 64 KiB), with
- * room for what is around it. The limits of a member say what it writes to the log, not what it
- * takes from there. Otherwise one entry could stop a member for ever, and the nodes that need its
- * vote.
+ * Maximum size of a frame with a single message, in bytes: the largest entry that any member may write (64 MiB plus 64 KiB), plus
+ * overhead. Every node sends and accepts such a frame, however small its own limits are. A member's limits apply to what it writes to the
+ * log, not to what it replicates. Otherwise one entry could permanently block a member, and the nodes that need its vote.
  */
 export const LONE_FRAME_BYTES_MAX: number = 64 * MEBIBYTE + 128 * KIBIBYTE;
 
 /**
  * Checks the settings and fills in default values.
  *
- * @throws {InvalidArgumentError} when one is out of range, or they do not fit each other.
+ * @throws {InvalidArgumentError} when one is out of range, or two are inconsistent.
  */
 export function checkSettings(options: TransportLimits & TransportTiming = {}): TransportSettings {
   const bytes = (field: keyof TransportSettings, fallback: number): number =>

@@ -1,9 +1,9 @@
 /**
- * PeerReceiver keeps a stream from one peer open, and hands out the messages it brings.
+ * Keeps a stream from one peer open, and delivers its messages to the listener.
  *
- * The receiver dials, because gRPC's servers have a fixed small window and its clients can set
- * theirs. A broken stream is redialled at once. When that fails, the peer is down. Redials go on
- * with growing pauses until one succeeds or the peer itself shows up.
+ * The receiver dials, because gRPC servers have a small fixed flow-control window while clients can set theirs. A broken stream is
+ * redialled immediately. If that fails, the peer is down. Redials continue with exponential backoff until one succeeds; a connection from
+ * the peer triggers one immediately.
  */
 import { malformed } from "../model/wire.ts";
 import { invariant } from "../util/assert.ts";
@@ -18,20 +18,20 @@ import type { WireConnection } from "./wire.ts";
 
 const NO_ROUTE: Uint8Array = new Uint8Array(0);
 
-/** An attempt to connect, and the stream that it made. */
+/** A connection attempt and its stream. */
 interface Dial {
   readonly connection: WireConnection;
   readonly answerTimer: TimerHandle;
-  /** Route with which frames begin; null until the peer has answered. */
+  /** Route that prefixes every frame; null until the peer has responded. */
   route: Uint8Array | null;
-  /** Time of the answer, in ms of the scheduler. */
+  /** Time of the response on the scheduler's clock, in ms. */
   openedAt: number;
   name: NodeName;
-  /** Life of the peer, as its answer said. */
+  /** Boot id of the peer, from its response. */
   life: string;
 }
 
-/** The way in from one peer. */
+/** The incoming connection from one peer. */
 export class PeerReceiver {
   readonly #common: TransportCommon;
   #peer: Peer;
@@ -39,7 +39,7 @@ export class PeerReceiver {
   #timer: TimerHandle | null = null;
   /** Number of failed attempts since the last success. */
   #failures = 0;
-  /** What the listener was told last. */
+  /** The state last reported to the listener. */
   #isUp = false;
   #isClosed = false;
 
@@ -49,30 +49,28 @@ export class PeerReceiver {
     this.#schedule(0);
   }
 
-  /** Takes a new address for the next dial. That comes at once, unless the stream is open. */
+  /** Updates the peer. A new address is dialled immediately, unless the stream is open. A stream from another incarnation is dropped. */
   update(peer: Peer): void {
     const isMoved = peer.address !== this.#peer.address;
     this.#peer = peer;
     const dial = this.#dial;
     if (dial === null || dial.route === null) {
-      if (isMoved) this.#again();
+      if (isMoved) this.#redialNow();
     } else if (nameDifference({ incarnation: peer.incarnation }, dial.name) !== null) {
       this.#lost(dial, "another incarnation");
     }
   }
 
-  /**
-   * Notes that the peer has opened a stream in this life. A stream from another life will bring
-   * nothing any more.
-   */
-  outlived(life: string): void {
+  /** Called with the boot id of a stream that the peer has opened. Drops the incoming stream if it has a different one. */
+  outlived(bootId: string): void {
     const dial = this.#dial;
-    if (dial !== null && isOtherBootId(dial.life, life)) this.#lost(dial, "the peer started anew");
+    if (dial !== null && isOtherBootId(dial.life, bootId))
+      this.#lost(dial, "the peer started anew");
   }
 
-  /** Dials now, because the peer was heard of. */
+  /** Skips the remaining backoff, because the peer is known to be alive. */
   nudge(): void {
-    if (this.#timer !== null) this.#again();
+    if (this.#timer !== null) this.#redialNow();
   }
 
   close(): void {
@@ -81,7 +79,7 @@ export class PeerReceiver {
     this.#drop();
   }
 
-  #again(): void {
+  #redialNow(): void {
     this.#drop();
     this.#schedule(0);
   }
@@ -104,7 +102,7 @@ export class PeerReceiver {
     const { wire, scheduler, settings, identity } = this.#common;
     const connection = wire.connect(this.#peer.address);
     const stream = connection.open("Frames", {
-      onMessage: (message) => this.#message(dial, message),
+      onMessage: (message) => this.#onMessage(dial, message),
       onClose: (error) => this.#lost(dial, error?.message ?? "the peer ended the stream"),
     });
     const answerTimer = scheduler.setTimeout(() => {
@@ -132,27 +130,27 @@ export class PeerReceiver {
     };
   }
 
-  #message(dial: Dial, message: Uint8Array): void {
+  #onMessage(dial: Dial, message: Uint8Array): void {
     if (this.#dial !== dial) return;
     let messages: readonly GroupMessage[];
     try {
-      messages = dial.route === null ? this.#answered(dial, message) : this.#frame(dial, message);
+      messages = dial.route === null ? this.#onAnswer(dial, message) : this.#onFrame(dial, message);
     } catch (error) {
       this.#common.malformed(this.#peer.nodeId, error);
       this.#lost(dial, "malformed bytes");
       return;
     }
-    // This stands outside of the `try`: an error of the listener is not the fault of the peer.
+    // Outside the `try`: an error of the listener is not the peer's fault.
     if (messages.length > 0) this.#common.listener?.onMessages(this.#peer.nodeId, messages);
-    else if (dial.route !== null && !this.#isUp) this.#up();
+    else if (dial.route !== null && !this.#isUp) this.#reportUp();
   }
 
-  #up(): void {
+  #reportUp(): void {
     this.#isUp = true;
     this.#common.listener?.onPeerUp(this.#peer.nodeId);
   }
 
-  #answered(dial: Dial, message: Uint8Array): readonly GroupMessage[] {
+  #onAnswer(dial: Dial, message: Uint8Array): readonly GroupMessage[] {
     const { scheduler, identity } = this.#common;
     const answer = decodeAnswer(message);
     const difference = answererDifference(this.#expected(), answer);
@@ -171,7 +169,7 @@ export class PeerReceiver {
     return [];
   }
 
-  #frame(dial: Dial, frame: Uint8Array): readonly GroupMessage[] {
+  #onFrame(dial: Dial, frame: Uint8Array): readonly GroupMessage[] {
     const { counters, identity } = this.#common;
     const route = dial.route ?? NO_ROUTE;
     if (hasRoute(frame, route)) {
@@ -190,16 +188,15 @@ export class PeerReceiver {
   }
 
   /**
-   * Notes that the stream or the attempt is over. A stream that was open for a while is redialled
-   * at once. Another one counts as a failure: otherwise two processes under one name would take it
-   * from each other without a pause.
+   * Handles the end of a stream or a failed attempt. A stream that was open for at least `redialMinMs` is redialled immediately. A shorter
+   * one counts as a failure; otherwise two processes with the same name would take the stream from each other in a tight loop.
    */
   #lost(dial: Dial, reason: string): void {
     if (this.#dial !== dial) return;
     const { settings, random, scheduler, listener, logger } = this.#common;
     const ageMs = dial.route === null ? 0 : scheduler.now() - dial.openedAt;
     this.#drop();
-    logger.debug({ peer: this.#peer.nodeId, reason }, "stream from a peer is over");
+    logger.debug({ peer: this.#peer.nodeId, reason }, "stream from a peer closed");
     if (ageMs >= settings.redialMaxMs) this.#failures = 0;
     if (ageMs >= settings.redialMinMs) {
       this.#schedule(0);
@@ -207,7 +204,7 @@ export class PeerReceiver {
     }
     const pauseMs = Math.min(settings.redialMaxMs, settings.redialMinMs * 2 ** this.#failures);
     this.#failures += 1;
-    // The pause is between a half and all of `pauseMs`, so that nodes do not dial in step.
+    // Jitter: wait between half and all of `pauseMs`, so that nodes do not dial in lockstep.
     this.#schedule(pauseMs * (0.5 + random.next() / 2));
     if (!this.#isUp) return;
     this.#isUp = false;
@@ -220,6 +217,6 @@ export class PeerReceiver {
     this.#dial = null;
     this.#common.scheduler.clearTimeout(dial.answerTimer);
     dial.connection.close();
-    invariant(this.#dial === null, "a dial began while another one ended");
+    invariant(this.#dial === null, "a dial started while another was closing");
   }
 }

@@ -1,9 +1,8 @@
 /**
- * PeerSender sends messages to one peer, on the stream that the peer opened.
+ * Sends messages to one peer, on the stream that the peer opened. PeerQueue holds the messages that are waiting.
  *
- * Invariants: there is at most one stream. Frames leave in order. At most {@link WINDOW_BYTES} and
- * one frame are with the wire and not sent yet. The rest waits in the queue, which has a limit and
- * lets votes go first.
+ * Invariants: there is at most one stream. Frames are sent in order. The wire buffers at most {@link WINDOW_BYTES} plus one frame. All
+ * other messages wait in the queue, which is bounded and sends votes first.
  */
 
 import type { MessageType } from "../raft/types.ts";
@@ -15,10 +14,7 @@ import { LONE_FRAME_BYTES_MAX } from "./options.ts";
 import type { GroupMessage, NodeName } from "./transport.ts";
 import type { WireStream } from "./wire.ts";
 
-/**
- * Bytes that the wire may have before the rest waits: enough to fill a connection, and few enough
- * to keep votes first.
- */
+/** Bytes that the wire may buffer: enough to saturate a connection, and few enough not to delay votes. */
 const WINDOW_BYTES = 512 * 1024;
 
 interface OpenStream {
@@ -26,17 +22,17 @@ interface OpenStream {
   readonly name: NodeName;
   readonly life: string;
   readonly route: Uint8Array;
-  /** Bytes that were given to the wire and are not sent yet. */
+  /** Bytes written to the wire and not sent yet. */
   unsentBytes: number;
 }
 
 /**
- * Called when messages to a node were dropped; `group` is null for any group. Never called inside
- * of `send`.
+ * Called when messages to a node were dropped; `group` is null for any group. Called synchronously; NodeTransport defers the report to its
+ * listener.
  */
 type DropListener = (nodeId: string, group: number | null) => void;
 
-/** The way out to one peer. */
+/** The outgoing connection to one peer. */
 export class PeerSender {
   readonly nodeId: string;
   readonly #common: TransportCommon;
@@ -55,33 +51,30 @@ export class PeerSender {
     return this.#queue.bytes;
   }
 
-  /** Name of the peer as it introduced itself on its stream; null without a stream. */
+  /** Name that the peer sent when it opened its stream; null without a stream. */
   get name(): NodeName | null {
     return this.#open?.name ?? null;
   }
 
-  /**
-   * Sends on this stream from now on, and breaks the old one. Messages for an earlier life of the
-   * peer are dropped with that.
-   */
-  openWith(stream: WireStream, { from: name, life }: Opener): void {
-    const before = this.#open;
-    before?.stream.cancel();
-    if (before !== null && isOtherBootId(before.life, life)) this.closed(before.stream);
+  /** Switches to this stream and cancels the previous one. If the peer's boot id has changed, queued messages are dropped. */
+  openWith(stream: WireStream, { from: name, life: bootId }: Opener): void {
+    const previous = this.#open;
+    previous?.stream.cancel();
+    if (previous !== null && isOtherBootId(previous.life, bootId)) this.closed(previous.stream);
     const route = encodeRoute({ from: this.#common.identity.name, to: name });
-    this.#open = { stream, name, life, route, unsentBytes: 0 };
+    this.#open = { stream, name, life: bootId, route, unsentBytes: 0 };
   }
 
-  /** Notes that a stream is closed. Only the current one matters. */
+  /** Called when a stream has closed. Ignores all but the current one. */
   closed(stream: WireStream): void {
     if (this.#open?.stream !== stream) return;
     this.#open = null;
     this.#common.counters.messagesDropped += this.#queue.clear();
-    // Messages of any group that the wire had may be lost, too.
+    // Messages of any group that the wire had buffered may be lost too.
     this.#dropped(this.nodeId, null);
   }
 
-  /** Queues messages. Those without a way or without room are dropped, and the listener is told. */
+  /** Queues messages. If there is no stream or the queue is full, drops them and notifies the listener. */
   send(messages: readonly GroupMessage[]): void {
     for (const message of messages) {
       if (this.#open !== null && this.#queue.push(message)) continue;
@@ -90,18 +83,18 @@ export class PeerSender {
     }
   }
 
-  /** Hands frames to the wire while its window has room. */
+  /** Writes frames to the wire while its window has capacity. */
   flush(): void {
     const open = this.#open;
     if (open === null) return;
-    const frameRoom = this.#common.settings.frameBytesMax - FRAME_OVERHEAD_BYTES;
+    const frameCapacity = this.#common.settings.frameBytesMax - FRAME_OVERHEAD_BYTES;
     while (!this.#queue.isEmpty && open.unsentBytes < WINDOW_BYTES) {
-      const messages = this.#fitting(this.#queue.take(frameRoom));
+      const messages = this.#dropOversized(this.#queue.take(frameCapacity));
       if (messages.length > 0) this.#write(open, encodeFrame(open.route, messages));
     }
   }
 
-  /** Ends the stream and drops all waiting messages. */
+  /** Cancels the stream and drops all queued messages. */
   close(): void {
     this.#open?.stream.cancel();
     this.#open = null;
@@ -120,11 +113,11 @@ export class PeerSender {
   }
 
   /**
-   * Returns the messages that can be sent. A single message may be larger than a frame of this
-   * node: an entry of a member with larger limits gets a frame of its own. A message that is too
-   * large for every node would break the stream for all others, so it is dropped and logged.
+   * Returns the messages that can be sent. A single message may exceed this node's frame limit: an entry from a member with larger limits
+   * gets its own frame. A message that is too large for any node would break the stream for all other messages, so it is dropped and
+   * logged.
    */
-  #fitting(messages: GroupMessage[]): GroupMessage[] {
+  #dropOversized(messages: GroupMessage[]): GroupMessage[] {
     const [only] = messages;
     if (only === undefined || messages.length > 1) return messages;
     const { frameBytesMax } = this.#common.settings;
@@ -134,7 +127,7 @@ export class PeerSender {
     const { group, message } = only;
     this.#common.logger.error(
       { peer: this.nodeId, group, type: message.type, bytes, limitBytes },
-      "message dropped: no node takes so large a frame",
+      "message dropped: it exceeds the maximum frame size",
     );
     this.#common.counters.messagesDropped += 1;
     this.#dropped(this.nodeId, group);
@@ -142,21 +135,17 @@ export class PeerSender {
   }
 }
 
-// PeerQueue holds the messages that wait for one peer, up to a number of bytes.
+// PeerQueue holds the messages for one peer, up to a byte limit.
 //
-// Invariants: urgent messages (votes, heartbeats, hand-overs) leave first and are never refused.
-// When the queue is full, a newer one replaces an older one of its kind. All other messages are
-// refused above the limit.
+// Invariants: urgent messages (votes, heartbeats, leadership transfers) are sent first and never refused. If too many accumulate, a newer
+// one replaces older ones of its kind. All other messages are refused above the limit.
 
-interface Waiting {
+interface QueuedMessage {
   readonly item: GroupMessage;
   readonly bytes: number;
 }
 
-/**
- * Messages without which a group has no leader. They are small, and only the newest of each kind
- * matters.
- */
+/** Messages that a group needs to elect and keep a leader. They are small, and only the newest of each kind matters. */
 const URGENT: ReadonlySet<MessageType> = new Set<MessageType>([
   "vote",
   "voteResponse",
@@ -168,18 +157,18 @@ const URGENT: ReadonlySet<MessageType> = new Set<MessageType>([
   "transferLeader",
 ]);
 
-/** True for a message that leaves before others and is never dropped for lack of room. */
+/** Returns true for a message that is sent before others and never refused by a full queue. */
 export function isUrgent({ message }: GroupMessage): boolean {
   return URGENT.has(message.type);
 }
 
-/** Messages that wait for one peer. */
+/** The queue of messages for one peer. */
 export class PeerQueue {
   readonly #bytesMax: number;
-  #urgent: Waiting[] = [];
-  #rest: Waiting[] = [];
-  /** Number of messages taken from `#rest`: shifting a long array is slow. */
-  #restTaken = 0;
+  #urgent: QueuedMessage[] = [];
+  #normal: QueuedMessage[] = [];
+  /** Number of messages taken from `#normal`; an offset, because shifting a long array is slow. */
+  #normalTaken = 0;
   #bytes = 0;
   /** Number of urgent messages above which older ones of the same kind are dropped. */
   #urgentMax = 1024;
@@ -188,95 +177,92 @@ export class PeerQueue {
     this.#bytesMax = bytesMax;
   }
 
-  /** Bytes of the waiting messages, at most. */
+  /** Upper bound on the bytes of the queued messages. */
   get bytes(): number {
     return this.#bytes;
   }
 
   get isEmpty(): boolean {
-    return this.#urgent.length === 0 && this.#restTaken === this.#rest.length;
+    return this.#urgent.length === 0 && this.#normalTaken === this.#normal.length;
   }
 
   get length(): number {
-    return this.#urgent.length + this.#rest.length - this.#restTaken;
+    return this.#urgent.length + this.#normal.length - this.#normalTaken;
   }
 
-  /** Adds a message. Returns false when there is no room for it. */
+  /** Adds a message. Returns false if the queue is full. */
   push(item: GroupMessage): boolean {
     const bytes = messageBytesMax(item.message);
     if (isUrgent(item)) {
       this.#urgent.push({ item, bytes });
       this.#bytes += bytes;
-      if (this.#urgent.length > this.#urgentMax) this.#dropOlderKinds();
+      if (this.#urgent.length > this.#urgentMax) this.#dropSuperseded();
       return true;
     }
     if (this.#bytes + bytes > this.#bytesMax && !this.isEmpty) return false;
-    this.#rest.push({ item, bytes });
+    this.#normal.push({ item, bytes });
     this.#bytes += bytes;
     return true;
   }
 
-  /** Takes out messages up to `bytesMax`, and at least one if there is one. */
+  /** Removes and returns messages up to `bytesMax`; at least one unless the queue is empty. */
   take(bytesMax: number): GroupMessage[] {
     const taken: GroupMessage[] = [];
-    let room = bytesMax;
+    let remaining = bytesMax;
     let urgentTaken = 0;
-    const fits = (waiting: Waiting): boolean => {
-      if (taken.length > 0 && waiting.bytes > room) return false;
-      room -= waiting.bytes;
-      this.#bytes -= waiting.bytes;
-      taken.push(waiting.item);
+    const fits = (queued: QueuedMessage): boolean => {
+      if (taken.length > 0 && queued.bytes > remaining) return false;
+      remaining -= queued.bytes;
+      this.#bytes -= queued.bytes;
+      taken.push(queued.item);
       return true;
     };
-    for (const waiting of this.#urgent) {
-      if (!fits(waiting)) break;
+    for (const queued of this.#urgent) {
+      if (!fits(queued)) break;
       urgentTaken += 1;
     }
     this.#urgent = urgentTaken === this.#urgent.length ? [] : this.#urgent.slice(urgentTaken);
     if (this.#urgent.length > 0) return taken;
-    for (; this.#restTaken < this.#rest.length; this.#restTaken += 1) {
-      const waiting = this.#rest[this.#restTaken];
-      if (waiting === undefined || !fits(waiting)) break;
+    for (; this.#normalTaken < this.#normal.length; this.#normalTaken += 1) {
+      const queued = this.#normal[this.#normalTaken];
+      if (queued === undefined || !fits(queued)) break;
     }
-    this.#forgetTaken();
+    this.#compact();
     return taken;
   }
 
-  /** Drops all messages, and returns how much that was. */
+  /** Drops all messages and returns their number. */
   clear(): number {
     const { length } = this;
     this.#urgent = [];
-    this.#rest = [];
-    this.#restTaken = 0;
+    this.#normal = [];
+    this.#normalTaken = 0;
     this.#bytes = 0;
     return length;
   }
 
-  #forgetTaken(): void {
-    if (this.#restTaken === this.#rest.length) {
-      this.#rest = [];
-      this.#restTaken = 0;
-    } else if (this.#restTaken > 4096) {
-      this.#rest = this.#rest.slice(this.#restTaken);
-      this.#restTaken = 0;
+  #compact(): void {
+    if (this.#normalTaken === this.#normal.length) {
+      this.#normal = [];
+      this.#normalTaken = 0;
+    } else if (this.#normalTaken > 4096) {
+      this.#normal = this.#normal.slice(this.#normalTaken);
+      this.#normalTaken = 0;
     }
   }
 
-  /**
-   * Keeps the newest message of each kind, group, sender and receiver. The number that is left sets
-   * the next limit.
-   */
-  #dropOlderKinds(): void {
-    const newest = new Map<string, Waiting>();
-    for (const waiting of this.#urgent) {
-      const { group, message } = waiting.item;
+  /** Keeps the newest message of each type, group, sender and receiver. The number that remains sets the next limit. */
+  #dropSuperseded(): void {
+    const newest = new Map<string, QueuedMessage>();
+    for (const queued of this.#urgent) {
+      const { group, message } = queued.item;
       const kind = `${group}/${message.type}/${message.from}/${message.to}`;
       const older = newest.get(kind);
       if (older !== undefined) {
         this.#bytes -= older.bytes;
         newest.delete(kind);
       }
-      newest.set(kind, waiting);
+      newest.set(kind, queued);
     }
     this.#urgent = [...newest.values()];
     this.#urgentMax = Math.max(1024, this.#urgent.length * 2);

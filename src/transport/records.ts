@@ -1,9 +1,8 @@
 /**
- * The byte formats of openings and answers of streams, and of snapshots on the way. Beside
- * frame-codec.ts this is the only file of transport/ that knows protobuf.
+ * The wire formats of stream openings and answers, and of snapshot transfers. Only this file and frame-codec.ts use protobuf in
+ * transport/.
  *
- * Invariant: a decoder checks what it returns, and that owns its bytes. Everything else is a
- * MalformedBytesError.
+ * Invariant: decoders validate what they return, and the result owns its bytes. Invalid input throws MalformedBytesError.
  */
 import { raftwork } from "../gen/raftwork.js";
 import { nameProblem } from "../model/names.ts";
@@ -11,7 +10,7 @@ import { bytes, decodeWith, malformed, text, uint32, uint64 } from "../model/wir
 import { bootIdFromWire, bootIdToWire, UNKNOWN_BOOT_ID } from "./boot-id.ts";
 import type { NodeName } from "./transport.ts";
 
-/** First word of an Answer. The position in {@link ANSWER_STATUSES} is its number on the wire. */
+/** Status of an Answer. Its position in {@link ANSWER_STATUSES} is its number on the wire. */
 export type AnswerStatus =
   | "done"
   | "identityRefused"
@@ -41,11 +40,11 @@ export interface Opening {
   readonly to: NodeName;
   readonly method: string;
   readonly payload: Uint8Array;
-  /** Life of the sender (life.ts); "" when it is unknown. */
+  /** Boot id of the sender (boot-id.ts); "" if unknown. */
   readonly life: string;
 }
 
-/** First message back. */
+/** The response to an Opening. */
 export interface Answer {
   readonly status: AnswerStatus;
   readonly name: NodeName;
@@ -54,41 +53,41 @@ export interface Answer {
   readonly field: string;
   readonly expected: string;
   readonly found: string;
-  /** Life of the node that answers (life.ts); "" when it is unknown. */
+  /** Boot id of the responding node (boot-id.ts); "" if unknown. */
   readonly life: string;
 }
 
-/** Asks a node to come for a snapshot. */
+/** Asks a node to fetch a snapshot. */
 export interface SnapshotOffer {
   readonly transferId: Uint8Array;
   readonly header: Uint8Array;
 }
 
-/** Request of a receiver that opens a stream for a snapshot. */
+/** The request with which a receiver opens a stream for a snapshot. */
 export interface SnapshotWant {
   readonly transferId: Uint8Array;
-  /** Number of the first part that is wanted. */
+  /** Number of the first requested part. */
   readonly have: number;
-  /** Bytes that may be on the way before the receiver takes them. */
+  /** Maximum bytes that are sent but not yet consumed by the receiver. */
   readonly windowBytes: number;
 }
 
-/** What a receiver says while it takes a snapshot. */
+/** A message from the receiver of a snapshot: an acknowledgement of parts, or the outcome. */
 export interface SnapshotProgress {
   readonly have: number;
   readonly state: "going" | "taken" | "givenUp";
   readonly reason: string;
 }
 
-/** What the sender of a snapshot says. */
+/** A message from the sender of a snapshot: a part, the end marker, an abort, or an acknowledgement of the outcome. */
 export interface SnapshotPart {
   readonly state: "part" | "end" | "givenUp" | "heard";
-  /** Number of the part, from 0. At the end: the number of all parts. */
+  /** Number of the part, from 0. In the end marker: the total number of parts. */
   readonly number: number;
   /** CRC-32 of `data`. */
   readonly checksum: number;
   readonly data: Uint8Array;
-  /** SHA-256 over all parts, at the end. */
+  /** SHA-256 over all parts; set in the end marker. */
   readonly digest: Uint8Array;
   readonly reason: string;
 }
@@ -96,25 +95,25 @@ export interface SnapshotPart {
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 const PROGRESS_STATES: readonly SnapshotProgress["state"][] = ["going", "taken", "givenUp"];
 const PART_STATES: readonly SnapshotPart["state"][] = ["part", "end", "givenUp", "heard"];
-/** Longest text in a refusal, in characters. Such texts are for people; longer ones are cut. */
+/** Maximum length of a text in a refusal, in characters. These texts are for humans; longer ones are truncated. */
 const TEXT_MAX = 512;
-const HALF = /\p{Surrogate}/gu;
+const LONE_SURROGATE = /\p{Surrogate}/gu;
 
-/** Name of no node, or of an unknown one. */
+/** The empty name, for an absent or unknown node. */
 export const NO_NAME: NodeName = Object.freeze({ clusterId: "", nodeId: "", incarnation: 0 });
 
-/** Most bytes of Opening and Answer beside their payload. */
+/** Maximum bytes of an Opening or Answer without its payload. */
 export const OPENING_OVERHEAD_BYTES = 8192;
 
-/** Encodes the first message of a stream. Without a `life` that is unknown. */
+/** Encodes the first message of a stream. If `life` is omitted, the boot id is unknown. */
 export function encodeOpening(
   opening: Omit<Opening, "life"> & Partial<Pick<Opening, "life">>,
 ): Uint8Array {
-  const life = bootIdToWire(opening.life ?? UNKNOWN_BOOT_ID);
-  return raftwork.Opening.encode({ ...opening, life }).finish();
+  const bootId = bootIdToWire(opening.life ?? UNKNOWN_BOOT_ID);
+  return raftwork.Opening.encode({ ...opening, life: bootId }).finish();
 }
 
-/** Decodes the first message of a stream. @throws {MalformedBytesError} when it is no Opening. */
+/** Decodes the first message of a stream. @throws {MalformedBytesError} when it is not an Opening. */
 export function decodeOpening(message: Uint8Array): Opening {
   const found = decodeWith("opening", () => raftwork.Opening.decode(message));
   return {
@@ -134,25 +133,25 @@ export function encodeAnswer(
     status: ANSWER_STATUSES.indexOf(answer.status),
     name: answer.name,
     payload: answer.payload ?? NO_BYTES,
-    field: cut(answer.field),
-    expected: cut(answer.expected),
-    found: cut(answer.found),
+    field: truncate(answer.field),
+    expected: truncate(answer.expected),
+    found: truncate(answer.found),
     life: bootIdToWire(answer.life ?? UNKNOWN_BOOT_ID),
   }).finish();
 }
 
-/** Decodes an answer. @throws {MalformedBytesError} when it is no Answer. */
+/** Decodes an answer. @throws {MalformedBytesError} when it is not an Answer. */
 export function decodeAnswer(message: Uint8Array): Answer {
   const found = decodeWith("answer", () => raftwork.Answer.decode(message));
   const status = ANSWER_STATUSES[uint32(found.status, "answer.status")];
   return {
-    // An unknown status comes from a newer version. Something went wrong, and the texts say what.
+    // An unknown status comes from a newer version. Treat it as a failure; the texts describe it.
     status: status ?? "failed",
     name: nodeName(found.name, "answer.name"),
     payload: own(bytes(found.payload, "answer.payload")),
-    field: cut(text(found.field, "answer.field")),
-    expected: cut(text(found.expected, "answer.expected")),
-    found: cut(text(found.found, "answer.found")),
+    field: truncate(text(found.field, "answer.field")),
+    expected: truncate(text(found.expected, "answer.expected")),
+    found: truncate(text(found.found, "answer.found")),
     life: bootIdFromWire(bytes(found.life, "answer.life"), "answer.life"),
   };
 }
@@ -162,7 +161,7 @@ export function encodeOffer(offer: SnapshotOffer): Uint8Array {
   return raftwork.SnapshotOffer.encode(offer).finish();
 }
 
-/** Decodes an offer. @throws {MalformedBytesError} when it is no offer. */
+/** Decodes an offer. @throws {MalformedBytesError} when it is invalid. */
 export function decodeOffer(message: Uint8Array): SnapshotOffer {
   const found = decodeWith("offer", () => raftwork.SnapshotOffer.decode(message));
   return {
@@ -192,7 +191,7 @@ export function encodeProgress(progress: SnapshotProgress): Uint8Array {
   return raftwork.SnapshotProgress.encode({
     have: progress.have,
     state,
-    reason: cut(progress.reason),
+    reason: truncate(progress.reason),
   }).finish();
 }
 
@@ -202,7 +201,7 @@ export function decodeProgress(message: Uint8Array): SnapshotProgress {
   return {
     have: uint64(found.have, "progress.have"),
     state: oneOf(PROGRESS_STATES, found.state, "progress.state"),
-    reason: cut(text(found.reason, "progress.reason")),
+    reason: truncate(text(found.reason, "progress.reason")),
   };
 }
 
@@ -214,7 +213,7 @@ export function encodePart(part: Partial<SnapshotPart> & Pick<SnapshotPart, "sta
     checksum: part.checksum ?? 0,
     data: part.data ?? NO_BYTES,
     digest: part.digest ?? NO_BYTES,
-    reason: cut(part.reason),
+    reason: truncate(part.reason),
   }).finish();
 }
 
@@ -227,7 +226,7 @@ export function decodePart(message: Uint8Array): SnapshotPart {
     checksum: uint32(found.checksum, "part.checksum"),
     data: own(bytes(found.data, "part.data")),
     digest: own(bytes(found.digest, "part.digest")),
-    reason: cut(text(found.reason, "part.reason")),
+    reason: truncate(text(found.reason, "part.reason")),
   };
 }
 
@@ -245,7 +244,7 @@ export function nodeName(value: unknown, field: string): NodeName {
   };
 }
 
-/** Copies bytes into a Uint8Array of their own. It is no Buffer, whose slices are views. */
+/** Copies bytes into a new plain Uint8Array. Not a Buffer, because its slices are views. */
 export function own(view: Uint8Array): Uint8Array {
   return view.length === 0 ? NO_BYTES : new Uint8Array(view);
 }
@@ -266,7 +265,7 @@ function oneOf<T>(choices: readonly T[], value: unknown, field: string): T {
   return choices[number] ?? malformed(field, `0 to ${choices.length - 1}`, `${number}`);
 }
 
-function cut(words: string | undefined): string {
-  // Half a character could be encoded, but every decoder would refuse it.
-  return words === undefined ? "" : words.slice(0, TEXT_MAX).replace(HALF, "\ufffd");
+function truncate(input: string | undefined): string {
+  // A lone surrogate could be encoded, but every decoder would reject it.
+  return input === undefined ? "" : input.slice(0, TEXT_MAX).replace(LONE_SURROGATE, "\ufffd");
 }

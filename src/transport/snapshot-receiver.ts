@@ -1,4 +1,4 @@
-/** SnapshotReceiver takes offers of snapshots, and gives the incoming snapshots to the listener. */
+/** Receives snapshots. SnapshotReceiver accepts offers and passes incoming snapshots to the listener; SnapshotIntake runs one transfer. */
 
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";
@@ -35,11 +35,11 @@ export class SnapshotReceiver {
     this.#common = common;
     this.#addressOf = addressOf;
     this.#tasks = new TaskGroup((error) => {
-      common.logger.error({ err: error }, "taking a snapshot failed");
+      common.logger.error({ err: error }, "receiving a snapshot failed");
     });
   }
 
-  /** Takes an offer from a node that is known to be a peer. @throws when there is no room. */
+  /** Accepts an offer from a verified peer. @throws when there is no listener or `snapshotsMax` transfers are in progress. */
   offered(from: NodeName, payload: Uint8Array): void {
     const { listener, settings } = this.#common;
     const offer = decodeOffer(payload);
@@ -47,19 +47,19 @@ export class SnapshotReceiver {
     if (this.#intakes.size >= settings.snapshotsMax) {
       throw new Error(`${settings.snapshotsMax} snapshots are coming in already (snapshotsMax)`);
     }
-    this.#tasks.run("snapshot", () => this.#take({ from, offer, listener }));
+    this.#tasks.run("snapshot", () => this.#receive({ from, offer, listener }));
   }
 
-  /** Notes that a node is no peer any more. */
+  /** Aborts the transfers from a node that is no longer a peer. */
   forget(nodeId: string): void {
     for (const [intake, from] of this.#intakes) {
       if (from === nodeId) intake.close(new Error("the sender is no peer any more"));
     }
   }
 
-  /** Notes the present life of a node. A snapshot from another life of it will not go on. */
-  outlived(nodeId: string, life: string): void {
-    for (const [intake, from] of this.#intakes) if (from === nodeId) intake.outlived(life);
+  /** Called with a node's current boot id. Aborts the transfers from it that have a different one. */
+  outlived(nodeId: string, bootId: string): void {
+    for (const [intake, from] of this.#intakes) if (from === nodeId) intake.outlived(bootId);
   }
 
   async close(): Promise<void> {
@@ -67,7 +67,7 @@ export class SnapshotReceiver {
     await this.#tasks.close();
   }
 
-  async #take(incoming: {
+  async #receive(incoming: {
     from: NodeName;
     offer: SnapshotOffer;
     listener: TransportListener;
@@ -87,7 +87,7 @@ export class SnapshotReceiver {
       intake.finish("taken", "");
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
-      this.#common.logger.warn({ peer: from.nodeId, err: error }, "snapshot not taken");
+      this.#common.logger.warn({ peer: from.nodeId, err: error }, "incoming snapshot not accepted");
       intake.fail(reason);
       intake.finish("givenUp", reason);
     }
@@ -99,23 +99,21 @@ export class SnapshotReceiver {
   }
 }
 
-// SnapshotIntake receives one snapshot. It opens the stream again when that breaks, keeps parts
-// until the listener takes them, and sends the last word.
+// SnapshotIntake receives one snapshot. It reopens a broken stream, buffers parts until the listener consumes them, and reports the
+// outcome to the sender.
 //
-// Invariants: parts are handed out in order, each once, after a look at its checksum. The end is
-// handed out only when count and digest of all parts are those that the sender names. The window
-// limits how much waits.
+// Invariants: parts are delivered in order, each once, after their checksum has been verified. The iteration ends only if the count and
+// digest of all parts match the sender's. The window limits the buffer.
 
-/** What SnapshotIntake needs. */
 interface IntakeOptions {
   readonly common: TransportCommon;
   readonly from: NodeName;
   readonly transferId: Uint8Array;
-  /** Returns the present address of the sender; null when it is no peer any more. */
+  /** Returns the current address of the sender; null if it is no longer a peer. */
   readonly addressOf: () => string | null;
 }
 
-/** Number of times that a part may arrive malformed before the snapshot is given up. */
+/** Number of times that a part may arrive malformed before the transfer is aborted. */
 const MALFORMED_MAX = 3;
 
 interface Attempt {
@@ -129,26 +127,26 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
   readonly #options: IntakeOptions;
   readonly #controller = new AbortController();
   readonly #hash = createHash("sha256");
-  readonly #waiting: Uint8Array[] = [];
-  #waitingBytes = 0;
-  /** Number of parts that came in. `#taken` of them were handed out. */
+  readonly #buffered: Uint8Array[] = [];
+  #bufferedBytes = 0;
+  /** Number of parts received. The listener has consumed `#consumed` of them. */
   #received = 0;
-  #taken = 0;
+  #consumed = 0;
   #isComplete = false;
-  /** Number of streams that broke since the last part came in, although the sender had answered. */
-  #fruitless = 0;
-  /** Life of the sender, since it has answered. */
-  #life = UNKNOWN_BOOT_ID;
+  /** Number of streams that broke after the sender had responded, since the last part was received. */
+  #failedStreams = 0;
+  /** Boot id of the sender; unknown until it responds. */
+  #senderBootId = UNKNOWN_BOOT_ID;
   #failure: SnapshotTransferError | null = null;
-  /** The last word. It is said on every new stream until the sender has heard it. */
-  #lastWord: SnapshotProgress | null = null;
+  /** The final progress message. It is resent on every new stream until the sender acknowledges it. */
+  #outcome: SnapshotProgress | null = null;
   #wake: () => void = () => {};
   #attempt: Attempt | null = null;
   #redialTimer: TimerHandle | null = null;
   #resumeTimer: TimerHandle | null = null;
   #isClosed = false;
   #onEnd: () => void = () => {};
-  /** Resolves when the intake is over: the last word was heard, or nobody listens. */
+  /** Resolves when the transfer is over: the sender acknowledged the outcome, or the intake was closed. */
   readonly ended: Promise<void>;
 
   constructor(options: IntakeOptions) {
@@ -156,7 +154,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     this.ended = new Promise((resolve) => {
       this.#onEnd = resolve;
     });
-    this.#armResume();
+    this.#startResumeTimer();
     this.#redial(0);
   }
 
@@ -168,11 +166,11 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
   async next(): Promise<IteratorResult<Uint8Array>> {
     for (;;) {
       if (this.#failure !== null) throw this.#failure;
-      const part = this.#waiting.shift();
+      const part = this.#buffered.shift();
       if (part !== undefined) {
-        this.#taken += 1;
-        this.#waitingBytes -= part.length;
-        this.#say({ have: this.#taken, state: "going", reason: "" });
+        this.#consumed += 1;
+        this.#bufferedBytes -= part.length;
+        this.#sendProgress({ have: this.#consumed, state: "going", reason: "" });
         return { done: false, value: part };
       }
       if (this.#isComplete) return { done: true, value: undefined };
@@ -188,12 +186,12 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  /** Says the last word: the snapshot was taken, or given up for a reason. */
+  /** Reports the outcome to the sender: the snapshot was accepted, or refused with a reason. */
   finish(state: "taken" | "givenUp", reason: string): void {
-    if (this.#lastWord !== null || this.#isClosed) return;
-    this.#lastWord = { have: this.#taken, state, reason };
-    this.#say(this.#lastWord);
-    this.#armResume();
+    if (this.#outcome !== null || this.#isClosed) return;
+    this.#outcome = { have: this.#consumed, state, reason };
+    this.#sendProgress(this.#outcome);
+    this.#startResumeTimer();
   }
 
   /** Fails the transfer on this side. Reading throws, and the signal is aborted. */
@@ -204,20 +202,20 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
       { peer, reason },
       cause === undefined ? {} : { cause },
     );
-    this.#waiting.length = 0;
+    this.#buffered.length = 0;
     this.#controller.abort(this.#failure);
     this.#wake();
   }
 
-  /** Notes the present life of the sender. In another life it knows nothing of this snapshot. */
-  outlived(life: string): void {
-    if (isOtherBootId(this.#life, life)) this.close(new Error("the sender started anew"));
+  /** Called with the sender's current boot id. Closes the intake if it differs: a restarted sender has lost the transfer. */
+  outlived(bootId: string): void {
+    if (isOtherBootId(this.#senderBootId, bootId)) this.close(new Error("the sender started anew"));
   }
 
-  /** Ends everything at once. */
+  /** Closes the stream and stops the timers immediately. */
   close(error: Error): void {
     if (this.#isClosed) return;
-    if (this.#lastWord?.state !== "taken") this.fail(error.message, error);
+    if (this.#outcome?.state !== "taken") this.fail(error.message, error);
     this.#isClosed = true;
     this.#clear("#redialTimer");
     this.#clear("#resumeTimer");
@@ -225,7 +223,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     this.#onEnd();
   }
 
-  #say(progress: SnapshotProgress): void {
+  #sendProgress(progress: SnapshotProgress): void {
     if (this.#attempt?.isAnswered === true) {
       this.#attempt.stream.write(encodeProgress(progress));
     }
@@ -248,41 +246,40 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
       return;
     }
     const { snapshotWindowBytes, redialMinMs } = common.settings;
-    // Each new stream may bring a part although none has been taken.
-    if (this.#waitingBytes >= 2 * snapshotWindowBytes) {
+    // Do not reopen while the buffer is full: each new stream may deliver a part even if none has been consumed.
+    if (this.#bufferedBytes >= 2 * snapshotWindowBytes) {
       this.#redial(redialMinMs);
       return;
     }
     const connection = common.wire.connect(address);
     const stream = connection.open("Snapshot", {
-      onMessage: (message) => this.#message(attempt, message),
-      onClose: () => this.#lost(attempt),
+      onMessage: (message) => this.#onMessage(attempt, message),
+      onClose: () => this.#onStreamLost(attempt),
     });
     const attempt: Attempt = { connection, stream, isAnswered: false };
     this.#attempt = attempt;
-    // The sender assumes that all parts that arrived were taken. So parts that still wait here
-    // reduce the window of the new stream.
-    const windowBytes = Math.max(1, snapshotWindowBytes - this.#waitingBytes);
+    // The sender treats all received parts as consumed, so parts that are still buffered reduce the window of the new stream.
+    const windowBytes = Math.max(1, snapshotWindowBytes - this.#bufferedBytes);
     const payload = encodeWant({ transferId, have: this.#received, windowBytes });
-    const { name, life } = common.identity;
-    stream.write(encodeOpening({ from: name, to: from, method: "", payload, life }));
+    const { name, life: bootId } = common.identity;
+    stream.write(encodeOpening({ from: name, to: from, method: "", payload, life: bootId }));
   }
 
-  #message(attempt: Attempt, message: Uint8Array): void {
+  #onMessage(attempt: Attempt, message: Uint8Array): void {
     if (this.#attempt !== attempt) return;
     try {
-      if (attempt.isAnswered) this.#part(decodePart(message));
-      else this.#answered(attempt, message);
+      if (attempt.isAnswered) this.#onPart(decodePart(message));
+      else this.#onAnswer(attempt, message);
     } catch (error) {
       const { common, from } = this.#options;
       common.malformed(from.nodeId, error);
-      // The part is asked for again on a new stream.
-      if (this.#fruitless + 1 < MALFORMED_MAX) this.#lost(attempt);
+      // The part is requested again on a new stream.
+      if (this.#failedStreams + 1 < MALFORMED_MAX) this.#onStreamLost(attempt);
       else this.close(new Error("what the sender sends is malformed, again and again"));
     }
   }
 
-  #answered(attempt: Attempt, message: Uint8Array): void {
+  #onAnswer(attempt: Attempt, message: Uint8Array): void {
     const { from } = this.#options;
     const answer = decodeAnswer(message);
     const isOther = answererDifference(from, answer) !== null;
@@ -291,15 +288,15 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
       return;
     }
     attempt.isAnswered = true;
-    this.#life = answer.life;
-    if (this.#lastWord === null) this.#clear("#resumeTimer");
-    else this.#say(this.#lastWord);
+    this.#senderBootId = answer.life;
+    if (this.#outcome === null) this.#clear("#resumeTimer");
+    else this.#sendProgress(this.#outcome);
   }
 
-  #part(part: SnapshotPart): void {
+  #onPart(part: SnapshotPart): void {
     switch (part.state) {
       case "part":
-        this.#takeIn(part);
+        this.#bufferPart(part);
         return;
       case "end":
         this.#complete(part);
@@ -316,23 +313,22 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     }
   }
 
-  #takeIn({ number, data, checksum }: SnapshotPart): void {
+  #bufferPart({ number, data, checksum }: SnapshotPart): void {
     const { snapshotWindowBytes, chunkBytesMax, frameBytesMax } = this.#options.common.settings;
     if (this.#failure !== null) return;
     if (number !== this.#received) malformed("part.number", `${this.#received}`, `${number}`);
     const found = crc32(data);
     if (found !== checksum) malformed("part.checksum", `${checksum}`, `${found}`);
-    // The stream before may have brought one window, and on each of the two streams one part may
-    // exceed it.
+    // The previous stream may have delivered a full window, and each of the two streams may exceed its window by one part.
     const limit = 2 * snapshotWindowBytes + 2 * Math.max(chunkBytesMax, frameBytesMax);
-    if (this.#waitingBytes + data.length > limit) {
+    if (this.#bufferedBytes + data.length > limit) {
       malformed("part", `at most ${limit} bytes not taken`, "more");
     }
     this.#received += 1;
-    this.#fruitless = 0;
+    this.#failedStreams = 0;
     this.#hash.update(data);
-    this.#waiting.push(data);
-    this.#waitingBytes += data.length;
+    this.#buffered.push(data);
+    this.#bufferedBytes += data.length;
     this.#wake();
   }
 
@@ -347,18 +343,17 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     this.#wake();
   }
 
-  #lost(attempt: Attempt): void {
+  #onStreamLost(attempt: Attempt): void {
     if (this.#attempt !== attempt) return;
     this.#drop();
-    if (this.#resumeTimer === null) this.#armResume();
-    if (attempt.isAnswered) this.#fruitless += 1;
-    // The first redial comes at once. A sender that is not there yet, or sends nothing, gets a
-    // moment.
-    const isFresh = attempt.isAnswered && this.#fruitless <= 1;
+    if (this.#resumeTimer === null) this.#startResumeTimer();
+    if (attempt.isAnswered) this.#failedStreams += 1;
+    // The first redial is immediate. If the sender has not responded or sends no parts, wait before redialling.
+    const isFresh = attempt.isAnswered && this.#failedStreams <= 1;
     this.#redial(isFresh ? 0 : this.#options.common.settings.redialMinMs);
   }
 
-  #armResume(): void {
+  #startResumeTimer(): void {
     const { scheduler, settings } = this.#options.common;
     this.#clear("#resumeTimer");
     if (this.#isClosed) return;
@@ -379,6 +374,6 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     const attempt = this.#attempt;
     this.#attempt = null;
     attempt?.connection.close();
-    invariant(this.#attempt === null, "an attempt began while another one ended");
+    invariant(this.#attempt === null, "an attempt started while another was closing");
   }
 }

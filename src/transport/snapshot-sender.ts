@@ -1,9 +1,8 @@
 /**
- * SnapshotSender sends snapshots. It offers one by a call, and the receiver comes for it on a
- * stream of its own.
+ * Sends snapshots. The sender offers one with a call, and the receiver opens a separate stream to fetch it.
  *
- * Invariants: a part is kept until the receiver has it, so that a new stream goes on where the old
- * one broke. Parts are taken from the source only while the receiver's window has room.
+ * Invariants: a part is retained until the receiver acknowledges it, so that a new stream resumes where the old one broke. Parts are read
+ * from the source only while the receiver's window has capacity.
  */
 import { createHash, type Hash } from "node:crypto";
 import { crc32 } from "node:zlib";
@@ -24,14 +23,14 @@ import {
 import type { OutgoingSnapshot } from "./transport.ts";
 import type { WireHandler, WireStream } from "./wire.ts";
 
-/** Offers a snapshot to a node, by a call of {@link SNAPSHOT_METHOD}. */
+/** Offers a snapshot to a node by calling {@link SNAPSHOT_METHOD}. */
 export type Offer = (nodeId: string, payload: Uint8Array) => Promise<unknown>;
 
 /** Method of the calls that offer a snapshot. */
 export const SNAPSHOT_METHOD = "raftwork.snapshot";
 
-/** A part that the receiver has not taken yet. */
-interface Kept {
+/** A part that the receiver has not acknowledged yet. */
+interface RetainedPart {
   readonly encoded: Uint8Array;
   readonly bytes: number;
 }
@@ -39,22 +38,22 @@ interface Kept {
 interface Transfer {
   readonly id: string;
   readonly nodeId: string;
-  /** Life of the receiver, since it came. */
+  /** Boot id of the receiver; unknown until it opens a stream. */
   life: string;
   readonly hash: Hash;
-  /** Parts from number `keptFrom` on. */
-  readonly kept: Kept[];
+  /** Unacknowledged parts, starting at number `keptFrom`. */
+  readonly kept: RetainedPart[];
   keptFrom: number;
   keptBytes: number;
   windowBytes: number;
-  /** The encoded end; null while the source has more. */
+  /** The encoded end marker; null until the source is exhausted. */
   end: Uint8Array | null;
   stream: WireStream | null;
-  /** Number of the next part for `stream`. One past the last part stands for the end. */
+  /** Number of the next part to write to `stream`. One past the last part means the end marker. */
   cursor: number;
-  /** Runs while there is no stream. */
+  /** Resume timeout; runs while there is no stream. */
   timer: TimerHandle | null;
-  /** Wakes the producer, because there is room or the transfer is over. */
+  /** Wakes the producer when the window has capacity or the transfer is over. */
   wake: () => void;
   isOver: boolean;
   settle(error: Error | null): void;
@@ -85,18 +84,20 @@ export class SnapshotSender {
       });
     }
     const transferId = new SeededIds(this.#common.random).id16();
-    const { transfer, done } = this.#begin(nodeId, Buffer.from(transferId).toString("hex"));
+    const { transfer, done } = this.#createTransfer(
+      nodeId,
+      Buffer.from(transferId).toString("hex"),
+    );
     const onAbort = (): void => this.#fail(transfer, toError(abortSignal?.reason));
     abortSignal?.addEventListener("abort", onAbort, { once: true });
     const source = chunks[Symbol.asyncIterator]();
-    // When the source fails, the transfer fails. When it ends, that only says that everything was
-    // read.
+    // A failure of the source fails the transfer. The end of the source does not complete it: only the receiver does.
     const produced = this.#produce(transfer, source).catch((error: unknown) => {
       this.#fail(transfer, toError(error));
     });
     const offered = this.#offer(nodeId, encodeOffer({ transferId, header })).catch((cause) => {
       const reason = cause instanceof Error ? cause.message : String(cause);
-      // If only the answer was lost, the receiver may have come all the same. Then it is told.
+      // If only the response was lost, the receiver may have opened a stream anyway. `#fail` then notifies it.
       this.#fail(transfer, new SnapshotTransferError({ peer: nodeId, reason }, { cause }));
     });
     try {
@@ -104,7 +105,7 @@ export class SnapshotSender {
     } finally {
       abortSignal?.removeEventListener("abort", onAbort);
       this.#transfers.delete(transfer.id);
-      // This is not awaited: a slow source must not delay the outcome.
+      // Not awaited: a slow source must not delay the result.
       Promise.all([produced, offered])
         .then(() => source.return?.())
         .catch((error: unknown) => {
@@ -113,11 +114,8 @@ export class SnapshotSender {
     }
   }
 
-  /**
-   * Takes the stream of a receiver that comes for a snapshot, for the first time or again. Returns
-   * the handler for what it says.
-   */
-  accept({ from, life }: Opener, want: SnapshotWant, stream: WireStream): WireHandler {
+  /** Accepts the stream of a receiver that starts or resumes a transfer. Returns the handler for its progress messages. */
+  accept({ from, life: bootId }: Opener, want: SnapshotWant, stream: WireStream): WireHandler {
     const transfer = this.#transfers.get(Buffer.from(want.transferId).toString("hex"));
     const { name, life: ownBootId } = this.#common.identity;
     if (
@@ -131,53 +129,53 @@ export class SnapshotSender {
     }
     transfer.stream?.cancel();
     transfer.stream = stream;
-    transfer.life = life;
+    transfer.life = bootId;
     transfer.windowBytes = Math.min(want.windowBytes, this.#common.settings.snapshotWindowBytes);
-    this.#disarm(transfer);
+    this.#clearResumeTimer(transfer);
     stream.write(encodeAnswer({ status: "done", name, life: ownBootId }));
-    this.#takenThrough(transfer, want.have);
+    this.#acknowledge(transfer, want.have);
     transfer.cursor = want.have;
     this.#write(transfer);
     return {
-      onMessage: (message) => this.#progress(transfer, stream, message),
+      onMessage: (message) => this.#onProgress(transfer, stream, message),
       onClose: () => {
         if (transfer.stream !== stream) return;
         transfer.stream = null;
-        this.#arm(transfer);
+        this.#startResumeTimer(transfer);
       },
     };
   }
 
-  /** Notes that a node is no peer any more. */
+  /** Fails the transfers to a node that is no longer a peer. */
   forget(nodeId: string): void {
     this.#failEach("no peer any more", (transfer) => transfer.nodeId === nodeId);
   }
 
-  /** Notes the present life of a node. Snapshots to another life of it are given up. */
-  outlived(nodeId: string, life: string): void {
-    const isOf = (transfer: Transfer): boolean =>
-      transfer.nodeId === nodeId && isOtherBootId(transfer.life, life);
-    this.#failEach("the receiver started anew", isOf);
+  /** Called with a node's current boot id. Fails the transfers to it that have a different one. */
+  outlived(nodeId: string, bootId: string): void {
+    const isStale = (transfer: Transfer): boolean =>
+      transfer.nodeId === nodeId && isOtherBootId(transfer.life, bootId);
+    this.#failEach("the receiver started anew", isStale);
   }
 
   close(): void {
     for (const transfer of this.#transfers.values()) this.#fail(transfer, new RuntimeClosedError());
   }
 
-  #failEach(reason: string, isMeant: (transfer: Transfer) => boolean): void {
+  #failEach(reason: string, matches: (transfer: Transfer) => boolean): void {
     for (const transfer of this.#transfers.values()) {
       const peer = transfer.nodeId;
-      if (isMeant(transfer)) this.#fail(transfer, new SnapshotTransferError({ peer, reason }));
+      if (matches(transfer)) this.#fail(transfer, new SnapshotTransferError({ peer, reason }));
     }
   }
 
-  #begin(nodeId: string, id: string): { transfer: Transfer; done: Promise<void> } {
+  #createTransfer(nodeId: string, id: string): { transfer: Transfer; done: Promise<void> } {
     let settle: Transfer["settle"] = () => {};
     const done = new Promise<void>((resolve, reject) => {
       settle = (error) => {
         if (transfer.isOver) return;
         transfer.isOver = true;
-        this.#disarm(transfer);
+        this.#clearResumeTimer(transfer);
         transfer.wake();
         if (error === null) resolve();
         else reject(error);
@@ -201,11 +199,11 @@ export class SnapshotSender {
       settle: (error) => settle(error),
     };
     this.#transfers.set(id, transfer);
-    this.#arm(transfer);
+    this.#startResumeTimer(transfer);
     return { transfer, done };
   }
 
-  /** Reads the source as fast as the receiver takes it. */
+  /** Reads the source as fast as the receiver acknowledges parts. */
   async #produce(transfer: Transfer, source: AsyncIterator<Uint8Array>): Promise<void> {
     const { chunkBytesMax } = this.#common.settings;
     while (!transfer.isOver) {
@@ -256,12 +254,12 @@ export class SnapshotSender {
     }
   }
 
-  #progress(transfer: Transfer, stream: WireStream, message: Uint8Array): void {
+  #onProgress(transfer: Transfer, stream: WireStream, message: Uint8Array): void {
     if (transfer.stream !== stream) return;
     const { nodeId: peer } = transfer;
     try {
       const { have, state, reason } = decodeProgress(message);
-      this.#takenThrough(transfer, have);
+      this.#acknowledge(transfer, have);
       if (state === "going") return;
       stream.write(encodePart({ state: "heard" }));
       stream.end();
@@ -275,7 +273,7 @@ export class SnapshotSender {
     }
   }
 
-  #takenThrough(transfer: Transfer, have: number): void {
+  #acknowledge(transfer: Transfer, have: number): void {
     while (transfer.keptFrom < have) {
       const part = transfer.kept.shift();
       if (part === undefined) break;
@@ -285,7 +283,7 @@ export class SnapshotSender {
     transfer.wake();
   }
 
-  /** Ends a transfer and tells the receiver. */
+  /** Fails a transfer and notifies the receiver. */
   #fail(transfer: Transfer, error: Error): void {
     if (transfer.isOver) return;
     transfer.stream?.write(encodePart({ state: "givenUp", reason: error.message }));
@@ -293,8 +291,8 @@ export class SnapshotSender {
     transfer.settle(error);
   }
 
-  #arm(transfer: Transfer): void {
-    this.#disarm(transfer);
+  #startResumeTimer(transfer: Transfer): void {
+    this.#clearResumeTimer(transfer);
     if (transfer.isOver) return;
     const { resumeTimeoutMs } = this.#common.settings;
     transfer.timer = this.#common.scheduler.setTimeout(() => {
@@ -303,7 +301,7 @@ export class SnapshotSender {
     }, resumeTimeoutMs);
   }
 
-  #disarm(transfer: Transfer): void {
+  #clearResumeTimer(transfer: Transfer): void {
     if (transfer.timer !== null) this.#common.scheduler.clearTimeout(transfer.timer);
     transfer.timer = null;
   }

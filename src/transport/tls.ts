@@ -1,10 +1,8 @@
 /**
- * TLS between nodes: which files are used, whether they are fit, and reading them again when they
- * change.
+ * TLS between nodes: the options, reading and validating the files, and detecting changes to them.
  *
- * Invariant: it fails closed. A file that is missing, unreadable, expired or does not fit the
- * others is an error at the start. Later, the old files stay in use. Nothing here falls back to
- * plain text.
+ * Invariant: TLS fails closed. At startup, a missing, unreadable, expired or mismatched file is an error. On a later reload, the previous
+ * files stay in use. There is no fallback to plaintext.
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
@@ -12,76 +10,76 @@ import { createSecureContext, type SecureContextOptions } from "node:tls";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { fileText } from "../util/file-text.ts";
 
-/** TLS of a cluster. The same authorities sign the certificates of all nodes. */
+/** TLS settings of a cluster. The same certificate authorities sign the certificates of all nodes. */
 export interface TlsOptions {
-  /** File with the certificates of the trusted authorities, PEM. */
+  /** Path of a PEM file with the certificates of the trusted certificate authorities. */
   readonly ca: string;
-  /** File with the certificate of this node and those between it and the authority, PEM. */
+  /** Path of a PEM file with this node's certificate and any intermediate certificates. */
   readonly cert: string;
-  /** File with the private key of this node, PEM, without a passphrase. */
+  /** Path of a PEM file with this node's private key, without a passphrase. */
   readonly key: string;
-  /** True when nodes that connect must have a certificate, too. @defaultValue true */
+  /** Whether connecting nodes must also present a certificate (mutual TLS). @defaultValue true */
   readonly mutual?: boolean | undefined;
-  /** Name in the certificates of all nodes. @defaultValue the host of each address */
+  /** Name expected in the certificates of all nodes. @defaultValue the host of each address */
   readonly serverName?: string | undefined;
-  /** Time between two looks for changed files, in ms; 0 for never. @defaultValue 10,000 */
+  /** Interval between checks for changed files, in ms; 0 disables them. @defaultValue 10,000 */
   readonly watchMs?: number | undefined;
 }
 
-/** A certificate beside others that has expired. */
+/** An expired certificate in a file that also has valid ones. */
 export interface ExpiredCertificate {
   readonly path: string;
   readonly subject: string;
   readonly validTo: string;
 }
 
-/** The checked contents of the files. */
+/** The validated contents of the files. */
 export interface TlsMaterial {
   readonly context: SecureContextOptions;
-  /** Beside those that are valid; nobody may need them. */
+  /** Expired certificates found next to valid ones. They are not an error, because they may be unused. */
   readonly expired: readonly ExpiredCertificate[];
-  /** A text that changes when a file does. */
+  /** A fingerprint that changes when any of the files does. */
   readonly version: string;
 }
 
 const FILES = ["ca", "cert", "key"] as const;
 const CERTIFICATES = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----[^-]*-----END \1-----/g;
-const KNOWN: ReadonlySet<string> = new Set([...FILES, "mutual", "serverName", "watchMs"]);
+const KNOWN_OPTIONS: ReadonlySet<string> = new Set([...FILES, "mutual", "serverName", "watchMs"]);
 
 /**
  * Checks the options, but not the files. @throws {InvalidArgumentError} naming the field and its
  * value.
  */
 export function checkTlsOptions(options: TlsOptions): void {
-  // Callers without types can pass anything. Also null, which must not pass for a cluster without
-  // TLS.
+  // Untyped callers can pass anything, including null, which must not be taken to mean "no TLS".
   const object: unknown = options;
   if (typeof object !== "object" || object === null) {
     throw new InvalidArgumentError({
       field: "tls",
       expected: "an object with ca, cert and key",
-      found: shown(object),
+      found: formatValue(object),
     });
   }
-  const given = Object.entries(options) as [string, unknown][];
-  for (const [name, value] of given) {
-    if (!KNOWN.has(name)) refuse(name, `one of ${[...KNOWN].join(", ")}`, "an unknown option");
+  const entries = Object.entries(options) as [string, unknown][];
+  for (const [name, value] of entries) {
+    if (!KNOWN_OPTIONS.has(name))
+      refuse(name, `one of ${[...KNOWN_OPTIONS].join(", ")}`, "an unknown option");
     if (name === "mutual" && value !== undefined && typeof value !== "boolean") {
-      refuse(name, "true or false", shown(value));
+      refuse(name, "true or false", formatValue(value));
     }
   }
   for (const name of FILES) {
     const value: unknown = options[name];
     if (typeof value !== "string" || value === "") {
-      refuse(name, "the path of a PEM file", value === undefined ? "nothing" : shown(value));
+      refuse(name, "the path of a PEM file", value === undefined ? "nothing" : formatValue(value));
     }
   }
   const { serverName, watchMs = 0 } = options;
   const isName: boolean =
     serverName === undefined || (typeof serverName === "string" && serverName !== "");
-  if (!isName) refuse("serverName", "a name", shown(serverName));
+  if (!isName) refuse("serverName", "a name", formatValue(serverName));
   if (!Number.isSafeInteger(watchMs) || watchMs < 0) {
-    refuse("watchMs", "a whole number of at least 0", shown(watchMs));
+    refuse("watchMs", "a whole number of at least 0", formatValue(watchMs));
   }
 }
 
@@ -99,15 +97,15 @@ export async function readTls(options: TlsOptions): Promise<TlsMaterial> {
   const authorities = certificates(ca, "ca", options.ca);
   const chain = certificates(cert, "cert", options.cert);
   const [own] = chain;
-  const believed = authorities.filter(isValid);
-  for (const [name, found, isFit] of [
-    ["ca", authorities[0], believed.length > 0],
+  const trusted = authorities.filter(isValid);
+  for (const [name, found, isUsable] of [
+    ["ca", authorities[0], trusted.length > 0],
     ["cert", own, isValid(own)],
   ] as const) {
-    if (isFit) continue;
+    if (isUsable) continue;
     refuse(name, "a certificate that is valid", `${options[name]}: expired at ${found.validTo}`);
   }
-  if (!fits(own, key, options.key)) {
+  if (!matchesKey(own, key, options.key)) {
     refuse(
       "key",
       `the private key of ${options.cert}`,
@@ -115,7 +113,7 @@ export async function readTls(options: TlsOptions): Promise<TlsMaterial> {
     );
   }
   const context: SecureContextOptions = {
-    ca: believed.map((one) => one.toString()),
+    ca: trusted.map((one) => one.toString()),
     cert,
     key,
     minVersion: "TLSv1.2",
@@ -140,12 +138,10 @@ export async function readTls(options: TlsOptions): Promise<TlsMaterial> {
   };
 }
 
-/**
- * Returns a text that changes when a file does. @throws {InvalidArgumentError} when one is missing.
- */
+/** Returns a fingerprint that changes when any of the files does. @throws {InvalidArgumentError} when one is missing. */
 export async function tlsVersion(options: TlsOptions): Promise<string> {
   const parts: string[] = [];
-  // One after the other: of several files that are missing the first one is named, each time.
+  // Sequential, so that the error always names the first missing file.
   for (const name of FILES) {
     try {
       const { mtimeMs, size, ino } = await stat(options[name]);
@@ -157,7 +153,7 @@ export async function tlsVersion(options: TlsOptions): Promise<string> {
   return parts.join(" ");
 }
 
-/** A file in UTF-8, whatever has written it: PowerShell's `>` makes UTF-16 of PEM. */
+/** Reads a file and converts it to UTF-8: PowerShell's `>` writes PEM as UTF-16. */
 async function readPem(options: TlsOptions, name: (typeof FILES)[number]): Promise<Buffer> {
   try {
     return Buffer.from(fileText(await readFile(options[name])));
@@ -166,10 +162,7 @@ async function readPem(options: TlsOptions, name: (typeof FILES)[number]): Promi
   }
 }
 
-/**
- * The certificates of a file, without those behind the first that cannot be read: OpenSSL does not
- * believe them either.
- */
+/** Parses the certificates of a file. The first must be readable. Later unreadable ones are skipped: OpenSSL does not trust them either. */
 function certificates(
   pem: Buffer,
   name: string,
@@ -198,7 +191,7 @@ function isValid({ validTo }: X509Certificate): boolean {
   return Date.parse(validTo) > Date.now();
 }
 
-function fits(own: X509Certificate, key: Buffer, path: string): boolean {
+function matchesKey(own: X509Certificate, key: Buffer, path: string): boolean {
   try {
     return own.checkPrivateKey(createPrivateKey(key));
   } catch (cause) {
@@ -221,8 +214,8 @@ function unreadable(name: string, path: string, cause: unknown): never {
   );
 }
 
-/** Returns a text for any value, for a message. */
-function shown(value: unknown): string {
+/** Formats any value for an error message. */
+function formatValue(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
   if (typeof value === "number" || typeof value === "bigint") return `${value}`;
   if (value === null || typeof value === "boolean") return `${value}`;
