@@ -1,4 +1,4 @@
-// The conformance suite over the store on disk and its twin in memory.
+// Runs the conformance suite on the disk store and the in-memory store.
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { conformance } from "./conformance.ts";

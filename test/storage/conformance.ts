@@ -1,9 +1,9 @@
-// One suite for every StorageBackend: what KeyValueStore and WatermarkFile promise, whatever is underneath.
+// Conformance suite for every StorageBackend: the contracts of KeyValueStore and WatermarkFile.
 import { describe, expect, test } from "vitest";
 import type { StorageBackend } from "../../src/storage/table/key-value-store.ts";
 import { bytesOf, rowsOf, textOf } from "./support.ts";
 
-/** A place that can be opened again after it was closed. */
+/** Storage that can be reopened after it was closed. */
 export interface Place {
   open(): Promise<StorageBackend>;
 }
@@ -139,7 +139,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       const letters = "k".repeat(shape.ascii);
       await writer.keyValue.write({ keys: [letters], values: [bytesOf("another key's")] });
       await writer.close();
-      // classic-level makes its buffer for keys at the first read, 64 bytes larger than that key.
+      // classic-level allocates its key buffer on the first read, 64 bytes larger than that key.
       const reader = await place.open();
       expect(reader.keyValue.get("f".repeat(shape.first))).toBeUndefined();
       expect(reader.keyValue.get(letters + shape.tail)).toBeUndefined();

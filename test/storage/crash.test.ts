@@ -1,5 +1,5 @@
-// A node that dies at every point of every write, and opens again: what was acknowledged is there, nothing else is, and
-// it goes on. And random flushes, crashes and reopenings against a naive model.
+// Crashes a node at every point of every write and reopens it: acknowledged data is present, no other data is, and the node can continue.
+// Also compares random flushes, crashes and reopenings with a naive model.
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
@@ -18,11 +18,11 @@ import {
 } from "./group-model.ts";
 import { ALONE, IDENTITY, type Part, seeds, write } from "./support.ts";
 
-/** What groups hold, by number, after each flush or each save that was ever begun. */
+/** Contents of the groups, by group number, after each flush or save that was started. */
 type History<T> = Map<number, ReadonlyMap<number, T>>;
 
 interface Journal {
-  /** The last model of a number wins: a write that was lost is begun again under its number. */
+  /** The last model for a number wins: a lost write's number is reused. */
   readonly logs: History<LogModel>;
   readonly states: History<StateModel>;
   acknowledged: { flush: number; save: number };
@@ -33,12 +33,12 @@ const OPTIONS: NodeStoreOptions = {
   trailingEntries: 8,
   trailingBytes: 4096,
   entryCacheBytes: 300,
-  // A few flushes each, so that files come and go.
+  // A few flushes per file, so that files are created and removed.
   journalFileBytes: 2048,
   watermarkIntervalMs: 0,
 };
 
-/** Goes on from wherever the disk is until `flushes` flushes are durable. */
+/** Continues from the disk's current state until `flushes` flushes are durable. */
 async function work(
   disk: MemoryDisk,
   journal: Journal,
@@ -75,7 +75,7 @@ async function work(
     const saves = parts.filter((part) => part.state !== null);
     if (parts.length > 0) logs.set(node.flushNumber + 1, after(log, parts, logAfter));
     if (saves.length > 0) states.set(node.saveNumber + 1, after(state, saves, stateAfter));
-    // What the flush may replace is not applied yet.
+    // Entries that the flush may replace are not applied yet.
     const isBeside = saves.every(({ group, state: saved }) => {
       return (saved?.appliedIndex ?? 0) <= node.group(group).hardState.commit;
     });
@@ -99,7 +99,7 @@ function after<T>(
   return models;
 }
 
-/** Opens what is left and compares. Returns how far it came. */
+/** Reopens the disk and compares it with the model. Returns the progress that it had reached. */
 async function verify(disk: MemoryDisk, journal: Journal): Promise<Journal["acknowledged"]> {
   const node = await NodeStore.open(await disk.open(), OPTIONS);
   const { acknowledged, logs, states } = journal;
@@ -115,7 +115,7 @@ async function verify(disk: MemoryDisk, journal: Journal): Promise<Journal["ackn
     const log = logs.get(reached.flush)?.get(group) ?? NEW_LOG;
     await expectSame(node.group(group), { ...log, ...model });
   }
-  // As a killed process leaves it: closing would bring the WITNESS up to date.
+  // Crash instead of closing, which would update the watermark file.
   disk.crash();
   return reached;
 }

@@ -1,5 +1,5 @@
-// Damage to the files of a data directory. Whatever is broken, opening either refuses with StorageCorruptedError or
-// everything that was acknowledged reads back. `judge` compares all of it; it throws at any silent difference.
+// Corruption of the files of a data directory. Opening must either fail with StorageCorruptedError or return all acknowledged data.
+// `judge` compares all of it and throws on any silent difference.
 import { beforeAll, describe, expect, test } from "vitest";
 import { seal } from "../../src/storage/base/checksum.ts";
 import { encodeWatermark } from "../../src/storage/journal/records.ts";
@@ -22,9 +22,9 @@ const LOG = /^db\/\d+\.log$/;
 const TABLE = /^db\/\d+\.ldb$/;
 const MANIFEST = /^db\/MANIFEST/;
 
-/** Closed in order, with tables and a write-ahead file: all of it is vouched for. */
+/** Closed cleanly, with tables and a write-ahead file: the watermark covers all flushes. */
 let closed: Template;
-/** Killed, with a WITNESS that is many flushes behind: what comes after it is the documented window. */
+/** Killed, with a watermark that lags by many flushes: later flushes are in the documented window. */
 let killed: Template;
 
 beforeAll(async () => {
@@ -105,7 +105,7 @@ describe("a write-ahead file that is cut off", () => {
           const bytes = bytesIn(files, name);
           files.set(name, bytes.subarray(0, bytes.length - drop));
         });
-        // Nobody can tell it from a write that the crash cut off; what the batch was made of is in the journal.
+        // This is indistinguishable from a write torn by the crash; the batch's entries are still in the journal.
         expect(verdict).toEqual(openedWhole(template, { save: template.newestSave - 1 }));
       }
     }
@@ -317,7 +317,7 @@ describe("a flipped bit in a table is refused", () => {
       (files) => {
         const { name } = tableEnd(files);
         const bytes = bytesIn(files, name);
-        // Its index comes right behind it and has its name in it.
+        // The filter's index follows it directly and contains its name.
         const filterEnd = bytes.indexOf("filter.leveldb") - 3 - 5;
         bytes.fill(0, filterEnd - 60, filterEnd - 20);
       },

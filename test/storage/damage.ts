@@ -1,4 +1,4 @@
-// For damage.test.ts: a data directory with known contents, copies of it with something broken, and the judgement.
+// Support for damage.test.ts: builds a data directory with known contents, corrupts copies of it, and checks the result of opening them.
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { StorageCorruptedError } from "../../src/errors/index.ts";
@@ -10,7 +10,7 @@ import { newestContent } from "../../src/storage/watermark-file.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { ALONE, bytesOf, IDENTITY, makeDirectory, part, textOf } from "./support.ts";
 
-/** All files of a data directory by relative path. LOCK and LOG say nothing and are left out. */
+/** All files of a data directory by relative path. LOCK and LOG hold no data and are omitted. */
 export type Files = Map<string, Buffer>;
 
 /** The log as it was when a flush was acknowledged. */
@@ -38,16 +38,16 @@ export interface Template {
   readonly newestFlush: number;
   /** The newest flush knows at least of the one before. */
   readonly newestSave: number;
-  /** What the WITNESS vouches for. */
+  /** Flush number in the watermark file. */
   readonly witnessFlush: number;
 }
 
-/** What became of a damaged directory. */
+/** Result of opening a corrupted directory. */
 export type Verdict =
-  /** Opening was refused; the message. */
+  /** Opening failed with this message. */
   { readonly type: "refused"; readonly message: string } | Opened;
 
-/** The log is as this flush left it, behind what is trimmed; the state is as this save left it. */
+/** The log, after its trimmed prefix, is that of this flush; the state is that of this save. */
 export interface Opened {
   readonly type: "opened";
   readonly flush: number;
@@ -58,21 +58,21 @@ export interface Opened {
 
 export interface TemplateOptions {
   readonly seed: number;
-  /** Closed in order; else as a process leaves it that is killed. */
+  /** True if closed cleanly; false if the process was killed. */
   readonly isClosed: boolean;
-  /** Flushes in each life of the process. Each opening makes a table of the write-ahead file before it. */
+  /** Number of flushes in each run of the process. Each opening turns the previous write-ahead file into a table. */
   readonly lives: readonly number[];
   readonly writeBufferBytes?: number;
   readonly watermarkIntervalMs?: number;
   readonly entryDataBytesMax?: number;
   readonly journalFileBytes?: number;
-  /** The state is saved with one flush out of so many, and with the last one. @defaultValue 1 */
+  /** The state is saved once per this many flushes, and with the last one. @defaultValue 1 */
   readonly flushesPerSave?: number;
-  /** Flushes behind the last save. @defaultValue 0 */
+  /** Flushes after the last save. @defaultValue 0 */
   readonly unsavedFlushes?: number;
 }
 
-/** A verdict of which nothing is missing; a test names what differs. */
+/** Returns the verdict for a directory with nothing missing, with the given overrides. */
 export function openedWhole(template: Template, differing: Partial<Opened> = {}): Opened {
   const { newestFlush: flush, newestSave: save } = template;
   return { type: "opened", flush, save, firstIndex: 2, ...differing };
@@ -130,7 +130,7 @@ async function fillTemplate(dataDir: string, options: TemplateOptions): Promise<
   return { files, logs, states, ...newest, witnessFlush: readWitnessFlush(files) };
 }
 
-/** Copies the files, breaks them, opens them, compares what is there with what was acknowledged. */
+/** Copies the files, corrupts them, opens them, and compares the contents with the acknowledged data. */
 export async function judge(template: Template, damage: (files: Files) => void): Promise<Verdict> {
   const files = new Map([...template.files].map(([name, bytes]) => [name, Buffer.from(bytes)]));
   damage(files);
@@ -143,7 +143,7 @@ export async function judge(template: Template, damage: (files: Files) => void):
   }
 }
 
-/** Throws unless nothing is lost: refused, or everything there. For a killed process: all but the witness's window. */
+/** Throws unless opening failed or all data is present. A killed process may lose the flushes after the watermark. */
 export function expectNoSilentLoss(template: Template, verdict: Verdict): void {
   if (verdict.type === "refused") return;
   if (verdict.flush < template.witnessFlush) {
@@ -151,7 +151,7 @@ export function expectNoSilentLoss(template: Template, verdict: Verdict): void {
       `silent loss: flush ${verdict.flush} of ${template.newestFlush}, witness ${template.witnessFlush}`,
     );
   }
-  // The journal has what a save that is lost was made of.
+  // The entries of a lost save are still in the journal.
   if (verdict.flush === template.newestFlush && verdict.save < template.newestSave - 1) {
     throw new Error(`silent loss: save ${verdict.save} of ${template.newestSave}`);
   }
@@ -215,7 +215,7 @@ export function readFiles(directory: string, below = ""): Files {
   return files;
 }
 
-/** Opens it, and can wait for files of the journal that are being made or removed. */
+/** Opens the node, with a way to wait for journal files that are being created or removed. */
 async function openSettled(
   dataDir: string,
   options: Partial<TemplateOptions>,
@@ -225,7 +225,7 @@ async function openSettled(
   const { journal } = backend;
   const node = await NodeStore.open(backend, { watermarkIntervalMs, journalFileBytes });
   const settled = async (): Promise<void> => {
-    // One thing after the other: this comes behind what has begun.
+    // Operations are serialized, so this waits for those in progress.
     await journal.list();
   };
   return { node, settled };
@@ -303,7 +303,7 @@ async function compare(
   const low = group.firstIndex();
   const entries = group.entries({ low, high: group.lastIndex() + 1, maxBytes: Infinity });
   const lists = Array.isArray(entries) ? (entries as Entry[]) : [];
-  // The log may know of more that is committed than its last flush says: what the state was applied through.
+  // The commit index may be above that of the last flush: it is at least the applied index.
   const commit = Math.max(log.commit, state.appliedIndex);
   const problems = [
     group.lastIndex() === log.lastIndex ? "" : `last ${group.lastIndex()}`,

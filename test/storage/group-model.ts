@@ -1,4 +1,4 @@
-// A naive twin of GroupStore, and random flushes that a consensus core could ask for.
+// A naive model of GroupStore, and random flushes that a Raft core could request.
 import { expect } from "vitest";
 import type { ConfState, Entry, HardState } from "../../src/raft/types.ts";
 import type { GroupStore } from "../../src/storage/group/store.ts";
@@ -19,7 +19,7 @@ export interface StateModel {
   readonly state: ReadonlyMap<string, string>;
 }
 
-/** What a group holds. */
+/** Log and state of a group. */
 export type GroupModel = LogModel & StateModel;
 
 export const NEW_LOG: LogModel = { hardState: { term: 1, vote: 0, commit: 1 }, entries: [] };
@@ -54,7 +54,7 @@ export function stateAfter(model: StateModel, part: Part): StateModel {
 /** A flush and a save that are allowed now: new entries, sometimes over an uncommitted tail; votes; commits; state. */
 export function randomPart(group: number, model: GroupModel, random: SeededRandom): Part {
   const { term, vote } = model.hardState;
-  // What is applied was committed.
+  // Applied entries are committed.
   const commit = Math.max(model.hardState.commit, model.appliedIndex);
   const isNewTerm = random.below(6) === 0;
   const newTerm = isNewTerm ? term + 1 + random.below(2) : term;
@@ -98,13 +98,13 @@ export function randomPart(group: number, model: GroupModel, random: SeededRando
   };
 }
 
-/** Everything readable of a group is as the model has it; what is trimmed lies behind the applied index. */
+/** Asserts that a group matches the model, and that only applied entries are trimmed. */
 export async function expectSame(group: GroupStore, model: GroupModel): Promise<void> {
   const last = lastIndexOf(model);
   expect(group.lastIndex()).toBe(last);
   const { term, vote, commit } = model.hardState;
   expect(group.initialState()).toEqual({
-    // What is applied was committed.
+    // Applied entries are committed.
     hardState: { term, vote, commit: Math.max(commit, model.appliedIndex) },
     confState: model.confState,
   });

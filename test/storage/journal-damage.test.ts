@@ -1,5 +1,5 @@
-// Damage to the journal of a real data directory, and parts of it that are older than others. As damage.test.ts; what
-// happens to each kind of bytes is in journal-opening.test.ts.
+// Corruption of the journal of a real data directory, and parts of the directory that are older than others. Same method as
+// damage.test.ts; byte-level cases are in journal-opening.test.ts.
 import { beforeAll, describe, expect, test } from "vitest";
 import { IS_SLOW, slowTest } from "../support/suite.ts";
 import {
@@ -14,9 +14,9 @@ import {
 } from "./damage.ts";
 import { framesOf, writtenBytes } from "./journals.ts";
 
-/** Closed in order: the WITNESS vouches for all of it. */
+/** Closed cleanly: the watermark covers all flushes. */
 let closed: Template;
-/** Killed, with a WITNESS that is many flushes behind, and three flushes that no row knows of, either. */
+/** Killed, with a watermark that lags by many flushes, and three flushes that no database row refers to. */
 let killed: Template;
 /** Killed, with a state that is nearly as old as the group. */
 let behind: Template;
@@ -32,7 +32,7 @@ beforeAll(async () => {
   behind = await makeTemplate({ ...options, seed: 3, lives: [2], unsavedFlushes: 25 });
 });
 
-/** Names of the files that have frames, in their order; a file made ahead has none. */
+/** Names of the files that have frames, in order; a preallocated file has none. */
 function filesOf(files: Files): string[] {
   const names = [...files.keys()].filter((name) => FILES.test(name)).sort();
   return names.filter((name) => framesIn(files, name).length > 0);
@@ -59,7 +59,7 @@ test("the directories of these tests have several files of the journal", async (
 });
 
 describe("the last frame", () => {
-  /** Breaks the frame of the newest flush. */
+  /** Corrupts the frame of the newest flush. */
   async function judgeLast(
     template: Template,
     damage: (bytes: Buffer, at: number) => Buffer | undefined,

@@ -1,5 +1,5 @@
-// The journal's files on disk and in memory: one suite for both, then what each does by itself. For writes that the system
-// takes in part or not at all `write` of node:fs is replaced.
+// The journal files on disk and in memory: a shared suite, then tests specific to each. Short and failed writes are simulated by replacing
+// `write` of node:fs.
 import fs, {
   existsSync,
   mkdirSync,
@@ -43,7 +43,7 @@ journalConformance("JournalOnDisk", () => {
   return { open: () => openOnDisk(directory) };
 });
 
-/** Until the test is over, what is written through file handles fails when it would come to more than so many bytes. */
+/** Until the test ends, writes through file handles fail once they would exceed `bytes` in total. */
 async function fullAfter(bytes: number): Promise<{ readonly written: number }> {
   const room = { written: 0 };
   const handle = await open(process.execPath, "r");
@@ -68,7 +68,7 @@ type Given<Name extends Replaced> = Name extends "write"
   ? [number, Uint8Array, number, number, number, WriteDone]
   : Parameters<(typeof fs)[Name]>;
 
-/** Puts `replacement` in the place of a function of node:fs until the test is over; it is given the real one. */
+/** Replaces a function of node:fs until the test ends; `replacement` receives the real one. */
 function replace<Name extends Replaced>(
   name: Name,
   replacement: (real: (typeof fs)[Name], given: Given<Name>) => unknown,

@@ -1,17 +1,17 @@
-// One suite for every JournalFiles: what they promise, whatever is underneath.
+// Conformance suite for every implementation of JournalFiles.
 import { describe, expect, test } from "vitest";
 import type { JournalFiles } from "../../src/storage/table/key-value-store.ts";
 import { bytesOf, textOf } from "./support.ts";
 
-/** The files as one process has them. */
+/** One process's view of the files. */
 export type OpenJournal = JournalFiles & AsyncDisposable;
 
-/** A place that can be opened again after it was closed. */
+/** Storage that can be reopened after it was closed. */
 export interface JournalPlace {
   open(): OpenJournal | Promise<OpenJournal>;
 }
 
-/** What a file holds from `at` on, as text. */
+/** Returns the contents of a file from `at`, as text. */
 export function textAt(journal: JournalFiles, file: number, at: number, length: number): string {
   return textOf(journal.read(file, { at, length })) ?? "";
 }

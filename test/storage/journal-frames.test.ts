@@ -1,4 +1,4 @@
-// Journals whose frames are whole, each with its checksum, and say what no node has written: opening refuses them as damage.
+// Journals whose frames have valid checksums but contents that no node writes: opening must report corruption.
 import { crc32 } from "node:zlib";
 import { describe, expect, test } from "vitest";
 import type { JournalAppend } from "../../src/storage/journal/journal-record.ts";
@@ -22,7 +22,7 @@ describe("frames that are whole and do not fit together are damage:", () => {
     identity: IDENTITY,
     groups: [{ group: 1, hardState, toldIndex: 1, last: { index: 5, term: 2 }, ...fields }],
   });
-  /** One file, and what is different in the flush behind it. */
+  /** Changes to the flush that follows a valid first file. */
   const flushes: { name: string; change: Partial<JournalAppend>; message: RegExp }[] = [
     { name: "a number too many", change: { number: 5 }, message: /flush 4 is missing before 5/ },
     { name: "a number twice", change: { number: 3 }, message: /flush 4 is missing before 3/ },
@@ -145,7 +145,7 @@ describe("frames that are whole and do not fit together are damage:", () => {
   test("a record that says less than there is", async () => {
     const disk = await killed(1, 0);
     const frame = frameOf(third, 1);
-    // Another length of the data, and a checksum that is right again.
+    // Change the data length and recompute the checksum.
     frame.writeUInt32LE(frame.readUInt32LE(8) - 1, 8);
     const head = frame.subarray(16, 16 + frame.readUInt32LE(4));
     frame.writeUInt32LE(crc32(head, crc32(frame.subarray(4, 12), crc32("file 1"))), 12);

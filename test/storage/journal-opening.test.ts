@@ -1,5 +1,5 @@
-// What opening makes of a journal: what a crash may leave behind is taken as it is meant, everything else is damage. Byte by
-// byte, on a disk in memory.
+// Opening a journal: states that a crash can leave are recovered, and all others are reported as corruption. Byte by byte, on an in-memory
+// disk.
 import { describe, expect, test } from "vitest";
 import { StorageCorruptedError } from "../../src/errors/index.ts";
 import { seal } from "../../src/storage/base/checksum.ts";
@@ -104,7 +104,7 @@ describe("a flipped bit", () => {
           bytes[at + offset] = (bytes[at + offset] ?? 0) ^ flipped;
           expect(error, `${file}:${at}+${offset}`).toBeInstanceOf(StorageCorruptedError);
           const { message } = error as Error;
-          // The last frame of a file is missed by the first one of the next file.
+          // The first frame of the next file reveals that a file's last frame is missing.
           const says = [
             `flush ${number} in file ${file} of the journal is damaged`,
             `flush ${number} is missing before ${number + 1}`,
@@ -177,7 +177,7 @@ describe("bytes of other files", () => {
         disk.crash();
       }
     }
-    // What follows is written over them.
+    // Later flushes overwrite them.
     const node = await reopened(disk);
     for (let index = 26; index < 100; index += 2) await node.flush([grown(index, index + 1)]);
     expect(lastOf(disk).file).toBeGreaterThan(file + 1);

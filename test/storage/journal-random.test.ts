@@ -1,6 +1,6 @@
-// Goal: whatever a node does and wherever it dies, its journal and its database together give back what was acknowledged, while files
-// come and go all the time. Method: random flushes, saves beside them, snapshots, crashes and reopenings with tiny files, against a
-// naive model of each flush and each save; files that were removed come back with a crash. The seed is in the name.
+// Goal: after any crash, the journal and the database together return all acknowledged data, while files are constantly created and
+// removed. Method: random flushes, concurrent saves, snapshots, crashes and reopenings with tiny files, compared with a naive model of
+// each flush and save; removed files reappear after crashes. The seed is in the test name.
 import { describe, expect, test } from "vitest";
 import type { Entry, HardState } from "../../src/raft/types.ts";
 import type { GroupFlush, GroupSave } from "../../src/storage/group/flush.ts";
@@ -24,7 +24,7 @@ const GROUPS = [1, 12];
 /** A group's log after a flush; nothing of it is ever trimmed here. */
 interface Log {
   readonly hardState: HardState;
-  /** It begins behind this entry. */
+  /** The log starts after this entry. */
   readonly origin: LogPosition;
   readonly entries: readonly Entry[];
 }
@@ -53,7 +53,7 @@ function termAt({ origin, entries }: Log, index: number): number | undefined {
   return index === origin.index ? origin.term : entries[index - origin.index - 1]?.term;
 }
 
-/** A log as it must be for a state: a snapshot that the journal was not told of has replaced it. */
+/** Returns the expected log for a state: a snapshot replaces the log even if the journal has not recorded it. */
 function matched(log: Log | undefined, { applied }: State): { log: Log; isTold: boolean } {
   const { index, term } = applied;
   if (log !== undefined && termAt(log, index) === term) {
@@ -66,11 +66,11 @@ function matched(log: Log | undefined, { applied }: State): { log: Log; isTold: 
   return { log: { hardState, origin: applied, entries: [] }, isTold: false };
 }
 
-/** One node over all of its lives. */
+/** One node and its model, across all restarts. */
 class Twin {
   readonly #random: SeededRandom;
   readonly #disk: MemoryDisk;
-  /** By the number of the flush, or of the save, that was begun: one that was lost is begun again under its number. */
+  /** By number of the flush or save that was started; a lost write's number is reused. */
   readonly #logs = new Map<number, Logs>([[1, new Map()]]);
   readonly #states = new Map<number, States>([[1, new Map()]]);
   /** Every file that the journal has ever had. */
@@ -92,7 +92,7 @@ class Twin {
     return Math.min(...this.#disk.journal.keys());
   }
 
-  /** A life that ends by itself, or by a crash, and a look at what is left of it. */
+  /** Runs one process until it closes or crashes, then verifies the disk. */
   async life(): Promise<void> {
     const steps = 5 + this.#random.below(30);
     if (this.#random.below(3) === 0) {
@@ -183,7 +183,7 @@ class Twin {
     this.#saved += 1;
   }
 
-  /** A snapshot of a later term comes, with an entry behind it or none. */
+  /** Installs a snapshot of a later term, optionally followed by an entry. */
   async #install(node: NodeStore, group: number): Promise<void> {
     const { hardState: before } = this.#log(group);
     const term = before.term + 1;
@@ -206,7 +206,7 @@ class Twin {
     this.#saved += 1;
   }
 
-  /** A flush that a consensus core may ask for, and the log after it. */
+  /** Returns a flush that a Raft core could request, and the log after it. */
   #grown(group: number, log: Log): { readonly flush: GroupFlush; readonly log: Log } {
     const random = this.#random;
     const { term: oldTerm, vote: oldVote, commit: oldCommit } = log.hardState;
@@ -239,7 +239,7 @@ class Twin {
     return { key: `k/${this.#random.below(9)}`, value: `${index}.${this.#keys}` };
   }
 
-  /** Notes what will be there if the next flush, or the next save, is. */
+  /** Records the expected contents if the next flush or save becomes durable. */
   #begin(logs: Logs | null, states: States | null): void {
     if (logs !== null) {
       this.#logs.set(
@@ -261,7 +261,7 @@ class Twin {
     return this.#states.get(this.#saved)?.get(group) ?? NEW_STATE;
   }
 
-  /** Opens what is left and compares. */
+  /** Reopens the disk and compares it with the model. */
   async #verify(): Promise<void> {
     const node = await NodeStore.open(await this.#disk.open(), OPTIONS);
     if (this.#flushed > 0 || node.identity !== null) {
@@ -281,7 +281,7 @@ class Twin {
     this.#disk.crash();
   }
 
-  /** Which flush was reached: the journal may have been told something of it by opening. */
+  /** Determines which flush was reached; opening may have appended to the journal. */
   #settle(node: NodeStore, states: States): void {
     const reached = node.flushNumber;
     for (const flush of [this.#flushed, this.#flushed + 1]) {
@@ -329,7 +329,7 @@ class Twin {
   }
 }
 
-/** Everything that can be read of a group is as the model has it; what is trimmed lies behind what is applied. */
+/** Asserts that a group matches the model, and that only applied entries are trimmed. */
 async function expectSame(group: GroupStore, log: Log, state: State): Promise<void> {
   const last = lastOf(log).index;
   expect(group.hardState).toEqual(log.hardState);

@@ -1,5 +1,5 @@
-// A snapshot becomes the state with a batch of the database, and the journal is told of it afterwards. A crash in between:
-// the log begins behind the snapshot, as if the journal had been told, and it is told before anything else happens.
+// A snapshot is installed by a database batch, and the journal records it afterwards. After a crash in between, the log must start after
+// the snapshot, and the journal must record that before any other write.
 import { describe, expect, test } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { NodeStore, type NodeStoreOptions } from "../../src/storage/node-store.ts";
@@ -23,7 +23,7 @@ interface Install {
   readonly dataBytes?: number;
 }
 
-/** A node that has died when it had switched to a snapshot, and had not said so in the journal. */
+/** Returns the disk of a node that crashed after switching to a snapshot, before the journal recorded it. */
 async function switched(install: Install): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const node = await NodeStore.open(await disk.open(), OPTIONS);
@@ -39,7 +39,7 @@ async function switched(install: Install): Promise<MemoryDisk> {
   const staged = { generation, keys: ["a"], values: [bytesOf("of the snapshot")] };
   await node.save([part({ staged })]);
   const crashed = new Promise<void>((resolve) => {
-    // Behind the four points of the batch.
+    // After the four crash points of the batch.
     disk.crashAt(disk.pointsPassed + 5, resolve);
   });
   const installed = { generation, index: 50, term: snapshotTerm, confState: CONF_STATE };
@@ -67,7 +67,7 @@ const CASES = [
     hardState: { term: 4, vote: 8, commit: 50 },
   },
   {
-    // The log has an entry there, which is another one.
+    // The log has a different entry at that index.
     name: "in the middle of the log",
     install: { term: 4, vote: 8, snapshotTerm: 3, flushes: 60 },
     hardState: { term: 4, vote: 8, commit: 50 },
@@ -87,7 +87,7 @@ describe("a crash between the switch to a snapshot and the word of it", () => {
       expect(await rowsOf(group.diskState.scan({ gte: "a", lt: "b" }))).toEqual([
         "a=of the snapshot",
       ]);
-      // It was said at once, and once.
+      // The switch was journaled immediately, and only once.
       expect(lastOf(disk).number).toBe(before + 1);
       disk.crash();
     }
@@ -114,7 +114,7 @@ describe("a crash between the switch to a snapshot and the word of it", () => {
       await again.close();
       expect(node.flushNumber).toBe(again.flushNumber);
     }
-    // The word of it was the first one of a file, too.
+    // In some cases the record of the switch was the first frame of a file.
     expect(begins).toBeGreaterThan(0);
   });
 });

@@ -1,4 +1,4 @@
-// Files of the journal that come and go at bad moments. Method: files that hold one frame each, crashes by hand.
+// Journal files that are created and removed at awkward moments. Method: files that hold one frame each, and manual crashes.
 import { describe, expect, test } from "vitest";
 import { Journal } from "../../src/storage/journal/journal.ts";
 import { JournalDamage } from "../../src/storage/journal/journal-record.ts";
@@ -30,7 +30,7 @@ describe("a new file of the journal", () => {
     });
     void install(node, snapshot);
     await crashed;
-    // State and configuration are those of the snapshot, and the journal has not been told.
+    // State and configuration are those of the snapshot, but the journal has not recorded it.
     disk.crash();
     for (let start = 0; start < 3; start += 1) {
       const again = await NodeStore.open(await disk.open(), options);
@@ -78,7 +78,7 @@ describe("a new file of the journal", () => {
   });
 });
 
-/** Files whose writes can be held back for ever. */
+/** Files whose writes can be blocked indefinitely. */
 function holding(files: JournalFiles): {
   readonly files: JournalFiles;
   readonly hold: () => void;

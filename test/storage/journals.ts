@@ -1,4 +1,4 @@
-// Journals made by hand, and places in those that a node has written.
+// Helpers that build journals by hand, and locate frames in journals that a node has written.
 import { expect } from "vitest";
 import { StorageCorruptedError } from "../../src/errors/index.ts";
 import {
@@ -18,7 +18,7 @@ export interface Frame {
   readonly number: number;
 }
 
-/** The frames of a file, from its beginning to the first place where there is no whole one. */
+/** Returns the frames of a file, up to the first position without a valid one. */
 export function framesOf(bytes: Uint8Array, file: number): Frame[] {
   const frames: Frame[] = [];
   for (let at = 0; ; ) {
@@ -29,7 +29,7 @@ export function framesOf(bytes: Uint8Array, file: number): Frame[] {
   }
 }
 
-/** How many bytes of the frame at a place say something: what follows up to the next one is padding. */
+/** Returns the size of the frame at a position, without its padding. */
 export function writtenBytes(bytes: Uint8Array, at: number): number {
   const head = Buffer.from(bytes.buffer, bytes.byteOffset + at, 16);
   return 16 + head.readUInt32LE(4) + head.readUInt32LE(8);
@@ -43,24 +43,24 @@ export function frameOf(append: JournalAppend, file: number): Buffer {
   return bytes;
 }
 
-/** A file with these frames and room behind them. */
+/** Returns a file with these frames, followed by free space. */
 export function fileOf(file: number, appends: readonly JournalAppend[], roomBytes = 256): Buffer {
   const frames = appends.map((append) => frameOf(append, file));
   return Buffer.concat([...frames, Buffer.alloc(roomBytes)]);
 }
 
-/** An append in which nothing is said that a test does not say. */
+/** Returns an append with defaults for the fields that are not given. */
 export function append(fields: Partial<JournalAppend>): JournalAppend {
   return { number: 1, saved: 1, base: null, parts: [], ...fields };
 }
 
-/** What group 1 writes: nothing that a test does not say. */
+/** Returns a part of group 1 with defaults for the fields that are not given. */
 export function written(fields: Partial<JournalPart>): JournalPart {
   const hardState = { term: 1, vote: 0, commit: 1 };
   return { group: 1, hardState, toldIndex: 1, origin: null, entries: [], ...fields };
 }
 
-/** The first two flushes of a node with group 1, and those that a test puts behind them. */
+/** Returns the first two flushes of a node with group 1, followed by `more`. */
 export function appendsOf(...more: readonly JournalAppend[]): JournalAppend[] {
   return [
     append({ number: 1, base: { identity: IDENTITY, groups: [] } }),
@@ -69,7 +69,7 @@ export function appendsOf(...more: readonly JournalAppend[]): JournalAppend[] {
   ];
 }
 
-/** The bytes of a file of a disk, to be looked at or changed. */
+/** Returns the bytes of a journal file, for inspection or modification. */
 export function journalFile(disk: MemoryDisk, file: number): Uint8Array {
   const bytes = disk.journal.get(file);
   if (bytes === undefined) throw new Error(`no file ${file} in ${[...disk.journal.keys()].join()}`);
@@ -103,10 +103,10 @@ export function dataAt(node: NodeStore, index: number): string | undefined {
   return typeof found === "string" ? found : textOf(found[0]?.data);
 }
 
-/** Of the nodes here: small files, a WITNESS that knows of nothing. */
+/** Options of the nodes in these tests: small files, and a watermark that lags. */
 export const OPTIONS: NodeStoreOptions = { journalFileBytes: 1024, watermarkIntervalMs: 1_000_000 };
 
-/** A node with a group that has died after flushes of two entries each; of the last `unsaved` ones its state knows nothing. */
+/** Crashes a node with one group after flushes of two entries each; the last `unsaved` flushes are not in its state. */
 export async function killed(
   flushes: number,
   unsaved: number,
@@ -133,7 +133,7 @@ export async function reopened(
   return NodeStore.open(await disk.open(), options);
 }
 
-/** Fails unless opening is refused as damage, and gives the disk back. */
+/** Asserts that opening fails with a corruption error and releases the disk. */
 export async function expectRefused(disk: MemoryDisk, message: RegExp): Promise<void> {
   const error = await reopened(disk).catch((cause: unknown) => cause);
   expect(error).toBeInstanceOf(StorageCorruptedError);

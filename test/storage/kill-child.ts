@@ -1,5 +1,5 @@
-// A process for kill.slow.ts: writes entry after entry to the directory it is given, saves its state beside that, and says
-// what is durable after each flush: its number, and through which entry the state is.
+// Child process of kill.slow.ts: appends entries to the given directory and saves its state concurrently. After each flush it prints the
+// flush number and the applied index of the durable state.
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { ALONE, bytesOf, entry, IDENTITY, part } from "./values.ts";
@@ -30,7 +30,7 @@ for (;;) {
       hardState: { term: 1, vote: 7, commit: appliedIndex },
     }),
   ]);
-  // One that fails ends the process: nobody waits for it.
+  // Not awaited, so a failed save terminates the process.
   saving ??= save(appliedIndex);
   process.stdout.write(`${node.flushNumber} ${group.appliedIndex}\n`);
 }

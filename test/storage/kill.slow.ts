@@ -1,4 +1,4 @@
-// Real processes, killed while they write: what they had said to be durable is there.
+// Kills real processes while they write: everything that they reported as durable must be present.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -10,13 +10,13 @@ import { NodeStore } from "../../src/storage/node-store.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { seeds, temporaryDirectory, textOf } from "./support.ts";
 
-/** What the writer has said last. */
+/** The writer's last report. */
 interface Acknowledged {
   readonly flushNumber: number;
   readonly appliedIndex: number;
 }
 
-/** Runs the writer until it has acknowledged `flushes` more, kills it, and returns the newest it spoke of. */
+/** Runs the writer until it has acknowledged `flushes` more, kills it, and returns its last report. */
 async function writeAndKill(dataDir: string, flushes: number): Promise<Acknowledged> {
   const script = fileURLToPath(new URL("./kill-child.ts", import.meta.url));
   const writer = spawn(process.execPath, ["--import", "tsx", script, dataDir], {

@@ -1,5 +1,5 @@
-// LevelDB's file formats, byte by byte: every flipped bit and every cut is found where a checksum can find it, and what
-// a crash leaves is told from damage.
+// LevelDB's file formats, byte by byte: every flipped bit and truncation that a checksum can reveal is detected, and the effects of a
+// crash are distinguished from corruption.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Level } from "level";
@@ -44,7 +44,7 @@ test("a large batch leaves the event loop its turns while it is made, and is the
   await backend.close();
 });
 
-/** Writes a log as LevelDB does. An oracle of its own: nothing of it comes from src. */
+/** Writes a log as LevelDB does. An independent oracle: it uses nothing from src. */
 function buildLog(payloads: readonly Buffer[]): Buffer {
   const parts: Buffer[] = [];
   let at = 0;
@@ -92,7 +92,7 @@ function noise(random: SeededRandom, length: number): Buffer {
   return Buffer.from(Array.from({ length }, () => 1 + random.below(255)));
 }
 
-/** What a scan gives, or the message of the damage. */
+/** Returns the result of a scan, or the message of the corruption error. */
 function scan(file: Uint8Array): (LogScan & { payloads: Buffer[] }) | string {
   const payloads: Buffer[] = [];
   try {
@@ -276,7 +276,7 @@ describe("a real database", () => {
     const intact = readFileSync(path);
     await checkLevelTable(path, bytes);
     const unseen: number[] = [];
-    // The quick suite looks at each fifth byte.
+    // The quick suite checks every fifth byte.
     for (let at = 0; at < intact.length; at += IS_SLOW ? 1 : 5) {
       const damaged = Buffer.from(intact);
       damaged[at] = (damaged[at] ?? 0) ^ (1 << (at % 8));

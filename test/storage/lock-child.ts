@@ -1,4 +1,4 @@
-// A second process for lock.test.ts: does what it is told on stdin, one line each, and says how it went.
+// Child process of lock.test.ts: reads one command per line from stdin and prints each result.
 import { createInterface } from "node:readline";
 import { Level } from "level";
 import { ProcessLock } from "../../src/storage/base/data-dir.ts";

@@ -1,5 +1,5 @@
-// Who may use a data directory, with a real second process. Each way to lose LevelDB's own lock is provoked, shown to
-// have lost it, and must not let the second process in.
+// Locking of a data directory, with a real second process. Each test provokes one way of losing LevelDB's own lock, shows that it was
+// lost, and checks that the second process is still refused.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { cpSync, existsSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
@@ -16,7 +16,7 @@ import { slowTest } from "../support/suite.ts";
 import { HANG_MS } from "../support/waiting.ts";
 import { bytesOf, IDENTITY, temporaryDirectory, textOf } from "./support.ts";
 
-/** A process that obeys lock-child.ts. */
+/** A process that runs lock-child.ts. */
 class Child {
   readonly #process: ChildProcess;
   readonly #lines: AsyncIterator<string>;
@@ -279,7 +279,7 @@ test("a process that holds only LevelDB's lock is waited for, and its files are 
   const dataDir = temporaryDirectory();
   await (await LevelBackend.open({ dataDir })).close();
   expect(await child.ask("open-level", join(dataDir, "db"))).toBe("opened");
-  // What it is doing to its files may look like anything.
+  // While the holder writes its files, they may be in any state.
   const current = join(dataDir, "db", "CURRENT");
   const contents = readFileSync(current);
   const log = readFileSync(join(dataDir, "db", "LOG"), "utf8");
@@ -292,7 +292,7 @@ test("a process that holds only LevelDB's lock is waited for, and its files are 
   const waiting = LevelBackend.open({ dataDir, lockTimeoutMs: HANG_MS });
   expect(await child.ask("close")).toBe("closed");
   await (await waiting).close();
-  // Asked as often as it was, LevelDB has not put its log aside but once, when it opened.
+  // Despite all the probes, LevelDB has rotated its log only once, when it opened.
   expect(log).not.toBe("");
   expect(readFileSync(join(dataDir, "db", "LOG.old"), "utf8")).toContain(log);
   expect(readdirSync(dataDir)).not.toContain("db-lock");

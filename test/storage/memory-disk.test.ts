@@ -1,4 +1,4 @@
-// MemoryDisk as a disk that crashes and fails; what it stores is in conformance.test.ts, its journal in journal-files.test.ts.
+// Crashes and faults of MemoryDisk. Its store is tested in conformance.test.ts, its journal in journal-files.test.ts.
 import { describe, expect, test } from "vitest";
 import { CRASH_POINTS, MemoryDisk, MemoryTable } from "../../src/storage/memory-disk.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -20,7 +20,7 @@ describe("a crash", () => {
     const again = await disk.open();
     expect(textOf(again.keyValue.get("b"))).toBe("2");
     expect(textOf(await again.witness.read())).toBe("w");
-    // Closing what is dead must not close what lives.
+    // Closing the crashed process's backend must not close the current one.
     await backend.close();
     expect(disk.isOpen).toBe(true);
   });

@@ -1,4 +1,4 @@
-// NodeStore and GroupStore: what a flush changes, when it shows, and that it is there after opening again.
+// NodeStore and GroupStore: the effects of a flush, when they become visible, and that they survive reopening.
 import { describe, expect, test } from "vitest";
 import type { Entry } from "../../src/raft/types.ts";
 import type { StateFlush } from "../../src/storage/group/flush.ts";
@@ -178,7 +178,7 @@ describe("trimming", () => {
         part({
           entries: [entry(index, 1 + Math.floor(index / 50), "x".repeat(76))],
           hardState: { term: 5, vote: 0, commit: index },
-          // Applied is behind by twenty.
+          // The applied index lags by twenty.
           state: index > 22 ? applied(index - 20) : null,
         }),
       ]);
@@ -252,7 +252,7 @@ describe("a flush", () => {
     const before = disk.pointsPassed;
     const parts = node.groups.map((group) => part({ group, entries: [entry(2, 1, `${group}`)] }));
     await node.flush(parts);
-    // Four points of one write; the witness follows later.
+    // The four crash points of one write; the watermark file is written later.
     expect(disk.pointsPassed - before).toBe(4);
     await node.close();
     const again = await NodeStore.open(await disk.open());
@@ -364,7 +364,7 @@ describe("a flush", () => {
       await expect(writing).rejects.toThrow(message);
       expect([node.flushNumber, node.saveNumber]).toEqual([3, 3]);
       expect(group.lastIndex()).toBe(6);
-      // It was refused before anything was written, so the node goes on.
+      // The flush was refused before anything was written, so the node can continue.
       await node.flush([part({ entries: [entry(7, 3)] })]);
       expect(group.lastIndex()).toBe(7);
       await node.close();

@@ -1,4 +1,4 @@
-// Anything broken in any file, by the dice. See damage.test.ts.
+// Random corruption of any file. See damage.test.ts.
 import { beforeAll, describe, expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
 import { some } from "../support/suite.ts";
@@ -13,9 +13,9 @@ import {
 } from "./damage.ts";
 import { seeds } from "./support.ts";
 
-/** Closed in order, with tables, a write-ahead file and several files of the journal: all of it is vouched for. */
+/** Closed cleanly, with tables, a write-ahead file and several journal files: the watermark covers all flushes. */
 let closed: Template;
-/** Killed, with a WITNESS and a state that are many flushes behind: what comes after them is the documented window. */
+/** Killed, with a watermark and a state that lag by many flushes: later flushes are in the documented window. */
 let killed: Template;
 const journalFileBytes = 3000;
 
@@ -33,7 +33,7 @@ beforeAll(async () => {
 
 const JOURNAL = /^journal\//;
 
-/** Breaks something, anything, by the dice: half of the time in the journal. */
+/** Corrupts a random file; half of the time a journal file. */
 function breakSomething(files: Files, random: SeededRandom): string {
   const isJournal = random.below(2) === 0;
   const names = [...files.keys()].filter((name) => JOURNAL.test(name) === isJournal);
@@ -81,7 +81,7 @@ describe("random damage never loses anything silently", () => {
       const lost = verdict.type === "opened" && verdict.flush !== closed.newestFlush;
       expect({ what, lost }).toEqual({ what, lost: false });
       expectNoSilentLoss(closed, verdict);
-      // Of a log that has been applied, a whole file may be missing at the front: as if it had been trimmed.
+      // A missing first file of an applied log is indistinguishable from trimming.
       const trimmed = verdict.type === "opened" && verdict.firstIndex > 2;
       expect({ what, trimmed }).toEqual({
         what,

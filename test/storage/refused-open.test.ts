@@ -1,5 +1,5 @@
-// Goal: what a disk or the system refuses while a directory is opened (no room, no right, no file handle) is told as ERR_STORAGE_FAILED. Nothing
-// is lost then, so it must not be told as damage, whose advice is to empty the directory; and the next opening finds everything.
+// Goal: an operating system error while opening a directory (no space, permission or file handle) is reported as ERR_STORAGE_FAILED, and
+// the next opening finds all data. It must not be reported as corruption, for which the advice is to empty the directory.
 import fs, { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { NodeStore } from "../../src/storage/node-store.ts";
 import { IDENTITY, temporaryDirectory } from "./support.ts";
 
-/** Opening a file whose path matches fails as it does when the process has too many of them; returns what ends that. */
+/** Makes opening a matching path fail with "too many open files". Returns a function that undoes this. */
 function refuse(path: RegExp): () => void {
   const real = fs.promises.readFile;
   const set = (readFile: typeof real): void => {

@@ -1,4 +1,4 @@
-// Snapshots between node stores, on disk and in memory; and what must be refused, and every crash of an install, in memory.
+// Snapshots between node stores, on disk and in memory. Refusals and every crash point of an install are tested in memory.
 import { describe, expect, test } from "vitest";
 import { DataPaths } from "../../src/storage/base/data-dir.ts";
 import { statePrefix } from "../../src/storage/base/keys.ts";
@@ -85,7 +85,7 @@ describe("a crash while a snapshot is installed", () => {
       const hasCrashed = new Promise<void>((resolve) => {
         disk.crashAt(point, resolve);
       });
-      // A dead process never hears of its write.
+      // The write of a crashed process never settles.
       live(disk).catch(() => {});
       await hasCrashed;
       const node = await NodeStore.open(await disk.open());
@@ -95,7 +95,7 @@ describe("a crash while a snapshot is installed", () => {
         const isNew = group.appliedIndex === 120;
         const isFilled = group.appliedIndex === 20;
         const last = group.lastIndex();
-        // The log is ahead of the state, but for the moment between the switch and the word of it in the journal.
+        // The log is ahead of the state, except between the switch and its record in the journal.
         outcomes.add(isNew ? `new ${last}` : `${isFilled ? "old" : "empty"} ${last}`);
         expect(found).toEqual(isNew ? after : isFilled ? before : []);
         expect(group.confState).toEqual(group.appliedIndex === 1 ? ALONE : CHANGED);

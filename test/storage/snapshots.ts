@@ -1,5 +1,5 @@
-// One suite for every StorageBackend: a group's state leaves one node store and arrives in another as it was at one
-// index, and a crash on the way leaves the old state or the new.
+// Suite for every StorageBackend: a group's state is transferred between node stores as of one index, and a crash during the transfer
+// leaves either the old state or the new.
 import { describe, expect, test } from "vitest";
 import type { ConfState, Entry } from "../../src/raft/types.ts";
 import type { GroupSnapshot } from "../../src/storage/group/snapshot.ts";
@@ -177,7 +177,7 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
       const generation = await stage(node, snapshot);
       expect(await stateOf(group)).toEqual(before);
       expect(group.appliedIndex).toBe(20);
-      // A scan that has begun goes on with what it saw.
+      // A scan in progress keeps its view.
       const old = group.diskState.scan(ALL);
       const { index, term, confState } = snapshot;
       await write(node, [

@@ -6,12 +6,12 @@ import type { StateRow } from "../../src/model/state-reader.ts";
 
 export { ALONE, bytesOf, entry, IDENTITY, type Part, part, write } from "./values.ts";
 
-/** A directory of its own; whoever asks for it removes it. */
+/** Creates a temporary directory, which the caller must remove. */
 export function makeDirectory(): string {
   return mkdtempSync(join(tmpdir(), "raftwork-storage-"));
 }
 
-/** A directory of its own, removed when the test is over. */
+/** Creates a temporary directory that is removed when the test ends. */
 export function temporaryDirectory(): string {
   const directory = makeDirectory();
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -35,7 +35,7 @@ export function seeds(count: number, first = 1): number[] {
   return Array.from({ length: count }, (_, at) => first + at);
 }
 
-/** What became of a promise by now. */
+/** Returns the current outcome of a promise. */
 export async function outcomeOf(promise: Promise<unknown>): Promise<string> {
   const settled = promise.then(
     () => "resolved",

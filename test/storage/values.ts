@@ -1,4 +1,4 @@
-// Values that tests of storage share, without vitest, so that child processes can have them too.
+// Values shared by the storage tests. Does not import vitest, so that child processes can use them too.
 import type { ConfState, Entry } from "../../src/raft/types.ts";
 import type { GroupFlush, GroupSave } from "../../src/storage/group/flush.ts";
 import { type NodeIdentity, STORAGE_FORMAT_VERSION } from "../../src/storage/journal/records.ts";
@@ -27,15 +27,15 @@ export function entry(index: number, term: number, data: string = `entry ${index
   return { term, index, type: "normal", data: bytesOf(data) };
 }
 
-/** What one group writes: a flush, a save, or both. */
+/** One group's write: a flush, a save, or both. */
 export type Part = GroupFlush & GroupSave;
 
-/** A flush of one group, and a save behind it; what is not named stays as it is. */
+/** Returns a flush of one group followed by a save; omitted fields mean no change. */
 export function part(fields: Partial<Part>): Part {
   return { group: 1, entries: [], hardState: null, state: null, ...fields };
 }
 
-/** Flushes, and then saves what there is to save. */
+/** Flushes the parts, then saves any state in them. */
 export async function write(node: NodeStore, parts: readonly Part[]): Promise<void> {
   await node.flush(parts);
   const saves = parts.filter(({ state, staged }) => state !== null || staged !== undefined);

@@ -1,4 +1,4 @@
-// Time that moves when the test says so.
+// A scheduler whose time is advanced by the test.
 import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 
 interface Timer {
@@ -44,11 +44,11 @@ export class VirtualScheduler implements Scheduler {
     return this.#timers.size;
   }
 
-  /** Moves time on, running what falls due, with all microtasks between two callbacks. */
+  /** Advances time and runs due callbacks, draining microtasks between them. */
   async advance(byMs: number): Promise<void> {
     const endMs = this.#nowMs + byMs;
     for (;;) {
-      // A real macrotask: every microtask has run when it comes back.
+      // A real macrotask, so that all microtasks have run afterwards.
       await new Promise((resolve) => setImmediate(resolve));
       const [next] = [...this.#timers]
         .filter((timer) => timer.dueMs <= endMs)
@@ -61,7 +61,7 @@ export class VirtualScheduler implements Scheduler {
     this.#nowMs = endMs;
   }
 
-  /** Moves time on in steps until a promise is settled, and gives what it gave. */
+  /** Advances time in steps until a promise settles, and returns its result. */
   async settle<T>(promise: Promise<T>, stepMs: number = 0): Promise<T> {
     const unsettled = new Set([promise]);
     const watch = promise.finally(() => unsettled.clear());

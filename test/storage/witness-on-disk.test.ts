@@ -1,4 +1,4 @@
-// Goal: the file WITNESS holds what was written last, or before that, whatever a crash leaves of a write. Method: every torn form of a write.
+// Goal: after a crash during a write, the watermark file holds the new content or the previous one. Method: every torn form of a write.
 import { readFileSync, writeFileSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { expect, onTestFinished, test } from "vitest";
@@ -8,7 +8,7 @@ import { bytesOf, temporaryDirectory, textOf } from "./support.ts";
 
 const SLOT_BYTES = 4096;
 
-/** Until the test is over, a write through a file handle takes so many bytes at most. */
+/** Until the test ends, each write through a file handle writes at most `bytesMax` bytes. */
 async function takingAtMost(bytesMax: number): Promise<{ bytesMax: number }> {
   const parts = { bytesMax };
   const handle = await open(process.execPath, "r");
@@ -24,7 +24,7 @@ async function takingAtMost(bytesMax: number): Promise<{ bytesMax: number }> {
   return parts;
 }
 
-/** Writes these one after the other; the file after each. */
+/** Writes the contents in order, and returns the file after each write. */
 async function filesOf(contents: readonly string[]): Promise<Uint8Array[]> {
   const directory = new DataPaths(temporaryDirectory());
   const witness = new WatermarkOnDisk(directory);

@@ -1,4 +1,4 @@
-// The file WITNESS: how often it is written, that it is never ahead, and what opening makes of it.
+// The watermark file (WITNESS): how often it is written, that it is never ahead, and how opening uses it.
 import { describe, expect, test } from "vitest";
 import { StorageFailedError } from "../../src/errors/index.ts";
 import { seal } from "../../src/storage/base/checksum.ts";
@@ -30,7 +30,7 @@ const UNCHANGED: Part = part({
   },
 });
 
-/** A backend that notes each writing of the witness. */
+/** A backend that records each write of the watermark file. */
 function watched(
   backend: StorageBackend,
   onWitness: (flushNumber: number) => void,
@@ -67,7 +67,7 @@ describe("the WITNESS is written", () => {
       await scheduler.settle(node.flush([COMMIT]));
       await scheduler.advance(10);
     }
-    // 1,000 ms of flushes, one each 10 ms; each writing names what was durable then.
+    // 1,000 ms of flushes, one every 10 ms; each write names the flush that was durable at the time.
     expect(writes.length).toBeLessThanOrEqual(11);
     expect(writes.length).toBeGreaterThanOrEqual(9);
     for (const [at, write] of writes.entries()) {
@@ -187,7 +187,7 @@ describe("opening", () => {
       code: "ERR_STORAGE_CORRUPTED",
       message: expect.stringMatching(message),
     });
-    // It gave the disk back.
+    // The disk was released.
     expect(disk.isOpen).toBe(false);
   }
   /** Writes a row as NodeStore does, with its checksum. */

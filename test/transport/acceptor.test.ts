@@ -1,4 +1,4 @@
-// Goal: a node that closes keeps no timer for those who still come. Method: streams of the test's own.
+// Goal: a closed node starts no timer for streams that still arrive. Method: fake streams.
 import { expect, test } from "vitest";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { Acceptor, type AcceptorParts } from "../../src/transport/acceptor.ts";

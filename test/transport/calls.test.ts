@@ -1,4 +1,4 @@
-// What Transport promises of calls; the same over both networks.
+// The contract of Transport for calls, on both networks.
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import {
   CallTimeoutError,
@@ -32,7 +32,7 @@ async function pair(net: Net): Promise<[TestNode, TestNode]> {
   return [a, b];
 }
 
-/** A handler that answers when its caller is gone, and says so. */
+/** A handler that responds only when its caller is gone, and records that. */
 function waitForever(net: Net): {
   handler: (payload: Uint8Array, call: IncomingCall) => Promise<Uint8Array>;
   /** How often. */

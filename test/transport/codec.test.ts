@@ -1,5 +1,5 @@
-// Bytes between nodes. Method: random messages there and back, and mutated bytes, which must end in one typed
-// error or in messages that are well formed; the seed is printed by fast-check.
+// The wire formats. Method: round trips of random messages, and mutated bytes, which must yield a typed error or well-formed messages.
+// fast-check prints the seed.
 import { crc32 } from "node:zlib";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -321,7 +321,7 @@ function mutations(): fc.Arbitrary<(input: Uint8Array) => Uint8Array> {
   });
 }
 
-/** What came out, or null when it was refused as it must be. */
+/** Returns the decoded value, or null if decoding failed with the expected error. */
 function acceptOrRefuse<T>(decode: () => T): T | null {
   try {
     return decode();

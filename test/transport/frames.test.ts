@@ -1,4 +1,4 @@
-// What Transport promises of frames, peers and identity; the same over both networks.
+// The contract of Transport for frames, peers and identity, on both networks.
 import { describe, expect, test } from "vitest";
 import { isLocalType } from "../../src/raft/message-check.ts";
 import { MESSAGE_TYPES } from "../../src/raft/types.ts";
@@ -87,7 +87,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(Math.max(...b.recorder.frames)).toBeLessThanOrEqual(6);
   });
 
-  // Members may have different limits, for good or while they are changed node by node: what one has put into the log all must get.
+  // Members may have different limits, permanently or during a rolling change. An entry that one has written must reach all of them.
   test.each([
     { name: "sender", from: 256 * 1024, to: 64 * 1024 },
     { name: "receiver", from: 64 * 1024, to: 256 * 1024 },
@@ -198,7 +198,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     const b = await net.emptyNode("b");
     introduce(a, b);
     b.transport.handle("tick", () => Promise.resolve(new Uint8Array(0)));
-    // A while, in which its stream is dialled again and again.
+    // Long enough for its stream to be redialled repeatedly.
     for (let round = 0; round < 40; round += 1) {
       await net.finish(
         a.transport.call({ address: b.address }, "tick", { payload: new Uint8Array(0) }),

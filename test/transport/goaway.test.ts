@@ -1,4 +1,4 @@
-// A server that goes away in good order lets the streams that it has go on. What was asked of it may have happened.
+// A server that shuts down gracefully (GOAWAY) keeps serving its open streams, so their requests may have been delivered.
 import { createServer, type Http2Server } from "node:http2";
 import { afterEach, expect, test } from "vitest";
 import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";

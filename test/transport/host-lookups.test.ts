@@ -1,4 +1,4 @@
-/** Goal: names are found without taking the system's lookups from others. Method: a system that answers when the test says so. */
+/** Goal: resolving names does not starve the program's other lookups. Method: a fake resolver that the test controls. */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { HostLookups } from "../../src/transport/grpc-resolver.ts";
 
@@ -19,7 +19,7 @@ function system(): { lookups: HostLookups; questions: Question[] } {
   return { lookups, questions };
 }
 
-/** Everything that promises have to do is done. */
+/** Resolves once all pending promise callbacks have run. */
 function settled(): Promise<void> {
   return new Promise((resolve) => {
     setImmediate(resolve);
@@ -58,7 +58,7 @@ test("while an answer is late a host is where it was", async () => {
   const late = lookups.addressesOf("b");
   await vi.advanceTimersByTimeAsync(1000);
   expect(await late).toEqual(["10.0.0.2"]);
-  // The answer counts when it comes.
+  // A late result is still used.
   questions[1]?.answer(["10.0.0.9"]);
   await settled();
   const next = lookups.addressesOf("b");

@@ -1,6 +1,5 @@
-// No input crashes or wedges a node. Method: garbage by seed on every layer (sockets, HTTP/2, gRPC messages, our
-// own records) against a node that listens, and a peer that answers with garbage; between them an honest peer must
-// be served. SEED=<n> repeats a run.
+// No input crashes or hangs a node. Method: seeded garbage at every layer (sockets, HTTP/2, gRPC messages, our own records), sent to a
+// listening node and returned by a peer; a well-behaved peer must still be served. SEED=<n> repeats a run.
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import { setFlagsFromString } from "node:v8";
@@ -69,7 +68,7 @@ class Dice {
   }
 }
 
-/** A gRPC message: flag, length, bytes; the length may lie. */
+/** A gRPC message: flag, length, bytes; the length may be wrong. */
 function grpcMessage(dice: Dice): Buffer {
   const body = dice.pick([
     () => dice.bytes(300),
@@ -110,7 +109,7 @@ function headersOf(headers: Readonly<Record<string, string>>): Buffer {
   return Buffer.concat(parts);
 }
 
-/** What one visitor says: a beginning of HTTP/2, streams with garbage in them, and garbage of a lower layer. */
+/** Returns the bytes that one client sends: the start of HTTP/2, streams with garbage, and lower-layer garbage. */
 function conversation(dice: Dice): Buffer {
   const parts = [Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), http2Frame({ type: 4 })];
   for (let stream = 1; stream < 2 + dice.below(8); stream += 2) {
@@ -150,10 +149,10 @@ function conversation(dice: Dice): Buffer {
 }
 
 const PING = Buffer.from("raftwork");
-/** A visitor whose last words were swallowed by what it said before hangs up after this, in ms. */
+/** Time after which a client disconnects if its earlier garbage swallowed its ping, in ms. */
 const PATIENCE_MS = 200;
 
-/** One visitor says all it has to say and a ping; resolves when that was answered, or it was thrown out. */
+/** Sends one client's bytes and a ping. Resolves when the ping is answered or the connection is closed. */
 function visit(address: string, dice: Dice): Promise<void> {
   return new Promise((resolve) => {
     const socket = connectTcp({ host: "127.0.0.1", port: Number(address.split(":")[1]) });

@@ -1,5 +1,5 @@
-// What becomes of the streams of a node that died unheard when it is back; the same over both networks. Method: nodes that vanish
-// behind a cut, and a peer made by hand that says what life it is in as it likes.
+// Streams of a node that died unnoticed and restarted, on both networks. Method: nodes that die during a partition, and a hand-written
+// peer that can claim any boot id.
 import { describe, expect, test } from "vitest";
 import { encodeFrame, encodeRoute } from "../../src/transport/frame-codec.ts";
 import {
@@ -37,16 +37,16 @@ async function pair(net: Net): Promise<[TestNode, TestNode]> {
   return [a, b];
 }
 
-/** A stream as the peer by hand sees it. */
+/** A stream as the hand-written peer sees it. */
 interface HandStream {
   readonly stream: WireStream;
-  /** What its opener said, or its answerer. */
+  /** Boot id from its Opening or Answer. */
   life: string | null;
   frames: number;
   isOver: boolean;
 }
 
-/** Node b, made by hand, as node a sees it. */
+/** A hand-written node b, as node a sees it. */
 class HandPeer {
   readonly name = { clusterId: CLUSTER, nodeId: "b", incarnation: 1 };
   /** Streams that a has opened. */
@@ -54,7 +54,7 @@ class HandPeer {
   readonly #net: Net;
   readonly #wire: Wire;
   readonly #a: TestNode;
-  /** What it says when it is dialled. */
+  /** Boot id that it sends when it is dialled. */
   #life: string;
 
   private constructor({ net, wire, a, life }: { net: Net; wire: Wire; a: TestNode; life: string }) {
@@ -76,7 +76,7 @@ class HandPeer {
     return peer;
   }
 
-  /** It dies and is back. */
+  /** Simulates a restart. */
   live(life: string): void {
     this.#life = life;
   }
@@ -106,7 +106,7 @@ class HandPeer {
     await this.#net.until(() => this.#a.recorder.received.length > before);
   }
 
-  /** Waits until what a sends comes on a stream. */
+  /** Waits until a message from a arrives on a stream. */
   async hearsOn(opened: HandStream): Promise<void> {
     const before = opened.frames;
     this.#a.transport.send("b", [BEAT]);
@@ -173,7 +173,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     const first = await b.open(row.answered);
     await b.hearsOn(first);
     const second = await b.open(row.opened);
-    // Its own stream before is replaced, as always.
+    // Its previous stream is replaced, as always.
     await net.until(() => first.isOver);
     await b.hearsOn(second);
     for (const dial of b.dials) await b.isHeardOn(dial);
@@ -219,7 +219,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     const first = await b.open(NEW);
     const late = await b.open(OLD);
     await net.until(() => first.isOver && b.dials[0]?.isOver === true && b.dials.length === 2);
-    // The living one has seen its stream break.
+    // The live process has seen its stream break.
     const second = await b.open(NEW);
     await net.until(() => late.isOver);
     await b.hearsOn(second);
@@ -273,7 +273,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
   });
 });
 
-/** A part, and then nothing for ever. */
+/** Yields one part and then hangs. */
 async function* endless(): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(10);
   await new Promise(() => {});

@@ -1,4 +1,4 @@
-// What can go wrong on the network in memory, and that it goes wrong the same way for the same seed.
+// Faults of the in-memory network, and that the same seed gives the same faults.
 import { describe, expect, test } from "vitest";
 import { MemoryNetwork, type MemoryNetworkFaults } from "../../src/testing/memory-network.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
@@ -157,7 +157,7 @@ describe("MemoryNetwork", () => {
     expect(a.recorder.down).toEqual(["b"]);
   });
 
-  // A host simulation, seed 1795286944: the other end waited for ever.
+  // Found by a host simulation, seed 1795286944: the other end waited indefinitely.
   test.each([false, true])(
     "what a place closes while it is paused is noticed when it crashes (cut: %s)",
     async (isCut) => {

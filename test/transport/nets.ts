@@ -1,5 +1,5 @@
-// Two networks under one roof, so that one suite runs over both: gRPC over loopback sockets, and memory on virtual
-// time. Nothing here sleeps: conditions are looked at when a listener was called.
+// A common interface to two networks, so that one suite runs on both: gRPC over loopback sockets, and in-memory on virtual time. Nothing
+// here sleeps: conditions are checked whenever a listener has been called.
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { type Message, type MessageInit, makeMessage } from "../../src/raft/types.ts";
 import { MemoryNetwork } from "../../src/testing/memory-network.ts";
@@ -25,7 +25,7 @@ import { LONG_TIMEOUTS } from "../support/waiting.ts";
 
 export const CLUSTER = "cluster-1";
 
-/** Keeps what a transport tells, and wakes who waits for it. */
+/** Records a transport's events and wakes the tests that wait for them. */
 export class Recorder implements TransportListener {
   readonly received: { from: string; item: GroupMessage }[] = [];
   readonly frames: number[] = [];
@@ -90,11 +90,11 @@ export interface TestNode {
 export interface Net extends AsyncDisposable {
   /** A node that knows its cluster and listens. */
   node(nodeId: string, options?: NodeOptions): Promise<TestNode>;
-  /** A node that is empty: it can only call and be called. */
+  /** A node without a cluster: it can only make and handle calls. */
   emptyNode(nodeId: string, options?: NodeOptions): Promise<TestNode>;
-  /** Goes on until a condition holds that depends on what recorders hear, or on `changed`. */
+  /** Runs until a condition holds. It is checked after each recorded event and each call of `changed`. */
   until(condition: () => boolean): Promise<void>;
-  /** Goes on until a promise is settled. */
+  /** Runs until a promise settles. */
   finish<T>(promise: Promise<T>): Promise<T>;
   /** Like `until`, but no real timer of `node` fires before the condition holds. */
   untilBeforeTimeouts(node: TestNode, condition: () => boolean): Promise<void>;
@@ -102,19 +102,19 @@ export interface Net extends AsyncDisposable {
   changed(): void;
   /** Breaks every connection that is open; new ones may be made at once. */
   breakConnections(): Promise<void>;
-  /** The process of a node dies without a word. */
+  /** Kills a node's process without a graceful close. */
   kill(node: TestNode): Promise<void>;
-  /** The same while nothing comes through to others: they do not hear of it, and keep the streams that they had. For nets of two nodes. */
+  /** Kills a node during a partition, so that the others do not notice and keep their streams. For networks of two nodes. */
   vanish(node: TestNode): Promise<void>;
   /** How many streams (gRPC: connections) others keep to the address of a node, dead or alive. */
   keptTo(node: TestNode): number;
-  /** The network itself, for peers that are made by hand. */
+  /** Direct access to the network, for hand-written peers. */
   wire(name: string): Promise<Wire>;
 }
 
 /** How a network is made. */
 export interface NetOptions {
-  /** How long a connection over which nothing comes is kept, in ms. @defaultValue 100 in memory, longer than any test for gRPC */
+  /** Time after which a connection without traffic is dropped, in ms. @defaultValue 100 in memory, longer than any test for gRPC */
   readonly silenceMs?: number;
 }
 
@@ -214,7 +214,7 @@ class MemoryNet implements Net {
   }
 }
 
-/** Passes bytes on to another port, and can break, silence or watch them. */
+/** A TCP proxy that can break, blackhole or observe its connections. */
 export class Proxy {
   readonly seen: Buffer[] = [];
   /** Open sockets, each with the pair that it is of. */
@@ -250,12 +250,12 @@ export class Proxy {
     for (const socket of this.#sockets.keys()) socket.destroy();
   }
 
-  /** Nothing comes through the connections there are any more, not even their end. */
+  /** Drops all further traffic on the existing connections, including their close. */
   silence(): void {
     for (const pair of this.#sockets.values()) pair.isSilent = true;
   }
 
-  /** Takes no connections from now on, and breaks those there are: what a dead process looks like. */
+  /** Refuses new connections and breaks existing ones, like a dead process. */
   die(): void {
     this.#isOpen = false;
     this.#server.close();

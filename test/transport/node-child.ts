@@ -1,4 +1,4 @@
-// A node in a process of its own: prints its address, takes the parent's as its only peer, sends every message back.
+// A node in a child process: prints its address, uses the parent as its only peer, and echoes every message.
 import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import { CLUSTER, messageOf } from "./nets.ts";
 
@@ -14,7 +14,7 @@ transport.attach({
     for await (const part of chunks) if (part.length === 0) throw new Error("an empty part");
   },
 });
-// Says that it has the call, and never answers.
+// Reports that it received the call, and never responds.
 transport.handle("wait", () => {
   transport.send("parent", [messageOf({ type: "heartbeatResponse", to: 1 })]);
   return new Promise(() => {});

@@ -8,7 +8,7 @@ import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
 import { CLUSTER, messageOf, Recorder } from "./nets.ts";
 
 test("a process that is killed is down at once, its calls break, and its successor is found", async () => {
-  // Longer than the test may take, so that only the closed connection can tell.
+  // Longer than the test may take, so that only the closed connection can reveal the kill.
   const settings = { dialTimeoutMs: 3_600_000, keepaliveMs: 3_600_000 };
   await using transport = await openGrpcTransport({ nodeId: "parent", settings });
   let look = (): void => {};
@@ -32,7 +32,7 @@ test("a process that is killed is down at once, its calls break, and its success
     const [address] = (await once(createInterface({ input: child.stdout }), "line")) as [string];
     transport.setPeers([{ nodeId: "child", address }]);
     await until(() => recorder.up.length === life);
-    // Its stream from here may come a moment later than ours from it: sent again until one comes back.
+    // Its stream from this node may open after ours from it, so resend until a message is echoed.
     const received = recorder.received.length;
     const beat = (): void => transport.send("child", [messageOf({ type: "heartbeat", to: 2 })]);
     const reports = recorder.unreachable.length;

@@ -1,4 +1,4 @@
-// The queue of one peer against what it promises, with random messages.
+// Checks the invariants of PeerQueue with random messages.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { messageBytesMax } from "../../src/transport/frame-codec.ts";

@@ -1,5 +1,5 @@
-// Snapshots whose streams break while nothing of them is taken, whose offer is not answered, and whose parts come malformed: nothing
-// waits for ever, nothing is tried for ever, and a sender that is in order is never taken for one that is not.
+// Snapshots whose streams break while no parts are consumed, whose offer gets no response, or whose parts are malformed. Waits and retries
+// are bounded, and a healthy sender is never mistaken for a faulty one.
 import { describe, expect, test } from "vitest";
 import { MemoryNetwork } from "../../src/testing/memory-network.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
@@ -20,7 +20,7 @@ const HEADER = new Uint8Array([1, 2, 3]);
 const NOTHING = new Uint8Array(0);
 const SMALL = { chunkBytesMax: 64 * 1024, snapshotWindowBytes: 128 * 1024, frameBytesMax: 65_536 };
 
-/** Enough calls there and back for whatever is under way to come. */
+/** Makes enough round trips for everything in flight to arrive. */
 async function settle(net: Net, from: TestNode, to: TestNode): Promise<void> {
   for (let round = 0; round < 30; round += 1) {
     const call = from.transport.call({ address: to.address }, "nothing", { payload: NOTHING });
@@ -63,7 +63,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
   });
 });
 
-/** Two nodes on virtual time; whatever the second one answers to calls is lost. */
+/** Two nodes on virtual time; the second one's responses to calls are lost. */
 class Unanswered implements AsyncDisposable {
   readonly scheduler = new VirtualScheduler();
   readonly recorder = new Recorder(() => {});

@@ -1,4 +1,4 @@
-// What Transport promises of snapshots; the same over both networks.
+// The contract of Transport for snapshots, on both networks.
 import { describe, expect, test } from "vitest";
 import { FrameTooLargeError, SnapshotTransferError } from "../../src/errors/index.ts";
 import type { IncomingSnapshot } from "../../src/transport/transport.ts";
@@ -17,7 +17,7 @@ async function pair(net: Net, options: NodeOptions = {}): Promise<[TestNode, Tes
   return [a, b];
 }
 
-/** Parts that can be told apart; `asked` counts how many were taken. */
+/** Distinguishable parts; `asked` counts how many were read. */
 function source(
   count: number,
   bytes: number,
@@ -98,7 +98,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
       a.transport.send("b", [messageOf({ type: "heartbeat", to: 2, commit: beat })]);
       await net.until(() => b.recorder.received.length === beat);
     }
-    // A window of 128 KiB holds two parts, and one that stands out of it.
+    // A window of 128 KiB holds two parts, plus one that exceeds it.
     expect(asked()).toBeLessThanOrEqual(4);
     go();
     await net.finish(sending);

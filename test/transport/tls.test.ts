@@ -1,5 +1,5 @@
-// TLS fails closed. Method: real sockets, looked at from outside: a client without a certificate, bytes on the
-// wire, files that are missing, do not fit, or change.
+// TLS fails closed. Method: black-box tests on real sockets: a client without a certificate, the bytes on the wire, and files that are
+// missing, mismatched or changed.
 
 import { X509Certificate } from "node:crypto";
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -39,7 +39,7 @@ async function open(nodeId: string, tls?: TlsOptions, logger?: Logger): Promise<
 interface Seen {
   readonly node: TestNode;
   readonly proxy: Proxy;
-  /** Resolves when the condition holds, looked at whenever the node hears something. */
+  /** Resolves when the condition holds; it is checked on every event of the node. */
   readonly until: (condition: () => boolean) => Promise<void>;
 }
 
@@ -62,7 +62,7 @@ async function node(nodeId: string, tls?: TlsOptions): Promise<Seen> {
   return { node: { transport, recorder, address }, proxy, until };
 }
 
-/** What a TLS client sees that speaks no gRPC: bytes of the server's own, or the end. */
+/** Connects with TLS but without gRPC, and reports whether the server sent data or closed the connection. */
 function visit(address: string, options: ConnectionOptions): Promise<"greeted" | "refused"> {
   return new Promise((resolve) => {
     const port = Number(address.split(":")[1]);
@@ -173,7 +173,7 @@ describe("TLS between nodes", () => {
       code: "ERR_PEER_UNREACHABLE",
       cause: { message: expect.stringContaining(reason) },
     });
-    // Plain text is what its sender chose; nobody else ever falls back to it.
+    // Only a caller configured without TLS sends plaintext; no node falls back to it.
     if (caller !== undefined) expect(seenOnTheWire([b], MARK)).toBe(false);
   });
 

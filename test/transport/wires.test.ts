@@ -1,4 +1,4 @@
-// Goal: each network of the package does what every one has to do, and a cluster runs on one that a user wrote.
+// Goal: each built-in network meets the Wire contract, and a cluster runs on a user-written one.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,11 +1,11 @@
-// Goal: what was sealed can be unsealed, whatever the bytes are made of. Method: the ways in which a program comes by bytes, empty ones above
-// all: some of them have no memory at all.
+// Goal: sealed bytes can be unsealed, however the array was created. Method: the different ways to obtain bytes, especially empty arrays,
+// some of which have no backing memory.
 import { expect, test } from "vitest";
 import { seal, unseal } from "../../../src/storage/base/checksum.ts";
 
 const KEY = "g/11/state/11/closed/run";
 
-/** Something has looked at its buffer, so that it is not in the heap any more. */
+/** Accesses the array's buffer, which moves it off the heap. */
 function lookedAt(bytes: Uint8Array): Uint8Array {
   expect(bytes.buffer.byteLength).toBe(bytes.length);
   return bytes;
@@ -25,6 +25,6 @@ test.each<[string, Uint8Array]>([
   const sealed = seal(KEY, value);
   expect(unseal(KEY, sealed)).toEqual(new Uint8Array(value));
   expect(unseal(`${KEY}s`, sealed)).toBeUndefined();
-  // Two that are equal are equal on the disk.
+  // Equal values have equal bytes on disk.
   expect(sealed).toEqual(seal(KEY, new Uint8Array(Array.from(value))));
 });

@@ -1,4 +1,4 @@
-// How a data directory is made: its name is durable, and nothing is asked of directories that were there before.
+// Creating a data directory: its name is durable, and no extra access is needed to directories that already existed.
 import fs, { mkdirSync, realpathSync, symlinkSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { dirname, join, relative } from "node:path";
@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { DataDir } from "../../../src/storage/base/data-dir.ts";
 import { temporaryDirectory } from "../support.ts";
 
-/** What is opened from now on, until the test is over. */
+/** Records the paths that are opened until the test ends. */
 function openedPaths(): string[] {
   const opened: string[] = [];
   const real = fs.promises.open;

@@ -1,4 +1,4 @@
-// Keys keep the order of their numbers, never run into each other, and the order of strings is that of UTF-8.
+// Keys sort in the order of their numbers and never collide; strings are ordered by their UTF-8 bytes.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { seal, unseal } from "../../../src/storage/base/checksum.ts";

@@ -1,4 +1,4 @@
-// What opening checks about a group: a record that is whole and a log that is whole, but do not fit together.
+// Checks on opening a group whose record and log are each valid, but inconsistent with each other.
 import { describe, expect, test } from "vitest";
 import { groupMetaKey } from "../../../src/storage/base/keys.ts";
 import type { JournalPart } from "../../../src/storage/journal/journal-record.ts";
@@ -23,7 +23,7 @@ const RECORD: GroupRecord = {
 const HARD_STATE = { term: 2, vote: 7, commit: 4 };
 const ENTRIES = [2, 3, 4, 5, 6].map((index) => entry(index, 2));
 
-/** A node that is closed, with a group as {@link RECORD} says. */
+/** Returns the disk of a closed node with the group that {@link RECORD} describes. */
 async function closedNode(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const node = await NodeStore.open(await disk.open());

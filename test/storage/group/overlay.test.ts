@@ -1,5 +1,5 @@
-// Overlay against a naive map: changes are applied, taken, written to a disk and told to be there in any order, and every read shows all
-// that was applied when it was asked for.
+// Compares Overlay with a naive map. Changes are applied, taken, written to disk and reported as saved in any order; every read must show
+// all changes applied before the call.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { orderedNumber } from "../../../src/model/key-parts.ts";
@@ -32,9 +32,9 @@ type Action =
   /** No row comes any more; the first ones are removed, and when these are all, rows begin anew. */
   | { readonly type: "cut"; readonly tail: number; readonly rows: number }
   | { readonly type: "take" }
-  /** What was taken goes to disk, one after the other. */
+  /** Taken changes are written to disk, in order. */
   | { readonly type: "write" }
-  /** The overlay hears of all that is there. */
+  /** The overlay is notified of everything that has been written. */
   | { readonly type: "tell" }
   | { readonly type: "scan"; readonly range: KeyRange; readonly options: ScanOptions };
 
@@ -67,7 +67,7 @@ function readerOf(table: MemoryTable): PrefixReader {
   return new PrefixReader(table, { prefix: "", location: "memory" });
 }
 
-/** Rows that are only added, until they are packed: then they begin anew. */
+/** Append-only rows that restart when they are packed. */
 class Growing implements TailOwner {
   tail: RowTail | null = null;
   next = 0;
@@ -182,7 +182,7 @@ test(`reads show all that was applied, whatever is on disk (SEED=${SEED})`, asyn
         if (action.type === "tell") world.overlay.saved(world.written);
         if (action.type === "scan") {
           const { range, options } = action;
-          // Read to its end only when everything else has happened: it shows the moment of the call.
+          // Consumed only after all other operations: it must still show the state at the time of the call.
           scans.push({
             found: world.overlay.scan(range, options) as AsyncIterable<readonly never[]>,
             expected: world.expected(range, options),

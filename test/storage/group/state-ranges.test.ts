@@ -1,5 +1,4 @@
-// Goal: of the ranges beside the state every row goes that nobody needs, and none that somebody may still read. Method: a table whose
-// pages come when the test says so.
+// Goal: all rows of stale ranges are removed, but none that may still be read. Method: a table whose scans the test releases.
 import { expect, test } from "vitest";
 import type { KeyRange, ScanOptions, StateRow } from "../../../src/model/state-reader.ts";
 import { statePrefix } from "../../../src/storage/base/keys.ts";
@@ -10,7 +9,7 @@ import { bytesOf } from "../values.ts";
 
 const GROUP = 1;
 
-/** Scans show the moment they were asked for, and give it when `release` is called. */
+/** Scans capture the rows at the time of the call, and return them when `release` is called. */
 class HeldTable extends MemoryTable {
   #waiting: (() => void)[] = [];
 
@@ -23,7 +22,7 @@ class HeldTable extends MemoryTable {
     })();
   }
 
-  /** Ends the scans that were asked for, and those that follow from them. */
+  /** Completes the pending scans and any that they trigger. */
   async release(): Promise<void> {
     while (this.#waiting.length > 0) {
       for (const resolve of this.#waiting.splice(0)) resolve();
@@ -73,7 +72,7 @@ test("rows that become durable while their range is found empty are removed, too
   const generation = ranges.begin();
   ranges.abandon();
   const reading = ranges.read();
-  // Of a save that was under way.
+  // Written by a save that was in flight.
   table.fill(generation);
   ranges.written(generation, 1);
   await table.release();

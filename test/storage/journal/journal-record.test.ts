@@ -1,4 +1,4 @@
-// Frames of the journal: what was written is read back, in its file and at its place, and nowhere else.
+// Journal frames: a frame can be read back from its own file and position, and from nowhere else.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { isWhole, prepareFrame, readFrame } from "../../../src/storage/journal/journal-record.ts";

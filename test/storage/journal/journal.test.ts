@@ -1,5 +1,5 @@
-// The journal at work: files that are made ahead, filled, and removed when no group needs them; whatever is left of them when
-// the node dies is enough to go on.
+// The journal in operation: files are preallocated, filled, and removed when no group needs them; after any crash the remaining files are
+// enough to resume.
 import { describe, expect, test } from "vitest";
 import { StorageCorruptedError, StorageFailedError } from "../../../src/errors/index.ts";
 import { LevelBackend } from "../../../src/storage/level-backend.ts";
@@ -10,7 +10,7 @@ import { slowTest } from "../../support/suite.ts";
 import { dataAt, framesOf, grown, journalFile, lastOf } from "../journals.ts";
 import { ALONE, entry, IDENTITY, part, temporaryDirectory, textOf, write } from "../support.ts";
 
-/** Nothing is kept that has been applied, and nothing in memory. */
+/** No applied entries are retained, and none are cached. */
 const OPTIONS: NodeStoreOptions = {
   journalFileBytes: 1024,
   trailingEntries: 0,
@@ -33,7 +33,7 @@ async function reopened(disk: MemoryDisk, options = OPTIONS): Promise<NodeStore>
   return NodeStore.open(await disk.open(), options);
 }
 
-/** Puts functions in the place of those of the journal's files. */
+/** Replaces methods of the journal files. */
 function withJournal(backend: StorageBackend, replaced: Partial<JournalFiles>): StorageBackend {
   const { journal } = backend;
   const bound: JournalFiles = {
@@ -125,7 +125,7 @@ describe("files", () => {
     for (const before of [1, 8]) {
       const disk = new MemoryDisk();
       const node = await begun(await disk.open());
-      // Behind half of a file the next one is there already, and too small.
+      // Once a file is half full, the next one already exists, and it is too small.
       for (let index = 2; index < 2 + before; index += 1) await node.flush([grown(index, index)]);
       const next = 2 + before;
       await node.flush([grown(next, next + 2, { dataBytes: 3000 })]);
@@ -164,7 +164,7 @@ describe("files", () => {
       await node.flush([grown(last + 1, last + 1)]);
     }
     expect(disk.journal.size).toBeGreaterThan(1);
-    // A disk that stays full is told of.
+    // A disk that stays full is reported.
     isFull = true;
     await expect(
       (async () => {
@@ -303,7 +303,7 @@ describe("entries", () => {
     while (!disk.journal.has(2) || framesOf(journalFile(disk, 2), 2).length === 0) {
       await node.flush([part({ hardState })]);
     }
-    // The second file begins where the log ends at 11.
+    // The second file starts when the log ends at 11.
     const replacing = (index: number): ReturnType<typeof part> =>
       part({ entries: [entry(index, fresh, `fresh ${index}`)], hardState });
     await node.flush([part({ entries: [9, 10].map((index) => entry(index, fresh)), hardState })]);
@@ -366,7 +366,7 @@ describe("opening", () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     const crashed = new Promise<void>((resolve) => {
-      // Behind the four points of its batch.
+      // After the four crash points of its batch.
       disk.crashAt(disk.pointsPassed + 5, resolve);
     });
     const making = node.createGroup({ group: 2, replicaId: 8, confState: ALONE });

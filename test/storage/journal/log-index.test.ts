@@ -86,7 +86,7 @@ test.each(some(seeds(10), 1))(
         log.push(next);
       }
       expect(cache.bytes).toBeLessThanOrEqual(bytesMax);
-      // What is held is a suffix of the log, entry by entry.
+      // The cached entries are a suffix of the log.
       let held = 0;
       for (let index = log.length; index >= 1; index -= 1) {
         const found = cache.get(index);
