@@ -1,4 +1,4 @@
-// Goal: commands start, message, change and end runs, and their exit codes tell how that went. Method: as reads.slow.ts.
+// Goal: commands start, message, change and end runs, and their exit codes report the outcome. Method: as in reads.slow.ts.
 import { defineQueue, defineWorkflow, query, signal, update } from "raftwork";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { openServed, type Served } from "../server/support/served.ts";

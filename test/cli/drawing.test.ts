@@ -1,4 +1,4 @@
-// Goal: a run's timeline is readable in a terminal of any width. Method: a history with times of its own, drawn as the command does.
+// Goal: a run's timeline is readable in a terminal of any width. Method: a history with fixed times, drawn as the command draws it.
 import { expect, test } from "vitest";
 import { timelineLines } from "../../src/cli/describe.ts";
 import { Screen } from "../../src/cli/screen.ts";

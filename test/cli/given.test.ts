@@ -1,5 +1,5 @@
-// Goal: what stands on the command line is taken as it was meant, or refused by its flag and value. Method: the commands' own functions;
-// fetch is replaced, so nothing leaves the test.
+// Goal: command-line arguments are parsed as intended, or refused with their flag and value. Method: the commands' own functions; fetch is
+// mocked, so no request leaves the test.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// Goal: members are removed and leadership moves by command, and each says what came of it. Method: three real nodes, of which one has a
-// server; the transcript members.txt, which UPDATE=1 writes anew.
+// Goal: commands remove members and transfer leadership, and report the result. Method: three real nodes, one with a server; the
+// transcript members.txt, which UPDATE=1 regenerates.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

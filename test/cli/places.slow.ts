@@ -1,4 +1,5 @@
-// Goal: a command finds its server by a name or by the data directory of its node, and shows its page. Method: as reads.slow.ts; the browser is a script.
+// Goal: a command finds its server by context name or by its node's data directory, and opens its page. Method: as in reads.slow.ts; the
+// browser is a script.
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -8,7 +9,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { replay, Shell } from "./support/transcripts.ts";
 
 const hello = defineWorkflow({ name: "hello", version: 1 }, async () => "hello");
-/** Without an address; whoever looks for a server at the usual place finds none. */
+/** No address is set, and the configured port has no server. */
 const NO_URL = { RAFTWORK_URL: "", RAFTWORK_SERVER_PORT: "1" };
 
 let directory: string;

@@ -1,5 +1,5 @@
-// Goal: commands print what a node knows, in columns, JSON and ids, with the exit codes of the guide. Method: the built command against a
-// real node with a server; transcripts in testdata/, which UPDATE=1 writes anew.
+// Goal: commands print a node's data as columns, JSON and ids, with the documented exit codes. Method: the built command against a real
+// node with a server; transcripts in testdata/, which UPDATE=1 regenerates.
 import { defineWorkflow, signal } from "raftwork";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { openServed, type Served } from "../server/support/served.ts";
@@ -24,7 +24,7 @@ let shell: Shell;
 beforeAll(async () => {
   served = await openServed([order]);
   const { runtime } = served;
-  // Text that would be markup, a formula, or turn letters around elsewhere.
+  // Text that could be interpreted as markup, a formula, or a right-to-left override.
   const nasty = '<img onerror=x> =1+1 "\u202eabc" ../';
   for (const [workflowId, how] of [
     ["order-1", "completes"],

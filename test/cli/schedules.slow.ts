@@ -1,4 +1,4 @@
-// Goal: schedules are seen and changed in a terminal. Method: as reads.slow.ts.
+// Goal: commands show and change schedules. Method: as in reads.slow.ts.
 import { defineWorkflow } from "raftwork";
 import { expect, onTestFinished, test } from "vitest";
 import { openServed } from "../server/support/served.ts";

@@ -1,4 +1,5 @@
-// Goal: a command says whom it has asked, and who named that address. Method: fetch is replaced, so nothing leaves the test.
+// Goal: a command reports which address it tried, and where that address came from. Method: fetch is mocked, so no request leaves the
+// test.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

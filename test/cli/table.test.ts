@@ -1,4 +1,4 @@
-// Goal: columns stand below one another whatever is in them, and nothing in them reaches the terminal as a command.
+// Goal: columns stay aligned whatever they contain, and no cell reaches the terminal as a control sequence.
 import * as fc from "fast-check";
 import stringWidth from "string-width";
 import { expect, test } from "vitest";

@@ -1,4 +1,4 @@
-// Goal: commands call a server that asks who they are. Method: a token made by the command itself.
+// Goal: commands work with a server that requires authentication. Method: a token created by the command itself.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,13 +1,13 @@
 /**
- * A real browser for tests of the dashboard: the Chromium of this machine, found on the path or named by
- * RAFTWORK_CHROMIUM. Without one a test fails and says so: a page that nobody has looked at is not tested.
+ * A real browser for dashboard tests: the local Chromium, found on the PATH or named by RAFTWORK_CHROMIUM. Without one, tests fail with an
+ * explanation rather than skip.
  */
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 import { type Browser, type BrowserContextOptions, chromium, type Page } from "playwright-core";
 
 const NAMES = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome"];
-/** It talks to the test's own server and to nobody else. */
+/** The browser connects only to the test's own server. */
 const FLAGS = [
   "--disable-gpu",
   "--disable-quic",
@@ -16,7 +16,7 @@ const FLAGS = [
   "--disable-component-update",
   "--disable-sync",
   "--no-proxy-server",
-  // A name that is not localhost, so pages at it are no secure context.
+  // A host name other than localhost, so that its pages are not a secure context.
   "--host-resolver-rules=MAP shop.test 127.0.0.1",
 ];
 
@@ -47,13 +47,13 @@ export function openBrowser(): Promise<Browser> {
   return chromium.launch({ executablePath: chromiumPath(), args: FLAGS });
 }
 
-/** A page, and what the browser has complained of on it. */
+/** A page, and the problems that the browser reported on it. */
 export interface WatchedPage {
   readonly page: Page;
   readonly complaints: string[];
 }
 
-/** Opens a page of its own session. Everything on its console is a complaint. */
+/** Opens a page in a new session. Every console message counts as a problem. */
 export async function openPage(
   browser: Browser,
   url: string,

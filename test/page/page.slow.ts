@@ -1,5 +1,5 @@
-// Goal: people find what is wrong with a run, see why, and mend it, with the dashboard alone. Method: a real node with a shop
-// in which some runs fail, its own server, and a real browser that clicks as people do.
+// Goal: users can find a failing run, see why it fails, and fix it with the dashboard alone. Method: a real node with a shop in which some
+// runs fail, its server, and a real browser that clicks like a user.
 import { readFileSync } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
@@ -55,7 +55,7 @@ test("a run that fails is found, understood and mended", async () => {
   await sentence.getByText(/book_carrier failed [3-9]/).waitFor();
   await sentence.getByText("api.parcelhub.test answered 503").waitFor();
 
-  // A click on the first attempt shows what it brought, and the variables as they were.
+  // A click on the first attempt shows its outcome, and the variables at that time.
   const attempts = page.locator(".timeline .line", { hasText: "book_carrier" });
   const box = await attempts.locator("path.failed").boundingBox();
   await page.mouse.click((box?.x ?? 0) + 2, (box?.y ?? 0) + 8);
@@ -145,7 +145,7 @@ test("the page says when its node is gone, and goes on when that is back", async
   await server.close();
   await runtime.close();
   await page.getByText("Reconnecting").waitFor();
-  // What was known stays in sight.
+  // The last known data stays visible.
   expect(await page.getByRole("heading", { name: "refund-48117" }).isVisible()).toBe(true);
   await openNode(port);
   await page.getByText("Live", { exact: true }).waitFor();
@@ -230,7 +230,7 @@ describe.each([
   ["dark", 390],
 ] as const)("%s, %d px", (colorScheme, width) => {
   test("axe finds nothing, and nothing is wider than the screen", async () => {
-    // The script of axe is not the page's own: its policy would keep it out.
+    // The page's content security policy would block the axe script.
     const options = { colorScheme, viewport: { width, height: 850 }, bypassCSP: true };
     const { page } = await openPage(browser, server.url, options);
     await page.addScriptTag({ content: axe });
@@ -254,7 +254,7 @@ describe.each([
   }, 240_000);
 });
 
-/** Every page, and what opens on it. */
+/** Every page, and the dialogs and menus that open on it. */
 const STATES: ReadonlyArray<readonly [address: string, prepare?: (page: Page) => Promise<void>]> = [
   ["?show=all"],
   ["?show=all", marked],

@@ -1,6 +1,6 @@
 /**
- * Makes the pictures of the documentation anew: `npm run pictures`. Three real nodes with the shop of shop.ts, looked at with a real
- * browser; so they show what is there, and nothing else.
+ * Regenerates the screenshots in the documentation: `npm run pictures`. They show three real nodes with the shop of shop.ts, in a real
+ * browser.
  */
 import { mkdir, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -14,18 +14,18 @@ import { openShop, orderOf, place } from "./shop.ts";
 import { openThreeNodes } from "./three-nodes.ts";
 
 const PACE_MS = 300;
-/** Until the orders have come to where they wait. */
+/** Time for the orders to reach their waits. */
 const SETTLE_MS = 9000;
-/** Until there is something in the charts, in which customers go on ordering. */
+/** Time for the charts to fill while new orders keep arriving. */
 const BUSY_MS = 60_000;
 const to = fileURLToPath(new URL("../../docs/images/", import.meta.url));
 
 interface Picture {
   readonly name: string;
-  /** Behind the address of the server. */
+  /** Appended to the server's URL. */
   readonly address: string;
   readonly isPhone?: true;
-  /** What is there before the picture is taken. */
+  /** The screenshot is taken once this is on the page. */
   readonly sign: string;
   readonly prepare?: (page: Page) => Promise<void>;
 }

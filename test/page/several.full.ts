@@ -1,4 +1,4 @@
-// Goal: people do the same to many runs at once, and see how workflows and the cluster go. Method: as page.slow.ts.
+// Goal: users can apply an action to many runs at once, and see workflow and cluster statistics. Method: as in page.slow.ts.
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -49,10 +49,10 @@ test("what is marked starts again together; a run that refuses says so in its pl
     .click({ modifiers: ["Shift"] });
   const bar = page.getByRole("region", { name: "Marked runs" });
   await bar.getByText("4 marked").waitFor();
-  // What would mean nothing for them is not offered.
+  // Actions that do not apply to these runs are not offered.
   expect(await bar.locator(".actions button").allTextContents()).toEqual(["Start again"]);
 
-  // Somebody else starts one of them a moment before.
+  // Another client starts one of them just before the request.
   await page.route("**/runs/order-60005/rerun**", async (route) => {
     const order = orderOf(60_005, "well");
     const options = { workflowId: order.orderId, ifClosed: "startNew" } as const;
@@ -69,7 +69,7 @@ test("what is marked starts again together; a run that refuses says so in its pl
 
   await bar.getByRole("button", { name: "Clear" }).click();
   await bar.waitFor({ state: "detached" });
-  // The browser itself writes down that there is no run of just that id, and that something was refused.
+  // The browser logs the 404 of the exact-id lookup and the 409 of the refused request.
   expect(complaints.filter((text) => !/40[49]/.test(text))).toEqual([]);
   await page.context().close();
 });
@@ -189,7 +189,7 @@ test("an administrator has another node lead, and removes one", async () => {
 test("the page of the cluster draws its last minutes", async () => {
   const { page, complaints } = await openPage(browser, `${server.url}?page=cluster`);
   const chart = page.getByRole("figure").filter({ hasText: "Commits per second" });
-  // A node notes a moment every 5 s.
+  // A node takes a sample every 5 s.
   await chart.locator("canvas").waitFor();
   await chart.locator(".u-over").hover({ position: { x: 5, y: 20 } });
   await page.getByRole("heading", { name: /^At \d\d:/ }).waitFor();

@@ -1,6 +1,6 @@
 /**
- * A small shop whose runs go every way that a run can go: some complete, some wait, one is declined, one
- * cannot book its carrier, one does not go on. Tests and the pictures of the documentation look at it.
+ * A small shop whose runs cover every kind of outcome: some complete, some wait, one is declined, one cannot book its carrier, and one is
+ * blocked. Tests and the documentation's screenshots use it.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { defineGraph, defineWorkflow, signal, type WorkflowRuntime } from "raftwork";
@@ -10,7 +10,7 @@ interface Item {
   readonly quantity: number;
 }
 
-/** An order; `mood` is what will happen to it. */
+/** An order; `mood` determines what happens to it. */
 export interface Order {
   readonly orderId: string;
   readonly customer: string;
@@ -24,7 +24,7 @@ const SKUS = ["kettle-black", "mug-blue", "filter-100", "scale-2kg", "grinder-m"
 /** Whether the carrier takes parcels; a test opens and closes its depot. */
 export const depot = { isOpen: false };
 
-/** Orders a carrier and waits for the parcel. `paceMs` is about what a step takes. */
+/** Books a carrier and waits for the parcel. `paceMs` is the approximate duration of a step. */
 function processOrder(paceMs: number) {
   return defineWorkflow(
     {
@@ -84,7 +84,7 @@ class CarrierError extends Error {
   override readonly name = "CarrierError";
 }
 
-/** Counts a shelf; done in a moment. */
+/** Counts a shelf; completes quickly. */
 const countStock = defineWorkflow(
   { name: "count_stock", version: 1 },
   async (ctx, shop: string) => {
@@ -99,14 +99,14 @@ const countStock = defineWorkflow(
   },
 );
 
-/** Waits for somebody to say yes. */
+/** Waits for an approval. */
 const refund = defineWorkflow({ name: "refund", version: 2 }, async (ctx, cents: number) => {
   await ctx.step("check", async () => (await delay(80), { isAllowed: cents < 90_000 }));
   const isApproved = await ctx.waitForSignal<boolean>("approved", { timeout: "3d" });
   return { cents, isApproved: isApproved ?? false };
 });
 
-/** Awaits what is no operation, and so never goes on. */
+/** Awaits a promise that is not a workflow operation, and so never continues. */
 const audit = defineWorkflow({ name: "audit", version: 1 }, async (ctx, day: string) => {
   await ctx.step("collect", async () => (await delay(120), { day }));
   await new Promise(() => undefined);
@@ -117,7 +117,7 @@ interface Catalogue {
   readonly texts: Readonly<Record<string, string>>;
 }
 
-/** Reads the pages of a catalogue side by side, and waits for somebody to look them through. */
+/** Reads the pages of a catalogue in parallel, and waits for a review. */
 const readCatalogue = defineGraph<
   Catalogue,
   { split: void; read: { page: number }; translate: { page: number }; review: void; publish: void }
@@ -154,7 +154,7 @@ export function shopWorkflows(paceMs: number) {
   return [processOrder(paceMs), countStock, refund, audit, readCatalogue] as const;
 }
 
-/** An order that anybody would place. */
+/** Returns a typical order. */
 export function orderOf(number: number, mood: Order["mood"], items = 3): Order {
   return {
     orderId: `order-${number}`,
@@ -170,7 +170,7 @@ export async function place(runtime: WorkflowRuntime, order: Order): Promise<voi
   await runtime.startWorkflow("process_order", order, { workflowId: order.orderId });
 }
 
-/** Fills the shop, `paceMs` between two runs. */
+/** Starts the shop's runs, `paceMs` apart. */
 export async function openShop(runtime: WorkflowRuntime, paceMs: number): Promise<void> {
   const start = async (workflow: string, workflowId: string, input: unknown): Promise<void> => {
     await runtime.startWorkflow(workflow, input, { workflowId });

@@ -1,4 +1,7 @@
-/** Goal: everybody may do what their role allows, and nothing else. Method: tokens of each role, every route; requests as pages of other sites send them. */
+/**
+ * Goal: each caller can do exactly what its role allows. Method: tokens of each role against every route; requests like those from pages
+ * of other sites.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { request } from "node:http";
 import { tmpdir } from "node:os";
@@ -60,7 +63,7 @@ describe.each(guarded)("$method $path", ({ method, path, role: needed }) => {
       },
     );
     aborting.abort();
-    // Nobody is there to be signalled, there is no workflow x, and the only node can neither leave nor give its place away.
+    // There is no run to signal and no workflow x, and the only node can neither leave nor transfer leadership.
     if (mayDo(role, needed)) expect([200, 202, 204, 400, 404, 409]).toContain(status);
     else {
       expect(response.problem).toMatchObject({ code: "ERR_ROLE_TOO_LOW", neededRole: needed });
@@ -238,7 +241,7 @@ describe("without auth, on this machine", () => {
   });
   afterAll(() => open[Symbol.asyncDispose]());
 
-  /** fetch() sets its own Host and Origin; a browser under somebody else's control sends these. */
+  /** fetch() sets its own Host and Origin; a browser on another site's page sends these. */
   const send = (
     method: string,
     path: string,

@@ -1,4 +1,4 @@
-/** Goal: what is asked for by HTTP happens, once. Method: a real node and JSON. */
+/** Goal: a change requested over HTTP takes effect exactly once. Method: a real node and JSON. */
 import { defineWorkflow, query, signal, update } from "raftwork";
 import type { StartedAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Goal: a stream of changes is kept open by whoever stands between. Method: the feed alone, on a clock of the test's own. */
+/** Goal: heartbeats keep proxies from closing the change feed. Method: the feed alone, with fake timers. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { ChangeFeed } from "../../src/server/changes.ts";
 import type { ServedNode } from "../../src/server/served-node.ts";

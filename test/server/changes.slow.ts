@@ -1,4 +1,4 @@
-/** Goal: whoever reads the stream of changes hears of each run that has changed. Method: a real node and its server-sent events. */
+/** Goal: a reader of the change feed is notified of each run that changed. Method: a real node and its server-sent events. */
 import { defineWorkflow } from "raftwork";
 import type { ChangesEvent } from "raftwork/server";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
-// Goal: administrators change the cluster over HTTP, and it is written down who did. Method: two real nodes with a server, and the lines
-// that a process with the usual logger writes.
+// Goal: administrators change the cluster over HTTP, and the audit log records who did. Method: two real nodes with a server, and the log
+// lines of a process with the default logger.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-/** Goal: the document of the API is one that other people's tools take. Method: a validator of theirs, and every route in it. */
+/** Goal: third-party tools accept the OpenAPI document. Method: an independent validator, and a check that every route is in it. */
 import { Validator } from "@seriousme/openapi-schema-validator";
 import { expect, test } from "vitest";
 import { apiDocument } from "../../src/server/api-document.ts";

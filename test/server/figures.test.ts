@@ -1,4 +1,7 @@
-/** Goal: the page is told how workflows and the cluster have gone, in bounded memory. Method: figures by the dice against a plain list; a real node whose server opens late; three nodes of which one is dead. */
+/**
+ * Goal: the page gets correct workflow and cluster statistics, in bounded memory. Method: random data compared with a plain list; a real
+ * node whose server opens late; three nodes of which one is dead.
+ */
 import { defineWorkflow } from "raftwork";
 import type { FiguresAnswer, RunAnswer, WorkflowsAnswer } from "raftwork/server";
 import { serve } from "raftwork/server";

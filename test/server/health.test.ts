@@ -1,4 +1,4 @@
-/** Goal: probes say what a node can do now. Method: a node alone, a cluster without its majority, a node that closes. */
+/** Goal: probes report the current state of a node. Method: a single node, a cluster without a quorum, a closing node. */
 import { defineWorkflow } from "raftwork";
 import type { HealthAnswer } from "raftwork/server";
 import * as v from "valibot";

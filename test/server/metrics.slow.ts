@@ -1,5 +1,5 @@
-// Goal: Prometheus reads our figures and has nothing to say against their names. Method: `promtool check metrics` over what a node answers
-// that has run something. The figures of the process are those of prom-client, which names some of them in its own way.
+// Goal: Prometheus parses our metrics and accepts their names. Method: `promtool check metrics` on the output of a node that has run a
+// workflow. The process metrics come from prom-client, which names some of them in its own way.
 import { execFile } from "node:child_process";
 import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
@@ -13,7 +13,7 @@ const work = defineWorkflow({ name: 'a "quoted"\\ name', version: 1 }, async (ct
   await ctx.sleep(1);
 });
 
-/** What promtool says, and its exit code. */
+/** Returns the output and exit code of promtool. */
 function checked(text: string): Promise<{ readonly code: unknown; readonly said: string }> {
   return new Promise((resolve, reject) => {
     const child = execFile("promtool", ["check", "metrics"], (error, stdout, stderr) => {
@@ -21,7 +21,7 @@ function checked(text: string): Promise<{ readonly code: unknown; readonly said:
       else resolve({ code: error?.code ?? 0, said: stdout + stderr });
     });
     child.stdin?.on("error", () => {
-      // It is not there, which is told above.
+      // promtool is missing, which is reported above.
     });
     child.stdin?.end(text);
   });

@@ -1,4 +1,4 @@
-/** Goal: figures are right, also when those of all nodes are added up. Method: a real node's /metrics; three nodes of which each one leads for a while. */
+/** Goal: metrics are correct, also when summed over all nodes. Method: a real node's /metrics; three nodes that take turns as the leader. */
 import { mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type OpenMetricsContentType, Registry } from "prom-client";

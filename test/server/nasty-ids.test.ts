@@ -1,4 +1,7 @@
-/** Goal: what users call their runs stays text wherever it goes. Method: names that mean something to browsers, spreadsheets, terminals and file systems. */
+/**
+ * Goal: user-chosen ids are treated as plain text everywhere. Method: ids that have a special meaning to browsers, spreadsheets, terminals
+ * and file systems.
+ */
 import { defineWorkflow } from "raftwork";
 import type { HistoryAnswer, RunsAnswer, StartedAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Goal: queues are seen and changed by HTTP. Method: a real node and JSON. */
+/** Goal: the HTTP API shows and changes queues. Method: a real node and JSON. */
 import { defineQueue, defineWorkflow } from "raftwork";
 import type { QueueAnswer, RunAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";

@@ -1,4 +1,4 @@
-/** Goal: what the HTTP API tells of runs is what the runtime knows. Method: a real node, asked by HTTP; every answer must fit its schema. */
+/** Goal: the HTTP API reports runs as the runtime does. Method: HTTP requests to a real node; every response must match its schema. */
 import { defineWorkflow, query, signal } from "raftwork";
 import type { HistoryAnswer, RunAnswer, RunsAnswer, WorkflowsAnswer } from "raftwork/server";
 import * as v from "valibot";
@@ -46,7 +46,7 @@ beforeAll(async () => {
 });
 afterAll(() => served[Symbol.asyncDispose]());
 
-/** The answer, when it has just what its schema says. */
+/** Returns the response after checking that it matches its schema exactly. */
 function fitting<T>(schema: v.GenericSchema<T>, body: unknown): T {
   const parsed = v.parse(schema, body);
   expect(parsed).toEqual(body);
@@ -124,7 +124,7 @@ test("a history has its events in order, its end alone, or one a line", async ()
   expect(indexesIn(lines.text)).toEqual([0, 1, 2, 3]);
 });
 
-/** The events of an answer that has one on each line. */
+/** Returns the event indexes of a JSON lines response. */
 const indexesIn = (text: string): number[] =>
   text.match(/^.+$/gm)?.map((line) => (JSON.parse(line) as { index: number }).index) ?? [];
 

@@ -1,4 +1,4 @@
-/** Goal: schedules are seen and changed by HTTP. Method: a real node and JSON. */
+/** Goal: the HTTP API shows and changes schedules. Method: a real node and JSON. */
 import { defineWorkflow } from "raftwork";
 import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";

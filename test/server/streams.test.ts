@@ -1,4 +1,4 @@
-/** Goal: what steps write is read by HTTP, in pages and as lines that come while the step works. Method: a real node and JSON. */
+/** Goal: streams can be read over HTTP, in pages and as lines that arrive while the step runs. Method: a real node and JSON. */
 import { defineWorkflow } from "raftwork";
 import type { StreamAnswer, StreamPartAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";

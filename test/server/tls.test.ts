@@ -1,4 +1,4 @@
-/** Goal: over TLS, clients are who their certificate says. Method: certificates of the tests of the transport, node:https. */
+/** Goal: over TLS, clients are identified by their certificates. Method: the certificates of the transport tests, and node:https. */
 import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { request } from "node:https";
@@ -11,11 +11,11 @@ const read = (name: string): string =>
 const key = (name: string): string =>
   readFileSync(new URL(`../transport/testdata/tls/${name}.key`, import.meta.url), "utf8");
 
-/** Asks who one is; null when the server does not take the connection. */
+/** Requests `/me`, with a client certificate unless `client` is null. */
 function me(url: string, client: string | null): Promise<{ status: number; text: string }> {
   const own = client === null ? {} : { cert: read(client), key: key(client) };
   return new Promise((resolve, reject) => {
-    // Which names the server's certificate has is not asked here.
+    // The names in the server's certificate are not checked here.
     const options = { ca: read("ca"), checkServerIdentity: () => undefined, agent: false, ...own };
     const sent = request(`${url}api/v1/me`, options, (answer) => {
       let text = "";

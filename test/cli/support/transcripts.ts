@@ -1,7 +1,7 @@
 /**
- * Transcripts: files with commands behind `$ ` and what each prints below it. `UPDATE=1` writes them anew.
+ * Transcripts: files with commands after `$ `, each followed by its output. `UPDATE=1` regenerates them.
  *
- * A command runs in a shell in which `raftwork` is the built one. It knows the address of the test's own server and no other.
+ * A command runs in a shell in which `raftwork` is the built command. It knows only the address of the test's own server.
  */
 import { execFile } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 
-/** What changes from one time to the next, and what stands in its place. */
+/** Output that varies between runs, and its replacement. */
 const CHANGING: ReadonlyArray<readonly [RegExp, string]> = [
   [/"asOf":\{[^}]*\}/g, '"asOf":…'],
   [/\b1\d{12}\b/g, "TIME"],
@@ -22,11 +22,11 @@ const CHANGING: ReadonlyArray<readonly [RegExp, string]> = [
   [/\b\d+(\.\d+)? (ms|s|min)\b/g, "LENGTH"],
   [/\b\d+(\.\d+)? ([KMG]i)?B\b/g, "SIZE"],
   [/\b\d+\.\d+\.\d+(?= {2,}SIZE)/g, "1.2.3"],
-  // Figures above a timeline and its bars are as long as the run took.
+  // The labels and bars of a timeline depend on how long the run took.
   [/^ +0( +~?LENGTH)*$/gm, "         0  LENGTH"],
   [/([█x·─])\1+/g, "$1"],
   [/(?<=[x█])-+/g, "-"],
-  // Columns are as wide as those lengths were.
+  // Column widths depend on those durations too.
   [/(\S) {2,}/g, "$1  "],
 ];
 
@@ -42,7 +42,7 @@ export class Shell {
     chmodSync(command, 0o755);
   }
 
-  /** Runs a line; what it prints, and its exit code when it is not 0. */
+  /** Runs a command line. Returns its output, and its exit code if that is not 0. */
   run(line: string, environment: Readonly<Record<string, string>> = {}): Promise<string> {
     const env = {
       PATH: `${this.#directory}:${process.env["PATH"] ?? ""}`,
@@ -58,7 +58,7 @@ export class Shell {
     });
   }
 
-  /** Removes what it has written. */
+  /** Removes the shell's temporary directory. */
   close(): void {
     rmSync(this.#directory, { recursive: true });
   }

@@ -6,12 +6,12 @@ import { type AnyWorkflow, WorkflowRuntime } from "raftwork";
 import { type RaftworkServer, type ServeOptions, serve } from "raftwork/server";
 import { type Logger, silentLogger } from "../../../src/util/logger.ts";
 
-/** What a request got back. */
+/** A response with its body read. */
 export interface Got<T = Record<string, unknown>> {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
-  /** The text as JSON; an empty object when it is none. */
+  /** The parsed text; an empty object if it is not JSON. */
   readonly body: T;
 }
 
@@ -19,9 +19,9 @@ export interface Got<T = Record<string, unknown>> {
 export interface Served extends AsyncDisposable {
   readonly runtime: WorkflowRuntime;
   readonly server: RaftworkServer;
-  /** Asks for a path below `/api/v1`. */
+  /** Sends a GET to a path under `/api/v1`. */
   get<T = Record<string, unknown>>(path: string, headers?: Record<string, string>): Promise<Got<T>>;
-  /** Sends JSON to a path below `/api/v1`. */
+  /** Posts JSON to a path under `/api/v1`. */
   post<T = Record<string, unknown>>(
     path: string,
     body?: unknown,
