@@ -37,6 +37,8 @@ const WORDS: Readonly<Record<string, string>> = {
   AbortSignal: "`AbortSignal`",
   StepOptions: "options of a step",
   S: "`{ name: signal() }`",
+  Q: "`{ name: query() }`",
+  U: "`{ name: update() }`",
   "{ nodeId: string; address?: string | undefined }": "`{ nodeId, address }`",
   "DiscoveryChoice | readonly DiscoveryChoice[]": "[sources](discovery.md)",
   "Date | number": "`Date`, ms since 1970",
@@ -65,8 +67,6 @@ export function optionRows(path: string, name: string, prefix: string = ""): Opt
   return found.members.filter(ts.isPropertySignature).flatMap((member) => {
     const option = `${prefix}${member.name.getText()}`;
     const meaning = meaningOf(member);
-    // Typed for later versions: not there.
-    if (/^(Not available yet|Types only)/.test(meaning)) return [];
     const type = (member.type?.getText() ?? "")
       .replace(/\s+/g, " ")
       .replace(/^ ?\| | \| undefined$/g, "");
