@@ -82,7 +82,7 @@ class NodeProcess {
     this.#child.kill("SIGSTOP");
   }
 
-  goOn(): void {
+  endDrain(): void {
     this.#child.kill("SIGCONT");
   }
 

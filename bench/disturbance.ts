@@ -9,7 +9,7 @@ import { readFileSync } from "node:fs";
 export interface Disturbed {
   readonly pid: number;
   stop(): void;
-  goOn(): void;
+  endDrain(): void;
 }
 
 /** Ends a disturbance; every process runs again. */
@@ -56,7 +56,7 @@ function busy(): Calm {
 function stops(node: Disturbed): Calm {
   let timer: NodeJS.Timeout;
   const run = (): void => {
-    node.goOn();
+    node.endDrain();
     timer = setTimeout(stop, between(BETWEEN_MS));
   };
   const stop = (): void => {
@@ -66,7 +66,7 @@ function stops(node: Disturbed): Calm {
   run();
   return () => {
     clearTimeout(timer);
-    node.goOn();
+    node.endDrain();
   };
 }
 
@@ -79,7 +79,7 @@ function quota(node: Disturbed): Calm {
     if (nowMs >= periodEndsMs) {
       periodEndsMs = nowMs + PERIOD_MS;
       usedMs = processorMs(node.pid);
-      if (isStopped) node.goOn();
+      if (isStopped) node.endDrain();
       isStopped = false;
     } else if (!isStopped && processorMs(node.pid) - usedMs >= QUOTA_MS) {
       node.stop();
@@ -88,7 +88,7 @@ function quota(node: Disturbed): Calm {
   }, CHECK_INTERVAL_MS);
   return () => {
     clearInterval(timer);
-    node.goOn();
+    node.endDrain();
   };
 }
 

@@ -9,7 +9,7 @@ import type { SignalRequest } from "./service.ts";
 import { type StandardSchemaV1, withValidated } from "./standard-schema.ts";
 
 /** A signal as the caller passes it. */
-export interface GivenSignal {
+export interface SignalInput {
   readonly name: string;
   readonly payload?: unknown;
   readonly signalId?: string | undefined;
@@ -31,7 +31,7 @@ interface SignalChecks {
  * @throws {ValidationError} if the payload does not match its schema.
  */
 export function signalRequest(
-  { name, payload, signalId }: GivenSignal,
+  { name, payload, signalId }: SignalInput,
   checks: SignalChecks,
 ): SignalRequest | Promise<SignalRequest> {
   assertWellFormed(name, `${checks.call}: name`);

@@ -9,7 +9,7 @@ import { allowManyListeners } from "../util/abort-signal.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
 import type { WorkflowClient } from "./client.ts";
 import { checkVersion, type DefinitionDetails } from "./definition.ts";
-import type { GivenSignal } from "./message-requests.ts";
+import type { SignalInput } from "./message-requests.ts";
 import { describeValue, oneOf, optionsObject } from "./options.ts";
 import type { CallOptions, StartOptions } from "./run.ts";
 import type { CallBounds, SignalRequest, StartRequest } from "./service.ts";
@@ -46,7 +46,7 @@ export interface DebounceOptions {
 const BEGIN_KEYS: readonly string[] = ["queueKey", "priority", "debounce"];
 
 /** Parsed `BeginOptions`. */
-interface BeginChoices {
+interface StartTiming {
   readonly queueKey: string | undefined;
   readonly priority: number | undefined;
   /** Null without debounce. */
@@ -54,10 +54,10 @@ interface BeginChoices {
 }
 
 /** @throws {InvalidArgumentError} naming the invalid option. */
-function beginChoices(
+function startTiming(
   { queueKey, priority, debounce }: BeginOptions,
   given: { readonly field: string; readonly hasId: boolean; readonly hasDelay: boolean },
-): BeginChoices {
+): StartTiming {
   const { field, hasId, hasDelay } = given;
   if (queueKey !== undefined) assertWellFormed(queueKey, `${field}.queueKey`);
   if (priority !== undefined && !Number.isFinite(priority)) {
@@ -91,7 +91,7 @@ function beginChoices(
  */
 function queueEntryOf(
   { name, queue }: { readonly name: string; readonly queue: { readonly name: string } | null },
-  { queueKey, priority, debounce }: BeginChoices,
+  { queueKey, priority, debounce }: StartTiming,
 ): Place | undefined {
   if (queue !== null) return { queue: queue.name, key: queueKey ?? "", priority: priority ?? 0 };
   const expected = `absent: workflow ${JSON.stringify(name)} has no queue`;
@@ -125,10 +125,10 @@ const KEYS = {
 };
 
 /** Start options, not typed for a particular workflow. */
-export type GivenStart = StartOptions & CallOptions & { signal?: GivenSignal | undefined };
+export type StartInput = StartOptions & CallOptions & { signal?: SignalInput | undefined };
 
 /** Returns the options of a start after checking their keys. */
-export function startOptions(options: GivenStart | undefined): GivenStart {
+export function startOptions(options: StartInput | undefined): StartInput {
   const given = optionsObject("startWorkflow", options, KEYS);
   if (given.workflowId !== undefined) {
     assertWellFormed(given.workflowId, "startWorkflow.workflowId");
@@ -176,7 +176,7 @@ interface StartChoices {
   /** Run timeout in ms; undefined to use the definition's. */
   readonly runTimeoutMs: number | undefined;
   readonly startDelayMs: number;
-  readonly begin: BeginChoices;
+  readonly begin: StartTiming;
   /** The encoded attributes and memo. */
   readonly payloads: Pick<StartRequest, "attributes" | "memo">;
   /** The attributes that runs can be filtered by. */
@@ -188,7 +188,7 @@ interface StartChoices {
  * @throws {InvalidArgumentError} for an option out of range.
  * @throws {UnserializableValueError} or {PayloadTooLargeError} if the attributes or the memo cannot be stored.
  */
-export function startChoices(options: GivenStart, limitBytes: number): StartChoices {
+export function startChoices(options: StartInput, limitBytes: number): StartChoices {
   const { workflowId, runTimeout, startDelay, attributes, memo } = options;
   const encodedAttributes =
     attributes === undefined ? undefined : encodedObject("attributes", attributes, limitBytes);
@@ -202,7 +202,7 @@ export function startChoices(options: GivenStart, limitBytes: number): StartChoi
     ifClosed: ifClosedOf(options),
     runTimeoutMs: runTimeoutOf(runTimeout),
     startDelayMs: duration("startDelay", startDelay) ?? 0,
-    begin: beginChoices(options, {
+    begin: startTiming(options, {
       field: "startWorkflow",
       hasId: workflowId !== undefined,
       hasDelay: startDelay !== undefined,
@@ -304,7 +304,7 @@ export function checkedSignal(
 }
 
 /** An ended run cannot accept a signal or a debounced input, so "useExisting" is not allowed with those. */
-function ifClosedOf({ ifClosed, signal, debounce }: GivenStart): StartRequest["ifClosed"] {
+function ifClosedOf({ ifClosed, signal, debounce }: StartInput): StartRequest["ifClosed"] {
   const others = ["startNew", "startNewIfFailed", "fail"] as const;
   if (signal === undefined && debounce === undefined) {
     return oneOf("startWorkflow.ifClosed", ifClosed, ["useExisting", ...others]);

@@ -14,7 +14,7 @@ const SHOWN_MAX = 60;
  * @throws {CommandError} if it is not JSON, or has an integer that would be rounded.
  * @throws {InvalidArgumentError} if stdin is not UTF-8.
  */
-export async function givenJson(
+export async function jsonArgument(
   given: string | undefined,
   field: string,
 ): Promise<Value | undefined> {
@@ -45,18 +45,18 @@ export function checkKey(key: string | undefined): string | undefined {
 }
 
 /** Parses a number; returns undefined if it is omitted. @throws {CommandError} naming the flag and the value. */
-export function givenNumber(given: string | undefined, flag: string): number | undefined {
+export function numberArgument(given: string | undefined, flag: string): number | undefined {
   return given === undefined ? undefined : checked(given, flag, "a number", Number.isFinite);
 }
 
 /** Parses an integer of at least `min`; returns undefined if it is omitted. @throws {CommandError} naming the flag and the value. */
-export function givenWhole(given: string, flag: string, min: number): number;
-export function givenWhole(
+export function integerArgument(given: string, flag: string, min: number): number;
+export function integerArgument(
   given: string | undefined,
   flag: string,
   min: number,
 ): number | undefined;
-export function givenWhole(
+export function integerArgument(
   given: string | undefined,
   flag: string,
   min: number,
@@ -67,9 +67,9 @@ export function givenWhole(
 }
 
 /** Converts a duration such as `1 min` or `1m30s` to the server's format. Other text is passed on for the server to refuse. */
-export function givenDuration(given: string): string;
-export function givenDuration(given: string | undefined): string | undefined;
-export function givenDuration(given: string | undefined): string | undefined {
+export function durationArgument(given: string): string;
+export function durationArgument(given: string | undefined): string | undefined;
+export function durationArgument(given: string | undefined): string | undefined {
   return given === undefined ? undefined : `${durationOfText(given) ?? given}`;
 }
 

@@ -1,7 +1,7 @@
 /** `raftwork cancel`, `terminate`, `pause`, `resume`, `retry`, `fork` and `rerun`: commands that change runs. */
 import type { ForkRunRequest, StartedAnswer } from "../server/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
-import { givenJson, givenWhole } from "./arguments.ts";
+import { integerArgument, jsonArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { printStarted } from "./run.ts";
@@ -69,7 +69,7 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
     from: from !== undefined && /^\d+$/.test(from) ? Number(from) : from,
     workflowId,
     version: versionOf(flags),
-    input: await givenJson(flags.input, "--input"),
+    input: await jsonArgument(flags.input, "--input"),
     keepSignals: signals ? undefined : false,
     queued: flags.queued,
   };
@@ -77,7 +77,7 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
 }
 
 function versionOf({ workflowVersion }: ChangeFlags): number | undefined {
-  return givenWhole(workflowVersion, "--workflow-version", 1);
+  return integerArgument(workflowVersion, "--workflow-version", 1);
 }
 
 function startEach(

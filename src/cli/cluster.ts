@@ -10,7 +10,7 @@ import { byteText } from "../util/byte-text.ts";
 import { hasBrokenLink } from "../view/cluster.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
-import { givenDuration } from "./arguments.ts";
+import { durationArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeIds, writeLines } from "./screen.ts";
@@ -130,7 +130,7 @@ export async function removeMember(nodeId: string, flags: MemberFlags): Promise<
 /** Transfers leadership to the named node, or to any other voter. @throws {CommandError} */
 export async function transfer(to: string | undefined, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
-  const body = { to, drain: givenDuration(flags.drain) };
+  const body = { to, drain: durationArgument(flags.drain) };
   const answer = await client.ask<TransferredAnswer>("/cluster/transfer", {
     body,
     timeoutMs: null,
@@ -146,7 +146,7 @@ export async function leave(flags: MemberFlags): Promise<void> {
     const message = `cluster leave: expected the address of the node that is to leave, found several (${found})`;
     throw new CommandError(message, EXIT.usage);
   }
-  const body = { drain: givenDuration(flags.drain) };
+  const body = { drain: durationArgument(flags.drain) };
   const answer = await client.ask<LeftAnswer>("/cluster/leave", { body, timeoutMs: null });
   write(flags, answer, `${oneLine(answer.nodeId)}  has left its cluster`);
 }

@@ -5,7 +5,7 @@ import { operationName, placedName } from "../view/operation-name.ts";
 import { errorOfEvent } from "../view/shown-event.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
-import { givenWhole } from "./arguments.ts";
+import { integerArgument } from "./arguments.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
 import { type Cell, Table } from "./table.ts";
@@ -29,8 +29,8 @@ const HEADINGS = [
 
 /** Prints the events of a run, with `--follow` until it has ended. @throws {CommandError} */
 export async function history(workflowId: string, flags: HistoryFlags): Promise<void> {
-  const from = givenWhole(flags.from, "--from", 0);
-  const last = givenWhole(flags.last, "--last", 1);
+  const from = integerArgument(flags.from, "--from", 0);
+  const last = integerArgument(flags.last, "--last", 1);
   const client = await ApiClient.open(flags);
   // Resolve the run number first, so that all responses are about the same run.
   const query = { run: flags.run };

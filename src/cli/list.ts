@@ -5,7 +5,7 @@ import { parseTime, TIME_FORMS } from "../util/time-text.ts";
 import { briefOf, type Mark, standingOf } from "../view/standing.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, type Parameters, type ServerFlags } from "./api-client.ts";
-import { givenWhole } from "./arguments.ts";
+import { integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, type Style, writeIds } from "./screen.ts";
@@ -44,7 +44,9 @@ const STYLES: Readonly<Record<Mark, Style>> = {
 /** Lists runs. @throws {CommandError} */
 export async function list(flags: ListFlags): Promise<void> {
   const query = queryOf(flags);
-  const countMax = flags.all ? Number.POSITIVE_INFINITY : givenWhole(flags.limit, "--limit", 1);
+  const countMax = flags.all
+    ? Number.POSITIVE_INFINITY
+    : integerArgument(flags.limit, "--limit", 1);
   const client = await ApiClient.open(flags);
   if (flags.quiet || flags.null) {
     const { runs, notes } = await find(client, query, countMax);

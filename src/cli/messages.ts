@@ -1,7 +1,7 @@
 /** `raftwork signal`, `update` and `query`: messages to a run. */
 import type { MessageAnswer } from "../server/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
-import { checkKey, givenJson } from "./arguments.ts";
+import { checkKey, jsonArgument } from "./arguments.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeLines } from "./screen.ts";
 import { oneLine } from "./table.ts";
@@ -13,7 +13,7 @@ export interface MessageFlags extends ServerFlags, OutputFlags {
 }
 
 /** The command-line arguments of a message. */
-export interface GivenMessage {
+export interface MessageInput {
   readonly workflowId: string;
   readonly name: string;
   /** JSON, or `-` for stdin. */
@@ -21,9 +21,9 @@ export interface GivenMessage {
 }
 
 /** Sends a signal. @throws {CommandError} */
-export async function signal(message: GivenMessage, flags: MessageFlags): Promise<void> {
+export async function signal(message: MessageInput, flags: MessageFlags): Promise<void> {
   const { workflowId, name, value } = message;
-  const body = { payload: await givenJson(value, "payload") };
+  const body = { payload: await jsonArgument(value, "payload") };
   const client = await ApiClient.open(flags);
   const path = runPath(workflowId, "signals", name);
   await client.ask(path, { query: { run: flags.run }, body, key: checkKey(flags.key) });
@@ -32,21 +32,21 @@ export async function signal(message: GivenMessage, flags: MessageFlags): Promis
 }
 
 /** Sends an update and prints its result. @throws {CommandError} with exit code 1 if the handler fails. */
-export async function update(message: GivenMessage, flags: MessageFlags): Promise<void> {
+export async function update(message: MessageInput, flags: MessageFlags): Promise<void> {
   await callHandler(message, flags, "updates");
 }
 
 /** Queries a run and prints the result. @throws {CommandError} with exit code 1 if the handler fails. */
-export async function query(message: GivenMessage, flags: MessageFlags): Promise<void> {
+export async function query(message: MessageInput, flags: MessageFlags): Promise<void> {
   await callHandler(message, flags, "queries");
 }
 
 async function callHandler(
-  { workflowId, name, value }: GivenMessage,
+  { workflowId, name, value }: MessageInput,
   flags: MessageFlags,
   kind: "updates" | "queries",
 ): Promise<void> {
-  const body = { input: await givenJson(value, "input") };
+  const body = { input: await jsonArgument(value, "input") };
   const client = await ApiClient.open(flags);
   const path = runPath(workflowId, kind, name);
   const answer = await client.ask<MessageAnswer>(path, {

@@ -2,7 +2,7 @@
 import type { QueueAnswer, QueueLimitsAnswer } from "../server/answers.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
-import { givenDuration, givenWhole } from "./arguments.ts";
+import { durationArgument, integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
@@ -84,12 +84,12 @@ function one(
   if (rate !== undefined && parts === null) {
     throw new CommandError(`--${prefix}rate: expected 100/1m, found ${rate}`, EXIT.usage);
   }
-  const most = givenWhole(concurrency, `--${prefix}concurrency`, 1);
+  const most = integerArgument(concurrency, `--${prefix}concurrency`, 1);
   return {
     ...(most === undefined ? null : { concurrency: most }),
     ...(parts === null
       ? null
-      : { rate: { limit: Number(parts[1]), per: givenDuration(parts[2] ?? "") } }),
+      : { rate: { limit: Number(parts[1]), per: durationArgument(parts[2] ?? "") } }),
   };
 }
 

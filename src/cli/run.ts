@@ -2,7 +2,7 @@
 import type { ResultAnswer, StartedAnswer, StartRunRequest, Value } from "../server/answers.ts";
 import { parseDuration } from "../util/duration.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
-import { givenDuration, givenJson, givenNumber } from "./arguments.ts";
+import { durationArgument, jsonArgument, numberArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
@@ -35,18 +35,18 @@ export async function run(
     given: string | undefined,
     field: string,
   ): Promise<Readonly<Record<string, Value>> | undefined> =>
-    (await givenJson(given, field)) as Readonly<Record<string, Value>> | undefined;
+    (await jsonArgument(given, field)) as Readonly<Record<string, Value>> | undefined;
   const body: StartRunRequest = {
     workflow: name,
     version: version === undefined ? undefined : Number(version),
     workflowId,
-    input: await givenJson(input, "input"),
+    input: await jsonArgument(input, "input"),
     ifRunning,
     ifClosed,
-    runTimeout: givenDuration(runTimeout),
-    startDelay: givenDuration(startDelay),
+    runTimeout: durationArgument(runTimeout),
+    startDelay: durationArgument(startDelay),
     queueKey: flags.queueKey,
-    priority: givenNumber(flags.priority, "--priority"),
+    priority: numberArgument(flags.priority, "--priority"),
     attributes: await valuesOf(flags.attributes, "--attributes"),
     memo: await valuesOf(flags.memo, "--memo"),
   };
@@ -132,5 +132,5 @@ async function printResult(
 
 /** A bare number is in ms. */
 function asLength(text: string): `${number}ms` {
-  return (/^\d+$/.test(text) ? `${text}ms` : givenDuration(text)) as `${number}ms`;
+  return (/^\d+$/.test(text) ? `${text}ms` : durationArgument(text)) as `${number}ms`;
 }

@@ -30,7 +30,7 @@ interface ClusterJobsOptions {
   readonly replica: Pick<Replica, "status" | "steer">;
   readonly transport: Transport;
   readonly onlyListed: ReadonlySet<string> | null;
-  readonly saidAddressOf: (nodeId: string) => string | undefined;
+  readonly advertisedAddressOf: (nodeId: string) => string | undefined;
   readonly leaderNodeId: () => string | null;
   /** Whether there is a connection to a node. */
   readonly isConnected: (nodeId: string) => boolean;

@@ -116,7 +116,7 @@ class Bootstrap {
     if (found !== undefined) return this.#join(found);
     if (this.#options.join.length > 0) return false;
     if (founding !== null) {
-      if (!founding.mayFound(answers.filter((answer) => answer !== null))) return false;
+      if (!founding.mayBootstrap(answers.filter((answer) => answer !== null))) return false;
       await formAlone(store, self.nodeId, this.#incarnation);
       return true;
     }
@@ -275,12 +275,12 @@ export class BootstrapRounds {
     this.#isRequesting = this.#isFirst && word.giveTo(nodeId);
     this.#requestedAt = scheduler.now();
     if (this.#isRequesting) return "asks";
-    word.giveBack(nodeId);
+    word.release(nodeId);
     return wasRequesting ? "returns" : "nothing";
   }
 
   /** Returns whether this node may bootstrap now, given the answers of the round. Requires that no answering node has a cluster. */
-  mayFound(answers: readonly HelloAnswer[]): boolean {
+  mayBootstrap(answers: readonly HelloAnswer[]): boolean {
     const { nodeId, expect, word, scheduler } = this.#options;
     // A node may have answered at several addresses, and this node may have answered itself.
     const others = new Map(
@@ -328,7 +328,7 @@ export class BootstrapVote {
   }
 
   /** Releases the vote if `nodeId` holds it. */
-  giveBack(nodeId: string): void {
+  release(nodeId: string): void {
     if (this.#holder === nodeId) this.#holder = null;
   }
 

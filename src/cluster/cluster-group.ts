@@ -4,7 +4,7 @@
  */
 import type { PublishedWorkflow } from "../model/published.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
-import type { StepDoor } from "../workflow/dispatch/step-link.ts";
+import type { StepEndpoint } from "../workflow/dispatch/step-link.ts";
 import type { WatchedGroup } from "./definition-watch.ts";
 
 /** The workflows of one group on this node. */
@@ -14,7 +14,7 @@ export interface ClusterGroup extends WatchedGroup {
   /** Sets the command level that all members know. Commands of a higher level are not proposed. */
   knownToAll(commandLevel: number): void;
   /** Handles step messages from other nodes. */
-  readonly steps: StepDoor;
+  readonly steps: StepEndpoint;
   /** Handles a call that another node has forwarded, and returns its outcome. @throws {MalformedBytesError} when the bytes are not a call. */
   accept(command: Uint8Array): Promise<Forwarded>;
   /**

@@ -23,7 +23,7 @@ export interface WatchedGroup extends PublishingGroup {
   /** Stops starting steps. Resolves when the steps in flight have ended, or after `drainMs`. */
   drain(drainMs: number): Promise<void>;
   /** Ends one drain. Steps start again after the last one. */
-  goOn(): void;
+  endDrain(): void;
 }
 
 export interface DefinitionWatchOptions {
@@ -174,7 +174,7 @@ export class DefinitionWatch {
     if (this.#isStopped) return;
     await transferToVoter({ replica, scheduler, successor });
     // Ends only this drain: a concurrent close or leave has its own.
-    group.goOn();
+    group.endDrain();
   }
 
   #warn(lacking: readonly WorkflowInUse[]): void {

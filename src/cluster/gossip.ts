@@ -183,7 +183,7 @@ export class Gossip {
     const { self, book } = this.#options;
     if (nodeId !== self.nodeId || address === self.address || saidAt < self.saidAt) return;
     // No node accepts such a time, so it need not be superseded.
-    if (saidAt > SAID_AT_MAX) return;
+    if (saidAt > ADVERTISED_AT_MAX) return;
     self.saidAt = saidAt + 1;
     for (const other of book.all()) this.#toNotify.add(other.nodeId);
   }
@@ -198,12 +198,12 @@ export class Gossip {
 /** Maximum number of nodes in the book that are neither members nor configured. */
 export const UNKNOWN_NODES_MAX = 64;
 /** Upper limit of an advertisement's time, in ms since 1970. No clock shows a later time. */
-export const SAID_AT_MAX = 8_640_000_000_000_000;
+export const ADVERTISED_AT_MAX = 8_640_000_000_000_000;
 /**
  * How far an advertisement may be ahead of the local clock: a hundred years, because an unset clock shows 1970. This limit advances while
- * `SAID_AT_MAX` does not, so a node can always supersede an advertisement made in its name.
+ * `ADVERTISED_AT_MAX` does not, so a node can always supersede an advertisement made in its name.
  */
-export const SAID_AHEAD_MAX_MS: number = 100 * 365 * 24 * 3_600_000;
+export const ADVERTISED_AHEAD_MAX_MS: number = 100 * 365 * 24 * 3_600_000;
 
 interface NodeAddress {
   readonly nodeId: string;
@@ -247,8 +247,11 @@ export class AddressBook {
    */
   heard(node: KnownNode, senderIncarnation: number = 0): boolean {
     const { nodeId, address, saidAt } = node;
-    const saidAtMax = Math.min(SAID_AT_MAX - 1, this.#wallMs() + SAID_AHEAD_MAX_MS);
-    if (saidAt === 0 || saidAt > saidAtMax || !isAddress(address)) return false;
+    const advertisedAtMax = Math.min(
+      ADVERTISED_AT_MAX - 1,
+      this.#wallMs() + ADVERTISED_AHEAD_MAX_MS,
+    );
+    if (saidAt === 0 || saidAt > advertisedAtMax || !isAddress(address)) return false;
     const before = this.#advertisements.get(nodeId);
     const incarnation = Math.max(before?.incarnation ?? 0, senderIncarnation);
     if (before !== undefined && before.saidAt >= saidAt) {
@@ -279,7 +282,7 @@ export class AddressBook {
   }
 
   /** Returns the address that a node has advertised, if any. */
-  saidAddressOf(nodeId: string): string | undefined {
+  advertisedAddressOf(nodeId: string): string | undefined {
     return this.#advertisements.get(nodeId)?.address;
   }
 
@@ -303,7 +306,7 @@ export class AddressBook {
   }
 
   /** Returns the advertisements of the other members, or of all other nodes while no member is known. */
-  saidByOthers(selfId: string): KnownNode[] {
+  reportedByOthers(selfId: string): KnownNode[] {
     const isMember = (nodeId: string): boolean => {
       return this.#members.size === 0 || this.#members.has(nodeId);
     };

@@ -105,7 +105,7 @@ export class MemberAdmin implements Pick<ClusterAdmin, "remove" | "leave" | "tra
 interface LeavingDependencies extends RemovalDependencies {
   readonly nodeId: string;
   readonly replicaId: number;
-  readonly group: MemberGroup & { drain(drainMs: number): Promise<void>; goOn(): void };
+  readonly group: MemberGroup & { drain(drainMs: number): Promise<void>; endDrain(): void };
   readonly replica: Pick<Replica, "status" | "steer" | "readIndex">;
   /** Asks the other nodes whether this node is out of the configuration. */
   readonly askOthers: () => void;
@@ -144,7 +144,7 @@ async function leaveCluster(
     await removeItself(dependencies, deadline - scheduler.now());
     await waitUntilOutOfConfiguration(dependencies, deadline);
   } catch (error) {
-    if (!abortSignal.aborted) group.goOn();
+    if (!abortSignal.aborted) group.endDrain();
     throw error;
   }
 }

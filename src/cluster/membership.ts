@@ -38,7 +38,7 @@ export interface MembershipOptions {
   /** Nodes that may stay; all others are removed. Null if any node may stay. */
   readonly onlyListed: ReadonlySet<string> | null;
   /** Returns the address that a node has advertised, if any. */
-  readonly saidAddressOf: (nodeId: string) => string | undefined;
+  readonly advertisedAddressOf: (nodeId: string) => string | undefined;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
 }
@@ -105,7 +105,7 @@ export class Membership {
    */
   #nextCorrection({ members, lastReplicaId }: Members): MemberJoin | MemberLeave | null {
     const { self, incarnation, replicaId, commandLevel } = this.#options;
-    const { saidAddressOf, onlyListed } = this.#options;
+    const { advertisedAddressOf, onlyListed } = this.#options;
     const type = "MemberJoin";
     // Only the very first member adds itself. A later leader that is not a member has been removed.
     if (lastReplicaId === 0) {
@@ -114,7 +114,7 @@ export class Membership {
     }
     for (const member of members) {
       const advertised =
-        member.nodeId === self.nodeId ? self.address : saidAddressOf(member.nodeId);
+        member.nodeId === self.nodeId ? self.address : advertisedAddressOf(member.nodeId);
       if (advertised !== undefined && advertised !== member.address) {
         return { ...member, type, address: advertised, replicaId: 0 };
       }

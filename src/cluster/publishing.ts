@@ -95,7 +95,7 @@ export class Publisher {
     const { group, transport, leaderNodeId } = this.#options;
     const request = this.#request();
     if (group.leads) {
-      await takePublish(request, group);
+      await handlePublish(request, group);
       return;
     }
     const leader = leaderNodeId();
@@ -124,7 +124,7 @@ export function assertOwn(
 }
 
 /** Handles a publish request: writes it to the log if this node leads. */
-export async function takePublish(
+export async function handlePublish(
   request: PublishRequest,
   group: PublishingGroup,
 ): Promise<PublishAnswer> {

@@ -47,7 +47,7 @@ const RETRY_DELAY_MS = 50;
  * Handles a removal if this node leads and a majority confirms that. Without the confirmation, the entry could commit when the others
  * return, long after the caller saw the removal fail.
  */
-export async function takeLeave(
+export async function handleLeave(
   nodeId: string,
   { group, isHeard }: { readonly group: MemberGroup; readonly isHeard: () => Promise<boolean> },
 ): Promise<LeaveAnswer> {
@@ -134,7 +134,7 @@ async function requestRemoval(
     return answer;
   };
   if (group.leads) {
-    return takeLeave(nodeId, { group, isHeard: () => withTimeout(hearsMajority(replica)) });
+    return handleLeave(nodeId, { group, isHeard: () => withTimeout(hearsMajority(replica)) });
   }
   const leader = leaderNodeId();
   if (leader === null) return "again";

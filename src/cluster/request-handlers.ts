@@ -36,9 +36,9 @@ import {
   type KnownNode,
   METHODS,
 } from "./messages.ts";
-import { assertOwn, takePublish } from "./publishing.ts";
-import { hasLeft, hearsMajority, takeLeave } from "./removal.ts";
-import { takeTransfer } from "./transfer.ts";
+import { assertOwn, handlePublish } from "./publishing.ts";
+import { handleLeave, hasLeft, hearsMajority } from "./removal.ts";
+import { handleTransfer } from "./transfer.ts";
 
 interface RequestHandlersOptions {
   readonly self: KnownNode;
@@ -97,7 +97,7 @@ export class RequestHandlers {
   #voteFor({ founding, self }: Hello): HelloAnswer["word"] {
     const { word, store } = this.#options;
     if (word === null || store.groups.length > 0) return "none";
-    if (founding === "returns") word.giveBack(self.nodeId);
+    if (founding === "returns") word.release(self.nodeId);
     return founding === "asks" && word.giveTo(self.nodeId) ? "given" : "kept";
   }
 
@@ -108,16 +108,16 @@ export class RequestHandlers {
     transport.handle(METHODS.join, async (payload) => this.#join(payload, group));
     transport.handle(METHODS.leave, async (payload) => {
       const isHeard = (): Promise<boolean> => hearsMajority(replica);
-      return encodeLeaveAnswer(await takeLeave(decodeLeave(payload), { group, isHeard }));
+      return encodeLeaveAnswer(await handleLeave(decodeLeave(payload), { group, isHeard }));
     });
     transport.handle(METHODS.transfer, async (payload) => {
       const parts = { nodeId: self.nodeId, group, replica, scheduler };
-      return encodeTransferAnswer(await takeTransfer(decodeTransfer(payload), parts));
+      return encodeTransferAnswer(await handleTransfer(decodeTransfer(payload), parts));
     });
     transport.handle(METHODS.publish, async (payload, { from }) => {
       const request = decodePublish(payload);
       assertOwn(request, { from, clusterId: this.#identity().clusterId });
-      return encodePublishAnswer(await takePublish(request, group));
+      return encodePublishAnswer(await handlePublish(request, group));
     });
     transport.handle(METHODS.call, async (payload) => {
       const { command } = decodeGroupCall(payload);
@@ -138,7 +138,7 @@ export class RequestHandlers {
     const { policy, listed, logger, book, self, leaderAddress, duplicateIdCheck } = this.#options;
     const { clusterId } = this.#identity();
     const request = decodeJoin(payload);
-    const answer = await takeJoin(request, {
+    const answer = await handleJoin(request, {
       group,
       policy,
       listed,
@@ -165,7 +165,7 @@ interface JoinDependencies {
 }
 
 /** Handles a join: admits the node, refuses it with a reason, or has it retry. */
-export async function takeJoin(
+export async function handleJoin(
   request: JoinRequest,
   dependencies: JoinDependencies,
 ): Promise<JoinAnswer> {

@@ -50,7 +50,7 @@ const SUCCESSOR_WAIT_MS = 500;
 const NO_SUCCESSOR = "no other voter answers and has caught up";
 
 /** Handles a transfer request if this node leads. Drains the steps in flight first. */
-export async function takeTransfer(
+export async function handleTransfer(
   request: TransferRequest,
   parts: TransferParts,
   deadline: number = parts.scheduler.now() + SUCCESSOR_WAIT_MS,
@@ -68,13 +68,13 @@ export async function takeTransfer(
   if (successor === null || reason !== null) {
     if (scheduler.now() >= deadline) return { outcome: "refused", reason: reason ?? NO_SUCCESSOR };
     await new Promise<void>((resolve) => scheduler.setTimeout(resolve, RETRY_DELAY_MS));
-    return takeTransfer(request, parts, deadline);
+    return handleTransfer(request, parts, deadline);
   }
   await group.drain(drainMs);
   try {
     await transferToVoter({ replica, scheduler, successor });
   } finally {
-    group.goOn();
+    group.endDrain();
   }
   const leader = replica.status()?.leader ?? 0;
   const leading = members.find(({ replicaId }) => replicaId === leader);
@@ -130,7 +130,7 @@ async function requestTransfer(
   dependencies: TransferDependencies,
 ): Promise<TransferAnswer> {
   const { group, transport, leaderNodeId, abortSignal } = dependencies;
-  if (group.leads) return takeTransfer(request, dependencies);
+  if (group.leads) return handleTransfer(request, dependencies);
   const leader = leaderNodeId();
   if (leader === null) return { outcome: "again" };
   try {

@@ -11,7 +11,7 @@ import type { Scheduler } from "../util/scheduler.ts";
 const STARTING_MS = 5000;
 
 /** A command and its parameters. */
-export interface GivenCommand {
+export interface CommandInput {
   readonly command: string;
   readonly params: unknown;
 }
@@ -60,7 +60,7 @@ export class CommandHandlers {
    * effects cannot follow those of a newer command.
    * @throws {CommandNotHandledError}
    */
-  async carryOut({ command, params }: GivenCommand, step: StepContext): Promise<unknown> {
+  async carryOut({ command, params }: CommandInput, step: StepContext): Promise<unknown> {
     const { abortSignal, nodeId } = step;
     while (this.#running !== null) await unlessAborted(this.#running, abortSignal);
     const handler =

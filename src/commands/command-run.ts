@@ -14,10 +14,10 @@ import {
 } from "../errors/index.ts";
 import type { Failure } from "../model/command.ts";
 import { failureOf } from "../model/failure.ts";
-import type { CommandHandlers, GivenCommand } from "./command-handlers.ts";
+import type { CommandHandlers, CommandInput } from "./command-handlers.ts";
 
 /** A command and the nodes that must run it. */
-export interface Broadcast extends GivenCommand {
+export interface Broadcast extends CommandInput {
   readonly nodeIds: readonly string[];
   /** Timeout for each node, in ms from now. */
   readonly timeoutMs: number;

@@ -25,7 +25,7 @@ import type { ActiveRun, CommandResult, PendingOperation } from "./effects.ts";
 import { recordsOf } from "./forks.ts";
 import { awaitChild } from "./operations.ts";
 import { entryOf } from "./run-events.ts";
-import { findMeantRun, findRun, type RunView, readHead } from "./run-view.ts";
+import { findRun, findTargetRun, type RunView, readHead } from "./run-view.ts";
 import { startRun } from "./starts.ts";
 
 /** True for the placeholder of a child that is not adopted yet. */
@@ -116,7 +116,7 @@ function findChild(
   { key, child }: ChildAdopt,
   changes: BatchChanges,
 ): RunView | undefined {
-  const found = findMeantRun(changes, { ...child, follow: true });
+  const found = findTargetRun(changes, { ...child, follow: true });
   if (found === undefined || found.firstSeq > 0) return undefined;
   const { parent, forkedFrom } = startOf(found, changes) ?? {};
   if (parent?.key !== key || forkedFrom !== undefined) return undefined;

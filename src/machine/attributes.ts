@@ -29,7 +29,7 @@ export function attributesOf(source: RowSource, run: AttributedRun): readonly At
 }
 
 /** Sets the attributes of a new run. The caller writes the run record afterwards. */
-export function giveAttributes(
+export function assignAttributes(
   run: MachineRun,
   attributes: readonly Attribute[],
   changes: BatchChanges,

@@ -26,7 +26,7 @@ import {
 } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { appendEvent, type Entry, putRunRecord } from "./run-events.ts";
-import { findRun, meantRunNumber } from "./run-view.ts";
+import { findRun, targetRunNumber } from "./run-view.ts";
 
 /** Applies a call, or returns the first outcome of a repeated request. */
 export function applyCall(entry: Entry<CallCommand>, changes: BatchChanges): CommandResult {
@@ -60,7 +60,7 @@ type Answer = Pick<CallResult, "outcome" | "runNumber" | "status">;
 
 function executeCall(entry: Entry<CallCommand>, changes: BatchChanges): Answer {
   const { workflowId, workflowName } = entry.command;
-  const found = findRun(changes, workflowId, meantRunNumber(changes, entry.command));
+  const found = findRun(changes, workflowId, targetRunNumber(changes, entry.command));
   if (found === undefined) return { outcome: "notFound", runNumber: 0, status: null };
   if (workflowName !== undefined && workflowName !== found.workflowName) {
     return { outcome: "otherWorkflow", runNumber: found.runNumber, status: null };

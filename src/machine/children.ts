@@ -65,7 +65,7 @@ export function inheritChildren(
 }
 
 /** Reports the end of a child as the next event of its parent. Continue-as-new is not reported: the next run is linked instead. */
-export function tellParent(
+export function notifyParent(
   run: RunName,
   { status, ...last }: Entry & { status: RunStatusWord },
   changes: BatchChanges,

@@ -54,12 +54,12 @@ import { type RequestName, type RequestRef, requestResult } from "./requests.ts"
 import { applyRetire } from "./retention.ts";
 import type { Entry } from "./run-events.ts";
 import {
-  findMeantRun,
   findRun,
-  type MeantRun,
+  findTargetRun,
   type RunSource,
   type RunView,
   readHead,
+  type TargetRun,
 } from "./run-view.ts";
 import { applyStart } from "./starts.ts";
 import { type StreamedResult, streamedResult } from "./streams.ts";
@@ -187,8 +187,8 @@ export class Machine {
   }
 
   /** Returns the run that a caller refers to, or undefined. Reads the state. */
-  meantRun(meant: MeantRun): RunView | undefined {
-    return findMeantRun(this.#source, meant);
+  targetRun(meant: TargetRun): RunView | undefined {
+    return findTargetRun(this.#source, meant);
   }
 
   /** Returns the nodes of the group. Reads the state. */

@@ -83,7 +83,7 @@ export function applyToRun(
       return answerUpdate(run, { ...entry, command }, changes);
     case "StepAttemptStarted":
       if (run.pauseSeq !== null) return PAUSED;
-      return beginAttempt(run, command, changes);
+      return applyAttemptStart(run, command, changes);
     case "StepPlaced":
       return placeAttempt(run, command, changes);
     case "StepAttemptFailed":
@@ -125,7 +125,7 @@ export function applyToRun(
   }
 }
 
-function beginAttempt(
+function applyAttemptStart(
   run: MachineRun,
   command: StepAttemptStarted,
   changes: BatchChanges,

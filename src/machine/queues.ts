@@ -320,7 +320,7 @@ export function admitForCancel(run: MachineRun, changes: BatchChanges): boolean 
 }
 
 /** True if a run waits only for admission. A run that is paused, or will end without starting, is not admitted. */
-export function mayBegin(run: ActiveRun, machineTime: number): boolean {
+export function mayStart(run: ActiveRun, machineTime: number): boolean {
   const operation = run.pending(START_KEY);
   if (operation?.place === undefined || run.pauseSeq !== null) return false;
   // A fork may have a Cancel among its copied events.
@@ -334,7 +334,7 @@ export function applyAdmit({ queue, runs, windowMs }: Admit, changes: BatchChang
   const counts = new Map<string, number>();
   for (const { workflowId, runId } of runs) {
     const run = changes.runs.get(workflowId);
-    if (run?.hasRunId(runId) !== true || !mayBegin(run, machineTime)) continue;
+    if (run?.hasRunId(runId) !== true || !mayStart(run, machineTime)) continue;
     const place = waitingPlace(run);
     if (place?.queue !== queue) continue;
     admit(run, place, changes);

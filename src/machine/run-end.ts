@@ -10,7 +10,7 @@ import { historyKey, runKey, statusKey } from "../model/state-keys.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
-import { leaveChildren, tellParent } from "./children.ts";
+import { leaveChildren, notifyParent } from "./children.ts";
 import { type Entry, endedKey, recordEvent, removeRows, runningRecord } from "./run-events.ts";
 
 /** Maximum number of events of a packed history. */
@@ -51,7 +51,7 @@ export function endRun(
   changes.endedRuns += 1;
   if (status === "failed") changes.runs.troubled.failed += 1;
   changes.effects.push({ type: "runEnded", run, status, event });
-  if (run.is("hasParent")) tellParent(run, { ...entry, status }, changes);
+  if (run.is("hasParent")) notifyParent(run, { ...entry, status }, changes);
 }
 
 /** True if the history should be packed: few events, few bytes, and recent, so that its rows on disk are quick to read. */

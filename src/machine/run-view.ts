@@ -44,7 +44,7 @@ export function findRun(
 }
 
 /** A caller's reference to a run: by number, optionally following continue-as-new. */
-export interface MeantRun {
+export interface TargetRun {
   readonly workflowId: string;
   /** Null for the newest run. */
   readonly runNumber: number | null;
@@ -53,9 +53,9 @@ export interface MeantRun {
 }
 
 /** Resolves a reference to a run number; null for the newest run. */
-export function meantRunNumber(
+export function targetRunNumber(
   source: RunSource,
-  { workflowId, runNumber, follow }: MeantRun,
+  { workflowId, runNumber, follow }: TargetRun,
 ): number | null {
   if (follow !== true || runNumber === null) return runNumber;
   if (source.runs.get(workflowId)?.runNumber === runNumber) return runNumber;
@@ -64,8 +64,8 @@ export function meantRunNumber(
 }
 
 /** Resolves a reference to a run; undefined if there is none. */
-export function findMeantRun(source: RunSource, meant: MeantRun): RunView | undefined {
-  let found = findRun(source, meant.workflowId, meantRunNumber(source, meant));
+export function findTargetRun(source: RunSource, meant: TargetRun): RunView | undefined {
+  let found = findRun(source, meant.workflowId, targetRunNumber(source, meant));
   // An older chain is followed run by run.
   while (meant.follow === true && found?.status === "continuedAsNew") {
     found = findRun(source, found.workflowId, found.runNumber + 1);

@@ -19,7 +19,7 @@ export interface NewestRun {
 }
 
 /** The fields of a start that the policy reads. */
-export interface AskedStart {
+export interface RequestedStart {
   readonly workflowName: string;
   readonly workflowVersion: number;
   readonly ifRunning: IfRunning;
@@ -32,7 +32,7 @@ export interface AskedStart {
 export type StartDecision = "start" | "replace" | Exclude<StartOutcome, "started">;
 
 /** Decides based on the newest run of the workflow id, which is null if there is none. */
-export function decideStart(start: AskedStart, newest: NewestRun | null): StartDecision {
+export function decideStart(start: RequestedStart, newest: NewestRun | null): StartDecision {
   if (newest === null) return "start";
   const isRunning = newest.status === "running";
   if (isRunning && start.ifRunning === "terminateExisting") return "replace";
@@ -44,7 +44,7 @@ export function decideStart(start: AskedStart, newest: NewestRun | null): StartD
 }
 
 function isSameWorkflow(
-  { workflowName, workflowVersion, rules = 0 }: AskedStart,
+  { workflowName, workflowVersion, rules = 0 }: RequestedStart,
   newest: NewestRun,
 ): boolean {
   if (workflowName !== newest.workflowName) return false;

@@ -23,7 +23,7 @@ import { fenceKey, headKey, type RunName, requestKey, statusKey } from "../model
 import { readValue } from "../model/state-rows.ts";
 import { invariant } from "../util/assert.ts";
 import type { MachineRun, PendingOperation } from "./active-runs.ts";
-import { giveAttributes } from "./attributes.ts";
+import { assignAttributes } from "./attributes.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { linkToParent } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
@@ -129,7 +129,7 @@ export function startRun(
   const { parent, searchable, forkedFrom } = entry.command;
   // A fork is not linked: the parent waited for the source run.
   if (parent !== undefined && forkedFrom === undefined) linkToParent(run, parent, changes);
-  if (searchable !== undefined) giveAttributes(run, searchable, changes);
+  if (searchable !== undefined) assignAttributes(run, searchable, changes);
   changes.putReadable(
     headKey(workflowId),
     encodeHead({ runNumber, runsKept: runsKept + 1, chainFrom }),

@@ -69,7 +69,7 @@ export interface StateSaved {
 }
 
 /** The host should save the applied state now, because something waits for it to be on disk. */
-export interface SaveWanted {
+export interface SaveRequested {
   readonly type: "saveWanted";
 }
 
@@ -93,7 +93,7 @@ export type LogEvent =
   | LeaderKnown
   | ProposalsDropped
   | StateSaved
-  | SaveWanted
+  | SaveRequested
   | SnapshotInstalled;
 
 /** The host's side of the stream. */

@@ -30,8 +30,8 @@ import { END_OF_ID } from "./key-parts.ts";
 import { LIST_EXAMINED_MAX } from "./limits.ts";
 import {
   type AttributeCondition,
-  isWanted,
-  isWantedId,
+  isRequested,
+  isRequestedId,
   isWithin,
   type ListedRun,
   type RunConditions,
@@ -160,10 +160,10 @@ export function* searchRuns<Run extends ListedRun>(
     const { places, floor } = round;
     for (const place of places) {
       const name = nameAt(place);
-      const run = isWantedId(name.workflowId, conditions.workflowId)
+      const run = isRequestedId(name.workflowId, conditions.workflowId)
         ? source.find(name)
         : undefined;
-      if (run === undefined || !isWanted(run, toCheck, () => source.attributesOf(run))) continue;
+      if (run === undefined || !isRequested(run, toCheck, () => source.attributesOf(run))) continue;
       taken += 1;
       if (take(run, place)) return place;
     }

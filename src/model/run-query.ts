@@ -51,7 +51,7 @@ export interface ListedRun extends RunName {
 }
 
 /** True if a run matches, ignoring its start time, which is checked by its position. `attributesOf` is called only if needed. */
-export function isWanted(
+export function isRequested(
   { workflowId, status, workflowName, workflowVersion }: ListedRun,
   query: RunConditions,
   attributesOf: () => readonly Attribute[],
@@ -59,7 +59,7 @@ export function isWanted(
   if (query.statuses?.includes(status) === false) return false;
   if (query.workflowName !== null && query.workflowName !== workflowName) return false;
   if (query.workflowVersion !== null && query.workflowVersion !== workflowVersion) return false;
-  if (!isWantedId(workflowId, query.workflowId)) return false;
+  if (!isRequestedId(workflowId, query.workflowId)) return false;
   if (isLeftOut({ workflowName }, query)) return false;
   const { attributes = [] } = query;
   if (attributes.length === 0) return true;
@@ -75,7 +75,7 @@ export function isLeftOut(run: Pick<ListedRun, "workflowName">, query: RunCondit
 }
 
 /** True if a workflow id matches. */
-export function isWantedId(workflowId: string, query: IdCondition | undefined): boolean {
+export function isRequestedId(workflowId: string, query: IdCondition | undefined): boolean {
   if (query === undefined) return true;
   return "id" in query ? workflowId === query.id : workflowId.startsWith(query.prefix);
 }

@@ -15,7 +15,7 @@ import { allWith } from "./key-parts.ts";
 import { SCHEDULE_RUN_PREFIX } from "./names.ts";
 import {
   isLeftOut,
-  isWantedId,
+  isRequestedId,
   type ListedRun,
   type RunConditions,
   recordsWith,
@@ -159,7 +159,7 @@ function byAttribute(
     groupOf: ({ key }) => {
       if (!isOfAll) {
         const run = runAt(parseAttributeKey(key).place);
-        if (!isWantedId(run.workflowId, workflowId)) return null;
+        if (!isRequestedId(run.workflowId, workflowId)) return null;
         if (!isInSpan(query, () => run.startedAt)) return null;
       }
       return groupOf(key);

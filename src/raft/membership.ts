@@ -48,7 +48,7 @@ export function restoreConfState(peer: Peer, state: ConfState): void {
 }
 
 /** Commits the entries that a quorum has acknowledged. If the commit index advances, broadcasts it, starts waiting reads and returns true. */
-export function commitAndTell(peer: Peer): boolean {
+export function commitAndBroadcast(peer: Peer): boolean {
   if (!peer.maybeCommit()) return false;
   if (peer.hasCommittedOwn()) releaseEarlyReads(peer);
   broadcastAppend(peer);
@@ -68,7 +68,7 @@ function switchConfiguration(peer: Peer, members: Members): ConfState {
     return state;
   }
   if (state.voters.length === 0) return state;
-  if (!commitAndTell(peer)) {
+  if (!commitAndBroadcast(peer)) {
     // New members need not wait for the next heartbeat.
     for (const id of tracker.ids) {
       if (id !== peer.id) maybeSendAppend(peer, id, { sendIfEmpty: false });

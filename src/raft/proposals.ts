@@ -46,7 +46,7 @@ export function snapshotApplied(peer: Peer, index: number): void {
 }
 
 /** Aborts the leadership transfer in progress, if any. Proposals are accepted again. */
-export function giveUpTransfer(peer: Peer): void {
+export function abortTransfer(peer: Peer): void {
   if (peer.leadTransferee === NO_PEER) return;
   peer.leadTransferee = NO_PEER;
   maybeLeaveJoint(peer);

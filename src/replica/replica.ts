@@ -385,7 +385,7 @@ export class Replica implements ReplicatedLog {
     const { lost, won, leader } = change;
     if (lost !== null) {
       this.#outbox.push({ type: "lostLeadership", term: lost });
-      this.#snapshots.leadsNoMore();
+      this.#snapshots.lostLeadership();
       this.#drop(this.#proposals.termEnded(), "notLeader");
     }
     if (won !== null) {

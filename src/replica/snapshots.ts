@@ -90,7 +90,7 @@ export class Snapshots<R> {
   }
 
   /** Aborts outgoing snapshots when leadership is lost: no peer would accept them. */
-  leadsNoMore(): void {
+  lostLeadership(): void {
     this.#sender.abort("this node leads no more");
   }
 

@@ -20,7 +20,7 @@ import {
 } from "../api/definition.ts";
 import type { LookCounts, PageOptions, RunFilter, RunPage } from "../api/description.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
-import { type GivenSignal, signalRequest } from "../api/message-requests.ts";
+import { type SignalInput, signalRequest } from "../api/message-requests.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "../api/messages.ts";
 import type { CommandBroadcast, CommandOutcome } from "../api/node-commands.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
@@ -42,9 +42,9 @@ import type { CallBounds, ListAnswer, SignalRequest, WorkflowService } from "../
 import { withValidated } from "../api/standard-schema.ts";
 import {
   callBounds,
-  type GivenStart,
   type NewestWorkflow,
   type StartableWorkflow,
+  type StartInput,
   startChoices,
   startOptions,
   startRequest,
@@ -106,7 +106,7 @@ export class RunClient implements WorkflowClient {
       StartOptions & CallOptions & SignalOfStart<SignalsOf<Named<W>>>
     >
   ): Promise<RunOf<Named<W>>> {
-    const [input, given] = args as [unknown, GivenStart?];
+    const [input, given] = args as [unknown, StartInput?];
     const { callTimeoutMs, payloadBytesMax, ids } = this.#options;
     const options = startOptions(given);
     const bounds = callBounds("startWorkflow", options, callTimeoutMs);
@@ -314,7 +314,7 @@ export class RunClient implements WorkflowClient {
 
   /** Builds the signal request of a start. The payload is read synchronously, unless its schema is asynchronous. */
   #firstSignal(
-    given: GivenSignal,
+    given: SignalInput,
     workflow: WorkflowVersion,
     frame: HandleDependencies,
   ): SignalRequest | Promise<SignalRequest> {

@@ -29,7 +29,7 @@ import {
   CHOICES,
   checkScheduleId,
   checkTime,
-  type GivenSchedule,
+  type ScheduleInput,
   specOf,
 } from "./schedule-options.ts";
 import { planTimes, upcomingTimes } from "./schedule-plan.ts";
@@ -259,7 +259,7 @@ async function timesByRules1({ spec, times }: ScheduleState): Promise<number[]> 
 }
 
 /** Builds the specification, and checks that the workflow exists and accepts the input. */
-async function checkedSpec(host: ScheduleHost, parsed: GivenSchedule): Promise<ScheduleSpec> {
+async function checkedSpec(host: ScheduleHost, parsed: ScheduleInput): Promise<ScheduleSpec> {
   const spec = await specOf(parsed, host.payloadBytesMax);
   const { workflow, input } = await host.newestOf(spec.workflowName, spec.input);
   await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
@@ -267,7 +267,7 @@ async function checkedSpec(host: ScheduleHost, parsed: GivenSchedule): Promise<S
 }
 
 /** Applies changes to a schedule's options. Setting `cron` clears `every`, and the reverse. */
-function changedBy(changes: ScheduleChanges, before: ScheduleSpec): GivenSchedule {
+function changedBy(changes: ScheduleChanges, before: ScheduleSpec): ScheduleInput {
   const choices: Record<string, unknown> = { ...choicesOf(before) };
   if (changes.every !== undefined && changes.every !== null) {
     delete choices["cron"];

@@ -30,7 +30,7 @@ const CATCH_UP_DEFAULT: Duration = "1d";
 const TIME_MAX = 8_640_000_000_000_000;
 
 /** The caller's input for a specification. */
-export interface GivenSchedule {
+export interface ScheduleInput {
   readonly workflowName: string;
   readonly input: unknown;
   readonly choices: ScheduleChoices;
@@ -49,7 +49,7 @@ export function checkScheduleId(scheduleId: unknown, field: string): asserts sch
  * @throws {UnserializableValueError} or {PayloadTooLargeError} if the input, attributes or memo cannot be stored.
  */
 export async function specOf(
-  { workflowName, input, choices }: GivenSchedule,
+  { workflowName, input, choices }: ScheduleInput,
   payloadBytesMax: number,
 ): Promise<ScheduleSpec> {
   const { catchUp = CATCH_UP_DEFAULT, overlap } = choices;

@@ -143,7 +143,7 @@ class EarlierRuns {
     let bytes = 0;
     for (const run of runs) {
       if (bytes >= BYTES_MAX) break;
-      const found = reader.glance(run);
+      const found = reader.statusSummary(run);
       const { closedAt = null } = found ?? {};
       if (found === null || closedAt === null || this.#seen.hasCounted(run, closedAt)) continue;
       const attempts: StepAttempt[] = [];

@@ -52,7 +52,7 @@ export async function listRows(
   const page = await group.calls.list(query, node.bounds());
   const asOf = node.asOf();
   const rows = page.runs.flatMap((run) => {
-    const runStatus = group.reader.glance(run);
+    const runStatus = group.reader.statusSummary(run);
     return runStatus === null ? [] : [runRow(node, runStatus, asOf.time)];
   });
   const withShape = async (row: RunRow): Promise<RunRow> => ({

@@ -43,7 +43,10 @@ export class ServedNode {
   async find(target: RunTarget): Promise<RunSummary> {
     const { calls } = this.core.group;
     const { runNumber } = await calls.events(target, { from: END, wait: false }, this.bounds());
-    const found = this.core.group.reader.glance({ workflowId: target.workflowId, runNumber });
+    const found = this.core.group.reader.statusSummary({
+      workflowId: target.workflowId,
+      runNumber,
+    });
     if (found === null) throw new WorkflowNotFoundError(target);
     return found;
   }

@@ -51,7 +51,7 @@ export class LevelBackend implements StorageBackend {
     parts: {
       readonly options: Omit<JournalDiskOptions, "directory">;
       readonly store: KeyValueStore;
-      readonly giveBack: () => Promise<void>;
+      readonly release: () => Promise<void>;
     },
   ) {
     this.location = directory.path;
@@ -60,7 +60,7 @@ export class LevelBackend implements StorageBackend {
     this.journal = new JournalOnDisk({ directory: directory.journalPath, busyPoll, writesItself });
     this.witness = new WatermarkOnDisk(directory);
     this.peers = hintOnDisk(directory.peersPath);
-    this.#release = parts.giveBack;
+    this.#release = parts.release;
   }
 
   /**
@@ -75,7 +75,7 @@ export class LevelBackend implements StorageBackend {
     const directory = await DataDir.acquire(options, deadline);
     try {
       const store = await openDatabase(directory, options, deadline);
-      return new LevelBackend(directory, { store, options, giveBack: () => directory.close() });
+      return new LevelBackend(directory, { store, options, release: () => directory.close() });
     } catch (error) {
       await directory.close();
       throw error;
@@ -95,7 +95,7 @@ export class LevelBackend implements StorageBackend {
         createIfMissing: false,
         multithreading: true,
       });
-      return new LevelBackend(directory, { store, options, giveBack: () => Promise.resolve() });
+      return new LevelBackend(directory, { store, options, release: () => Promise.resolve() });
     } catch (cause) {
       throw asFailure("opening the database", cause);
     }

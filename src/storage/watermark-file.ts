@@ -28,7 +28,7 @@ const WATERMARK_KEY = "WITNESS";
 export async function readWatermark(backend: StorageBackend): Promise<WitnessRecord | undefined> {
   const sealed = await backend.witness.read();
   if (sealed === undefined) return undefined;
-  const record = witnessOf(sealed);
+  const record = watermarkOf(sealed);
   if (record !== undefined) return record;
   throw new StorageCorruptedError({
     dataDir: backend.location,
@@ -37,7 +37,7 @@ export async function readWatermark(backend: StorageBackend): Promise<WitnessRec
 }
 
 /** Decodes the contents of the file. Returns undefined if they are corrupt. */
-export function witnessOf(sealed: Uint8Array): WitnessRecord | undefined {
+export function watermarkOf(sealed: Uint8Array): WitnessRecord | undefined {
   const value = unseal(WATERMARK_KEY, sealed);
   try {
     return value && decodeWatermark(value);

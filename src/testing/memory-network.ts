@@ -402,7 +402,7 @@ class MemoryStream {
   /** Called when the process on a host is gone. Notifies the other end, however the local one was closed. */
   left(place: string): void {
     for (const end of [this.#opener, this.#acceptor])
-      if (end?.wire.place === place && end.isOver) end.tellOver();
+      if (end?.wire.place === place && end.isOver) end.notifyEnded();
   }
 
   /** Forgets the stream when both ends are closed. */
@@ -500,11 +500,11 @@ export class MemoryEnd implements WireStream {
     if (this.#isOver) return;
     const { network } = this.#stream;
     this.#finish();
-    network.at(this.wire.place, () => this.tellOver());
+    network.at(this.wire.place, () => this.notifyEnded());
   }
 
   /** @internal Notifies the other end that this one is closed, as soon as it can be reached. */
-  tellOver(): void {
+  notifyEnded(): void {
     if (this.#stream.isCutFrom(this)) {
       this.#stream.watchStall(true);
     } else {

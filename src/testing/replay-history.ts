@@ -72,7 +72,7 @@ export async function replayHistory(
   const fed = last !== undefined && isEnd(last) ? events.slice(0, -1) : events;
   try {
     await replay.feed(fed);
-    if (last !== fed.at(-1)) await replay.goOnToEnd();
+    if (last !== fed.at(-1)) await replay.runToEnd();
     if (last !== undefined && last !== fed.at(-1)) checkEnd(replay.executor, last);
     return { events: fed.length, mismatches: replay.mismatches };
   } finally {

@@ -14,7 +14,7 @@ import { systemScheduler } from "../util/scheduler.ts";
 import type { TestClock } from "./test-clock.ts";
 
 /** The step functions that are running. */
-export interface StepsUnderWay {
+export interface StepsInFlight {
   readonly count: number;
   /** Incremented whenever one starts or ends. */
   readonly changes: number;
@@ -24,7 +24,7 @@ export interface StepsUnderWay {
 
 interface TestPumpOptions {
   readonly clock: TestClock;
-  readonly steps: StepsUnderWay;
+  readonly steps: StepsInFlight;
   /** Real time that running steps get before virtual time advances without them, in ms. */
   readonly realTimeMs: number;
   /** Describes what the runs wait for. */

@@ -2,10 +2,10 @@
 import type { StepFn } from "../api/context.ts";
 import { isThenable } from "../util/thenable.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
-import type { StepsUnderWay } from "./test-pump.ts";
+import type { StepsInFlight } from "./test-pump.ts";
 
 /** The steps of one test runtime. */
-export class TestSteps implements StepsUnderWay {
+export class TestSteps implements StepsInFlight {
   readonly #mocks = new Map<string, StepFn<unknown>>();
   readonly #executions = new Map<string, number>();
   #count = 0;

@@ -2,7 +2,7 @@
  * A promise that records whether its outcome was observed. Its rejection is never an unhandled one: its creator checks `isHeard`, and
  * reports the error if that is false.
  */
-export class HeardPromise<T> extends Promise<T> {
+export class ObservedPromise<T> extends Promise<T> {
   #isHeard = false;
 
   constructor(

@@ -148,7 +148,7 @@ export class WorkflowEngine implements ExecutorHost {
     const { slots, runs } = this.#slots.clear();
     this.assigned?.clear();
     this.#cachedRuns.clear(slots);
-    for (const slot of slots) slot.tellSettled(() => true);
+    for (const slot of slots) slot.notifySettled(() => true);
     this.#formerSuspects.push(...runs.filter((run) => this.#guard.suspicionOf(run) !== null));
     return runs;
   }
@@ -239,7 +239,7 @@ export class WorkflowEngine implements ExecutorHost {
   }
 
   /** Called when this node stops leading. */
-  leadsNoMore(): void {
+  lostLeadership(): void {
     this.#dispatcher.end(this.#slots.values());
     for (const { executor } of this.#slots.values()) {
       if (executor === null) continue;
@@ -260,10 +260,10 @@ export class WorkflowEngine implements ExecutorHost {
   }
 
   /** Starts steps again after a drain. */
-  goOn(): void {
+  endDrain(): void {
     if (this.#stopped) return;
-    this.assigned?.goOn();
-    this.#dispatcher.goOn();
+    this.assigned?.endDrain();
+    this.#dispatcher.endDrain();
   }
 
   /** Stops giving turns and aborts steps in flight with `reason`. Idempotent. */
@@ -294,7 +294,7 @@ export class WorkflowEngine implements ExecutorHost {
     this.#cachedRuns.active(slot);
     this.#dispatcher.calledKeys.length = 0;
     this.#dispatcher.turned(slot, executor, work);
-    slot.goOnFromPause();
+    slot.resumeFromPause();
     this.assigned?.turned(slot, work);
     this.#cachedRuns.maybeReplay(slot, executor);
     // A run that is being replayed settles only when its new executor has caught up.
@@ -387,7 +387,7 @@ export class WorkflowEngine implements ExecutorHost {
 
   /** Notifies waiters that the function has caught up, or cannot. */
   #settled(slot: RunSlot): void {
-    if (slot.onSettled !== null) slot.tellSettled(({ through }) => slot.isSettled(through));
+    if (slot.onSettled !== null) slot.notifySettled(({ through }) => slot.isSettled(through));
   }
 
   #unhandledRejection(reason: unknown): boolean {

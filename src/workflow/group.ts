@@ -35,7 +35,7 @@ import { type ProposalOwner, Proposals } from "./dispatch/proposals.ts";
 import {
   linkWithItself,
   type StepDependencies,
-  type StepDoor,
+  type StepEndpoint,
   type StepLink,
 } from "./dispatch/step-link.ts";
 import { type EngineSettings, WorkflowEngine } from "./engine.ts";
@@ -232,7 +232,7 @@ export class WorkflowGroup {
   }
 
   /** Handles messages from other nodes about steps. */
-  readonly steps: StepDoor = {
+  readonly steps: StepEndpoint = {
     assigned: async (payload) => {
       await Promise.resolve();
       const { assigned } = this.#engine;
@@ -377,8 +377,8 @@ export class WorkflowGroup {
   }
 
   /** Starts steps again after a drain. */
-  goOn(): void {
-    this.#engine.goOn();
+  endDrain(): void {
+    this.#engine.endDrain();
   }
 
   /** Stops everything: calls reject and steps in flight are aborted with `reason`. Idempotent. */
@@ -410,8 +410,8 @@ function stateListener(
       engine.leads(term);
       others().backgroundJobs.leads(term);
     },
-    leadsNoMore: () => {
-      engine.leadsNoMore();
+    lostLeadership: () => {
+      engine.lostLeadership();
       others().backgroundJobs.starts.end();
     },
     stateReplaced: () => {
@@ -454,7 +454,7 @@ function activeRunsOf(host: () => StateHost): ActiveRunSource {
 /** Dependencies of steps on other nodes; undefined when there are no other nodes. */
 function stepDependencies(
   { stepLink, ids }: WorkflowGroupOptions,
-  { host, door }: { readonly host: () => StateHost; readonly door: () => StepDoor },
+  { host, door }: { readonly host: () => StateHost; readonly door: () => StepEndpoint },
 ): StepDependencies | undefined {
   if (stepLink === null || stepLink === undefined) return undefined;
   const isItself = (replicaId: number): boolean =>

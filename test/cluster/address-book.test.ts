@@ -10,7 +10,7 @@ test("nobody is believed to be at all interfaces, whoever says it: everybody wou
     book.members([{ nodeId: "a", address }]);
     expect(book.heard({ nodeId: "a", address, saidAt: 900 }, 1)).toBe(false);
     expect(book.addressesOf("a")).toEqual([]);
-    expect(book.saidAddressOf("a")).toBeUndefined();
+    expect(book.advertisedAddressOf("a")).toBeUndefined();
     expect(book.all()).toEqual([]);
   }
   book.configured([{ nodeId: "a", address: "a.test:7400" }]);

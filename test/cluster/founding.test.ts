@@ -88,7 +88,7 @@ test("a word is one founder's until it is given back or has been silent for long
   const scheduler = new VirtualScheduler();
   const word = new BootstrapVote("n2", scheduler);
   expect([word.giveTo("n3"), word.giveTo("n1"), word.spend()]).toEqual([true, false, false]);
-  word.giveBack("n3");
+  word.release("n3");
   expect([word.giveTo("n2"), word.giveTo("n3"), word.giveTo("n1")]).toEqual([true, false, true]);
   await scheduler.run({ untilMs: scheduler.now() + VOTE_MS });
   expect([word.spend(), word.giveTo("n1")]).toEqual([true, false]);

@@ -377,7 +377,7 @@ describe("the watch", () => {
       paused.get(id)?.stop();
     }
     await at.advance(60_000);
-    for (const id of IDS) paused.get(id)?.goOn();
+    for (const id of IDS) paused.get(id)?.endDrain();
     // The watch was faster than the host.
     await at.advance(CHECK_INTERVAL_MS / 2);
     for (const id of IDS) at.host(id).alive();
@@ -388,7 +388,7 @@ describe("the watch", () => {
     paused.get(leader)?.stop();
     at.host(leader).silent();
     await at.advance(60_000);
-    paused.get(leader)?.goOn();
+    paused.get(leader)?.endDrain();
     expect(await at.until(() => !at.leads(leader))).toBeLessThan(2 * CHECK_INTERVAL_MS);
   });
 

@@ -84,7 +84,7 @@ async function askedIn(situation: Situation): Promise<readonly Asked[]> {
       steer: (act) => act(node as RawNode),
     },
     onlyListed: null,
-    saidAddressOf: () => undefined,
+    advertisedAddressOf: () => undefined,
     scheduler,
     logger: silentLogger,
   });

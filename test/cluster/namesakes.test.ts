@@ -3,7 +3,7 @@
 import { beforeEach, expect, test } from "vitest";
 import type { MemberGroup } from "../../src/cluster/membership.ts";
 import type { JoinAnswer } from "../../src/cluster/messages.ts";
-import { DuplicateIdCheck, takeJoin } from "../../src/cluster/request-handlers.ts";
+import { DuplicateIdCheck, handleJoin } from "../../src/cluster/request-handlers.ts";
 import type { Member } from "../../src/model/members.ts";
 
 const CEDAR: Member = {
@@ -35,7 +35,7 @@ beforeEach(() => {
 
 function join(incarnation: number): Promise<JoinAnswer> {
   const request = { nodeId: "cedar", incarnation, address: "10.0.0.9:7400", commandLevel: 1 };
-  return takeJoin(request, {
+  return handleJoin(request, {
     group,
     policy: "open",
     listed: [],

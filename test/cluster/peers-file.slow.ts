@@ -2,9 +2,9 @@
 // time that move while they are down, and an unknown node on the same network that advertises anything.
 import { afterEach, describe, expect, test } from "vitest";
 import {
+  ADVERTISED_AHEAD_MAX_MS,
+  ADVERTISED_AT_MAX,
   AddressBook,
-  SAID_AHEAD_MAX_MS,
-  SAID_AT_MAX,
   UNKNOWN_NODES_MAX,
 } from "../../src/cluster/gossip.ts";
 import {
@@ -269,8 +269,11 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   });
 
   test.each([
-    ["the last moment that there is", () => SAID_AT_MAX],
-    ["as late as it is believed", (at: TestCluster) => at.scheduler.wallMs() + SAID_AHEAD_MAX_MS],
+    ["the last moment that there is", () => ADVERTISED_AT_MAX],
+    [
+      "as late as it is believed",
+      (at: TestCluster) => at.scheduler.wallMs() + ADVERTISED_AHEAD_MAX_MS,
+    ],
   ])("a stranger who speaks for a member, at %s, is topped", async (_when, saidAt) => {
     const at = await open(seed);
     await says(at, { nodeId: "n2", address: "evil:1", saidAt: saidAt(at) });
@@ -342,7 +345,7 @@ describe("the address book", () => {
     expect(book.heard({ nodeId: "a", address: "said:2", saidAt: 2 })).toBe(true);
     expect(book.heard({ nodeId: "a", address: "said:1", saidAt: 1 })).toBe(false);
     expect(book.addressesOf("a")).toEqual(["said:2", "configured:1", "state:1"]);
-    expect(book.saidAddressOf("b")).toBeUndefined();
+    expect(book.advertisedAddressOf("b")).toBeUndefined();
   });
 
   test("forgets who was heard of longest ago", () => {
@@ -357,7 +360,7 @@ describe("the address book", () => {
     expect(book.addressOf("s2")).toBeUndefined();
     book.members([place("s3", "s3:1")]);
     for (let number = 100; number < 300; number += 1) hear(number);
-    expect(book.saidAddressOf("s3")).toBe("s3:1");
+    expect(book.advertisedAddressOf("s3")).toBe("s3:1");
     expect(book.all()).toHaveLength(UNKNOWN_NODES_MAX + 1);
   });
 });

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { MemberGroup } from "../../src/cluster/membership.ts";
 import { encodeLeaveAnswer, type LeaveAnswer } from "../../src/cluster/messages.ts";
-import { removeMember, takeLeave } from "../../src/cluster/removal.ts";
+import { handleLeave, removeMember } from "../../src/cluster/removal.ts";
 import { MemberNotFoundError, PeerUnreachableError } from "../../src/errors/index.ts";
 import type { Member, Members } from "../../src/model/members.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
@@ -57,7 +57,7 @@ test("a removal that the next term commits has happened, wherever the leader is"
   const leader = new Unlucky();
   const isHeard = (): Promise<boolean> => Promise.resolve(true);
   const call = async (): Promise<Uint8Array> =>
-    encodeLeaveAnswer(await takeLeave("n2", { group: leader, isHeard }));
+    encodeLeaveAnswer(await handleLeave("n2", { group: leader, isHeard }));
   const follower: MemberGroup = {
     leads: false,
     members: () => leader.members(),

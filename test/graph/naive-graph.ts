@@ -90,7 +90,7 @@ export class NaiveGraph {
 
   #begin(): void {
     for (;;) {
-      const ready = this.#items.filter((item) => item.state === "ready" && this.#mayBegin(item));
+      const ready = this.#items.filter((item) => item.state === "ready" && this.#mayStart(item));
       const highest = Math.max(...ready.map(({ priority }) => priority));
       const first = ready.find(({ priority }) => priority === highest);
       if (first !== undefined) {
@@ -105,7 +105,7 @@ export class NaiveGraph {
     }
   }
 
-  #mayBegin({ nodeName }: NaiveItem): boolean {
+  #mayStart({ nodeName }: NaiveItem): boolean {
     const running = this.#items.filter(({ state }) => state === "running");
     const same = running.filter((item) => item.nodeName === nodeName);
     return (

@@ -21,11 +21,11 @@ test(`processes ${WAY_MS} ms apart finish runs, and go on when their leader is k
     expect(await node.insist("resultOf", run)).toHaveLength(STEPS);
 
     const taken = `taken over ${kill}`;
-    const isUnderWay = cluster.marked(
+    const isInProgress = cluster.marked(
       (_, name, mark) => name === taken && mark === "began step:work#3",
     );
     await node.insist("start", "steps", taken, input);
-    expect(await isUnderWay).toBe(leader);
+    expect(await isInProgress).toBe(leader);
     const goesOn = cluster.marked(
       (nodeId, name, mark) => nodeId !== leader && name === taken && mark.startsWith("began "),
     );

@@ -27,7 +27,7 @@ export type Fault =
   /** Links of this node are in another state. */
   | (On<"links"> & { readonly links: readonly Link[]; readonly state: LinkState });
 
-const LASTS_MS = 1500;
+const LONG_RUNNING_MS = 1500;
 const DELAY_MS = 40;
 
 /** The faults of one round. Each node has one at most; a wipe and a power cut come alone. */
@@ -42,7 +42,7 @@ export function drawFaults(
   );
   const order = random.below(5) < 3 ? [leader, ...others] : [...others, leader];
   const [nodeId = leader] = order;
-  const lastsMs = 20 + random.below(LASTS_MS);
+  const lastsMs = 20 + random.below(LONG_RUNNING_MS);
   switch (random.below(12)) {
     case 0:
       return [{ type: "wipe", nodeId, lastsMs }];
@@ -57,7 +57,7 @@ export function drawFaults(
 }
 
 function drawFault(random: SeededRandom, nodeId: string, nodeIds: readonly string[]): Fault {
-  const lastsMs = 20 + random.below(LASTS_MS);
+  const lastsMs = 20 + random.below(LONG_RUNNING_MS);
   switch (random.below(4)) {
     case 0:
       return { type: "kill", nodeId, lastsMs };

@@ -67,10 +67,10 @@ class Stalling {
     this.#socket = [];
   }
 
-  goOn(): void {
+  endDrain(): void {
     const messages = this.#socket ?? [];
     this.#socket = null;
-    this.#process.goOn();
+    this.#process.endDrain();
     for (const message of messages) this.#node?.host.replica(GROUP).receive(message);
   }
 
@@ -102,7 +102,7 @@ test(`a leader that stood still hears who has answered it before it counts them 
   };
   await virtual.run({ until: () => isStopped });
   await virtual.run({ untilMs: virtual.now() + (ELECTION_TICKS + 1) * TICK_MS });
-  stalling.goOn();
+  stalling.endDrain();
   await virtual.run({ untilMs: virtual.now() + 5 });
   expect(node.sink.term).toBe(term);
   expect(replica.status()).toMatchObject({ role: "leader", term });
@@ -126,7 +126,7 @@ test(`a follower that stood still hears its leader before it campaigns (SEED=${S
     stalling.stop();
     heartbeat();
     await virtual.run({ untilMs: virtual.now() + 3 * TICK_MS });
-    stalling.goOn();
+    stalling.endDrain();
     await virtual.run({ untilMs: virtual.now() + 1 });
     stalls += 1;
     expect(sent.filter(({ type }) => type === "preVote")).toEqual([]);

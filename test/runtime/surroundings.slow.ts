@@ -13,7 +13,7 @@ import type { Readable } from "node:stream";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
-import { PatientLines } from "../../src/runtime/host/logging.ts";
+import { BufferedLines } from "../../src/runtime/host/logging.ts";
 import { threadEnvironment } from "../../src/runtime/thread/host-thread.ts";
 import { asFirstProcess } from "../support/namespaces.ts";
 
@@ -121,7 +121,7 @@ describe("a stderr that nobody reads", () => {
   test("gets what it did not take when it takes it, in order and whole", async () => {
     const taken: string[] = [];
     let room = 0;
-    const lines = new PatientLines((bytes) => {
+    const lines = new BufferedLines((bytes) => {
       if (room === 0) throw new Error("EAGAIN");
       const part = bytes.subarray(0, room);
       room -= part.length;

@@ -98,10 +98,10 @@ describe("the cells", () => {
 
   test("the log clock goes on between two readings of the host, and never back", () => {
     const { advance, host, main } = cells();
-    host.tellMain({ machineTime: 5000, contactLeftMs: 0 });
+    host.notifyMain({ machineTime: 5000, contactLeftMs: 0 });
     advance(20);
     expect(main.machineTimeNow()).toBe(5020);
-    host.tellMain({ machineTime: 5010, contactLeftMs: 0 });
+    host.notifyMain({ machineTime: 5010, contactLeftMs: 0 });
     expect(main.machineTimeNow()).toBe(5020);
     advance(15);
     expect(main.machineTimeNow()).toBe(5025);
@@ -110,14 +110,14 @@ describe("the cells", () => {
   test("contact ends when its time is over, without another word of the host", () => {
     const { advance, host, main } = cells();
     expect(main.hasLease()).toBe(false);
-    host.tellMain({ machineTime: 1, contactLeftMs: 100 });
+    host.notifyMain({ machineTime: 1, contactLeftMs: 100 });
     expect(main.hasLease()).toBe(true);
     advance(101);
     expect(main.hasLease()).toBe(false);
-    host.tellMain({ machineTime: 1, contactLeftMs: Infinity });
+    host.notifyMain({ machineTime: 1, contactLeftMs: Infinity });
     advance(1e9);
     expect(main.hasLease()).toBe(true);
-    host.tellMain({ machineTime: 1, contactLeftMs: -1 });
+    host.notifyMain({ machineTime: 1, contactLeftMs: -1 });
     expect(main.hasLease()).toBe(false);
   });
 

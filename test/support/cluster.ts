@@ -230,8 +230,8 @@ export class TestCluster {
   /** It goes on: what became due runs before what has come is read, as Node does. */
   resume(nodeId: string): void {
     const { scheduler, housekeeping } = this.#node(nodeId);
-    scheduler.goOn();
-    if (housekeeping !== scheduler) housekeeping.goOn();
+    scheduler.endDrain();
+    if (housekeeping !== scheduler) housekeeping.endDrain();
     this.network.resume(nodeId);
   }
 

@@ -53,7 +53,7 @@ export class RecordingSink implements LogSink {
 
   onEvents(events: readonly LogEvent[]): void {
     let applied = 0;
-    let isWanted = false;
+    let isRequested = false;
     for (const event of events) {
       this.events.push(event);
       if (event.type === "becameLeader") {
@@ -75,13 +75,13 @@ export class RecordingSink implements LogSink {
         applied = event.index;
         this.#apply(event);
       } else if (event.type === "saveWanted") {
-        isWanted = true;
+        isRequested = true;
       }
     }
     if (applied > 0) this.appliedIndex = applied;
     if (this.isHolding) return;
     if (applied > 0) this.#answer();
-    if (isWanted || (applied > 0 && !this.isAsked)) this.#give();
+    if (isRequested || (applied > 0 && !this.isAsked)) this.#give();
   }
 
   /** Answers everything, and gives the state. */

@@ -61,7 +61,7 @@ export class PausableScheduler implements Scheduler {
   }
 
   /** What became due meanwhile runs now, in order. */
-  goOn(): void {
+  endDrain(): void {
     const held = this.#held ?? [];
     this.#held = null;
     for (const own of held) own.callback?.();

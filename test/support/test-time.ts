@@ -3,7 +3,7 @@
  * timer that a run waits for when nothing but housekeeping is left. A sleep of a year on three nodes takes milliseconds.
  */
 import { TestClock } from "../../src/testing/test-clock.ts";
-import { type StepsUnderWay, TestPump } from "../../src/testing/test-pump.ts";
+import { type StepsInFlight, TestPump } from "../../src/testing/test-pump.ts";
 import {
   type RunEnd,
   type RunOptions,
@@ -14,7 +14,7 @@ import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 /** What it stands on. */
 export interface TestTimeOptions {
   readonly wallStartMs: number;
-  readonly steps: StepsUnderWay;
+  readonly steps: StepsInFlight;
   /** Real time that steps under way get before virtual time goes on without them, in ms. */
   readonly stepGraceMs: number;
   /** What the runs wait for, for people. */

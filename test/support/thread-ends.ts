@@ -132,7 +132,7 @@ export function notingMain(port: ChannelPort, arrived: Arrived[]): ThreadChannel
       cluster: note("cluster"),
       listening: note("listening"),
       knownToAll: note("knownToAll"),
-      goOn: note("goOn"),
+      endDrain: note("endDrain"),
       fatal: note("fatal"),
       log: note("log"),
     },

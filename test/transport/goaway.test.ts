@@ -16,7 +16,7 @@ test("a call that was begun there is not told to be undelivered when the server 
   // The dial timeout may fire only after the client has answered the GOAWAY with its own.
   const scheduler = new HoldableTimers();
   scheduler.stop();
-  server.on("session", (session) => session.once("goaway", () => scheduler.goOn()));
+  server.on("session", (session) => session.once("goaway", () => scheduler.endDrain()));
   let bytes = 0;
   server.on("stream", (stream) => {
     stream.on("error", () => {});

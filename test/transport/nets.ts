@@ -350,7 +350,7 @@ class GrpcNet implements Net {
   async untilBeforeTimeouts({ transport }: TestNode, condition: () => boolean): Promise<void> {
     this.#timers.get(transport)?.stop();
     await this.until(condition);
-    this.#timers.get(transport)?.goOn();
+    this.#timers.get(transport)?.endDrain();
   }
 
   changed(): void {

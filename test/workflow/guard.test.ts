@@ -22,7 +22,7 @@ class RecordingGuard implements RunGuard {
     this.isRecovering = options.isRecovering ?? false;
   }
 
-  turnBegan({ run }: WatchedTurns): void {
+  turnStarted({ run }: WatchedTurns): void {
     expect(this.inTurn).toBeNull();
     this.inTurn = run.workflowId;
   }

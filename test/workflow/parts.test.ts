@@ -308,7 +308,7 @@ describe("Hydration", () => {
     };
     const hydration = new Hydration({ state, group: 1, atOnceMax: 1, onError });
     let isActive = true;
-    const request = { run, through: 3, isWanted: () => isActive, onRead: () => fail("read") };
+    const request = { run, through: 3, isRequested: () => isActive, onRead: () => fail("read") };
     // The first run ends while its history is being read; the second read has not started.
     hydration.read(request);
     hydration.read(request);
@@ -391,7 +391,7 @@ describe("what a waiting run keeps", () => {
 
   test("of a signal that nobody has asked for is a copy of its payload", () => {
     const signals = new Signals({
-      handlerBegan: () => {},
+      handlerStarted: () => {},
       handlerEnded: () => {},
       handlerFailed: fail,
     });

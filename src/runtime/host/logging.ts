@@ -190,7 +190,7 @@ const EXIT_RETRY_MS = 10;
 type WriteNow = (bytes: Uint8Array) => number;
 
 /** Buffers lines for a file descriptor that may be temporarily full. */
-export class PatientLines implements DestinationStream {
+export class BufferedLines implements DestinationStream {
   readonly #write: WriteNow;
   #buffered: Buffer[] = [];
   #bufferedBytes = 0;
@@ -275,7 +275,7 @@ export class PatientLines implements DestinationStream {
 interface StandardError {
   /** Non-blocking, as far as the system allows. */
   readonly fd: number;
-  readonly lines: PatientLines;
+  readonly lines: BufferedLines;
 }
 
 let shared: StandardError | null = null;
@@ -289,7 +289,7 @@ export function isTerminal(): boolean {
 export function standardError(): StandardError {
   if (shared !== null) return shared;
   const fd = openNonBlocking();
-  const lines = new PatientLines((bytes) => writeSync(fd, bytes));
+  const lines = new BufferedLines((bytes) => writeSync(fd, bytes));
   process.on("exit", () => {
     lines.end();
   });

@@ -28,7 +28,7 @@ import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
-import type { HostDependencies, LeaderTold, RaftHost } from "./raft-host.ts";
+import type { HostDependencies, LeaderNotice, RaftHost } from "./raft-host.ts";
 
 export interface NodeHostOptions {
   /** The host takes ownership: it closes the backend when it ends or fails to open. */
@@ -165,7 +165,7 @@ export class NodeHost implements RaftHost {
     this.cluster?.membersChanged(members);
   }
 
-  leaderChanged(_told: LeaderTold, tell: () => void): void {
+  leaderChanged(_told: LeaderNotice, tell: () => void): void {
     // The cluster state is in this thread, so `admin.info()` is already current.
     tell();
   }

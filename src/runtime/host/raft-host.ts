@@ -26,7 +26,7 @@ export interface HostDependencies {
 export type OpenRaftHost = (dependencies: HostDependencies) => Promise<RaftHost>;
 
 /** The leader and term that a `leaderChanged` event is about to report. */
-export interface LeaderTold {
+export interface LeaderNotice {
   /** 0 if this node knows of no leader. */
   readonly leaderReplicaId: number;
   readonly term: number;
@@ -52,7 +52,7 @@ export interface RaftHost {
   /** Called when the members have changed. */
   membersChanged(members: Members): void;
   /** Called when the log reports a leader. While `tell` emits the event, `admin.info()` returns the same leader and term. */
-  leaderChanged(told: LeaderTold, tell: () => void): void;
+  leaderChanged(told: LeaderNotice, tell: () => void): void;
   /** Starts advertising this node's registered workflows to other nodes. */
   publish(): void;
   /** Called when the node is about to close. It starts no more work for other nodes. */

@@ -40,7 +40,7 @@ export class ThreadCells {
   }
 
   /** Publishes the log clock and the remaining leader lease, in ms. A negative `contactLeftMs` means no lease. */
-  tellMain({ machineTime, contactLeftMs }: { machineTime: number; contactLeftMs: number }): void {
+  notifyMain({ machineTime, contactLeftMs }: { machineTime: number; contactLeftMs: number }): void {
     const now = this.#now();
     this.#put(CLOCK, machineTime - now);
     if (contactLeftMs === Infinity) Atomics.store(this.#cells, LEASE, FOREVER);

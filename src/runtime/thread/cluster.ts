@@ -9,7 +9,7 @@
 import type { ClusterInfo, ClusterMember } from "../../api/cluster.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import type { Member, Members } from "../../model/members.ts";
-import type { LeaderTold } from "../host/raft-host.ts";
+import type { LeaderNotice } from "../host/raft-host.ts";
 import type { ClusterView, SeenMember } from "./records.ts";
 
 export interface ThreadClusterOptions {
@@ -17,7 +17,7 @@ export interface ThreadClusterOptions {
   readonly nodeIdOf: (replicaId: number) => string | null;
 }
 
-const NO_LEADER: LeaderTold = { leaderReplicaId: 0, term: 0 };
+const NO_LEADER: LeaderNotice = { leaderReplicaId: 0, term: 0 };
 
 /** The latest known status of the cluster. */
 export class ThreadCluster {
@@ -26,7 +26,7 @@ export class ThreadCluster {
   #seen: ReadonlyMap<string, SeenMember> = new Map();
   /** Null on a standalone node, whose state has no members. */
   #members: readonly Member[] | null = null;
-  #reported: LeaderTold = NO_LEADER;
+  #reported: LeaderNotice = NO_LEADER;
   #isEmitting = false;
 
   constructor(options: ThreadClusterOptions) {
@@ -45,7 +45,7 @@ export class ThreadCluster {
   }
 
   /** Stores the new leader, which may be none, and calls `tell` to emit the event. */
-  leaderChanged(told: LeaderTold, tell: () => void): void {
+  leaderChanged(told: LeaderNotice, tell: () => void): void {
     this.#reported = told;
     this.#isEmitting = true;
     try {

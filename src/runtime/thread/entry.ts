@@ -9,7 +9,7 @@ import { SeededRandom } from "../../util/random.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
 import { NodeHost } from "../host/node-host.ts";
 import { openTransport } from "../host/open-transport.ts";
-import { TurnLook } from "../watch/turn-watch-worker.mjs";
+import { TurnCheck } from "../watch/turn-watch-worker.mjs";
 import { processClock, ThreadCells } from "./cells.ts";
 import { ThreadChannel } from "./channel.ts";
 import { ThreadGroup } from "./group.ts";
@@ -91,7 +91,7 @@ async function open(): Promise<OpenedHost> {
 }
 
 if (data.turns !== null) {
-  const turns = new TurnLook(data.turns);
+  const turns = new TurnCheck(data.turns);
   setInterval(() => {
     turns.look();
   }, turns.pollMs).unref();

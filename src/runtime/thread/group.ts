@@ -10,7 +10,7 @@ import { type Members, NO_MEMBERS } from "../../model/members.ts";
 import type { Published } from "../../model/published.ts";
 import type { LogEvent } from "../../model/replicated-log.ts";
 import type { Forwarded } from "../../workflow/calls/leader-link.ts";
-import type { StepDoor } from "../../workflow/dispatch/step-link.ts";
+import type { StepEndpoint } from "../../workflow/dispatch/step-link.ts";
 import type { ThreadChannel } from "./channel.ts";
 import type { GroupView, ToHost, ToMain } from "./records.ts";
 
@@ -28,7 +28,7 @@ export class ThreadGroup implements ClusterGroup {
     published: () => this.#view.workflows,
     prepare: (request) => this.#channel.call("prepareHere", request.slice()),
   };
-  readonly steps: StepDoor = {
+  readonly steps: StepEndpoint = {
     assigned: (payload) => this.#channel.call("stepsAssigned", payload.slice()),
     reported: (payload) => this.#channel.call("stepsReported", payload.slice()),
     nodeLost: (replicaId) => {
@@ -102,8 +102,8 @@ export class ThreadGroup implements ClusterGroup {
     this.#channel.post("knownToAll", commandLevel);
   }
 
-  goOn(): void {
-    this.#channel.post("goOn", null);
+  endDrain(): void {
+    this.#channel.post("endDrain", null);
   }
 
   proposeMember(command: MemberChange): Promise<MemberResult | null> {

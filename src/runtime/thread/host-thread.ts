@@ -180,8 +180,8 @@ export class HostThread {
       knownToAll: (commandLevel) => {
         this.group?.knownToAll(commandLevel);
       },
-      goOn: () => {
-        this.group?.goOn();
+      endDrain: () => {
+        this.group?.endDrain();
       },
       nodeLost: (replicaId) => {
         this.group?.steps.nodeLost(replicaId);

@@ -142,7 +142,7 @@ export interface ToMain {
     /** The node is listening, so discovery can start. */
     readonly listening: DiscoveringNode;
     readonly knownToAll: number;
-    readonly goOn: null;
+    readonly endDrain: null;
     /** The node of a replica is gone. */
     readonly nodeLost: number;
     readonly fatal: Failure;

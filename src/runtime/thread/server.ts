@@ -86,7 +86,7 @@ export class ThreadServer implements LogSink {
     if (this.#isStopped) return;
     const { replica } = host;
     const contactLeftMs = group.isLeader ? replica.contactLeftMs : -1;
-    cells.tellMain({ machineTime: replica.machineTimeNow(), contactLeftMs });
+    cells.notifyMain({ machineTime: replica.machineTimeNow(), contactLeftMs });
   }
 
   #makePosts(): Omit<PostHandlers<ToHost>, "candidates"> {

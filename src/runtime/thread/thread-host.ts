@@ -24,7 +24,7 @@ import type { Logger } from "../../util/logger.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
-import type { HostDependencies, LeaderTold, RaftHost } from "../host/raft-host.ts";
+import type { HostDependencies, LeaderNotice, RaftHost } from "../host/raft-host.ts";
 import type { ThreadChannel } from "./channel.ts";
 import { ThreadCluster } from "./cluster.ts";
 import { GroupMirror, HostThread, type ThreadData } from "./host-thread.ts";
@@ -168,7 +168,7 @@ export class ThreadHost implements RaftHost {
     this.#mirror?.now();
   }
 
-  leaderChanged(told: LeaderTold, tell: () => void): void {
+  leaderChanged(told: LeaderNotice, tell: () => void): void {
     this.#cluster.leaderChanged(told, tell);
   }
 

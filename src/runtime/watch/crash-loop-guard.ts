@@ -81,7 +81,7 @@ export class NodeGuard implements RunGuard {
     return this.#records.isRecovering && performance.now() < this.#recoveringUntil;
   }
 
-  turnBegan(turns: WatchedTurns): void {
+  turnStarted(turns: WatchedTurns): void {
     this.#watch.began(turns);
   }
 

@@ -15,7 +15,7 @@ const INIT_PID = 1;
 const KILLED_CODE = 137;
 
 /** Checks the turns of one node each time `look` is called. */
-export class TurnLook {
+export class TurnCheck {
   /** Interval between checks, in ms. */
   pollMs;
   #data;
@@ -132,6 +132,6 @@ function exitFromWithin() {
 
 const own = workerData?.watchedTurns;
 if (own !== undefined) {
-  const turns = new TurnLook(own);
+  const turns = new TurnCheck(own);
   while (turns.sleep()) turns.look();
 }

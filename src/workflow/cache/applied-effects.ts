@@ -155,7 +155,7 @@ export class AppliedEffects {
       this.#slots.remove(slot);
       this.#cachedRuns.ended(slot);
       slot.executor?.close(status, effect.event);
-      slot.tellSettled(() => true);
+      slot.notifySettled(() => true);
     }
     this.#listener.runEnded(effect);
   }

@@ -18,7 +18,7 @@ import { Fifo } from "../../util/fifo.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import { TaskGroup } from "../../util/task-group.ts";
 import type { ActiveRunSource, Dispatcher } from "../dispatch/dispatcher.ts";
-import { NOBODY } from "../dispatch/proposals.ts";
+import { NO_OWNER } from "../dispatch/proposals.ts";
 import { RunSlot } from "../dispatch/run-slot.ts";
 import { type ExecutorHost, RunExecutor } from "../execution/executor.ts";
 import type { RegisteredWorkflow } from "../execution/registry.ts";
@@ -143,12 +143,12 @@ export class CachedRuns {
     slot.freshFrom = null;
     slot.replayedThrough = through;
     slot.hydratedIn = this.#options.dispatcher.term;
-    const isWanted = (): boolean => !this.#stopped && this.#options.isActive(slot);
+    const isRequested = (): boolean => !this.#stopped && this.#options.isActive(slot);
     const onRead = (events: readonly RunEvent[]): void => {
       // Effects follow once the whole batch is in the state, so some of these events may have been read already.
       const later = (slot.later ?? []).filter(({ seq }) => seq > through);
       slot.later = null;
-      if (!isWanted()) return;
+      if (!isRequested()) return;
       const executor = this.#executor(slot, registered);
       const { term } = this.#options.dispatcher;
       executor.lead.freshFrom = term === slot.hydratedIn ? freshFrom : run.lastSeq + 1;
@@ -156,7 +156,7 @@ export class CachedRuns {
       for (const event of events) executor.append(event);
       for (const event of later) executor.append(event);
     };
-    this.#hydration.read({ run, through, isWanted, onRead });
+    this.#hydration.read({ run, through, isRequested, onRead });
   }
 
   /** Passes an event to the run's executor, hydrating the run if needed. */
@@ -242,7 +242,7 @@ export class CachedRuns {
     const { dispatcher, proposals } = this.#options;
     if (dispatcher.term !== null && !isParked(run)) {
       const command = encodeCommand({ type: "RunParked", workflowId, runId: slot.runId, seq });
-      proposals.propose({ command, term: dispatcher.term, source: "engine", owner: NOBODY });
+      proposals.propose({ command, term: dispatcher.term, source: "engine", owner: NO_OWNER });
     }
     this.#options.evicted(slot);
   }
@@ -257,7 +257,7 @@ interface HydrationRequest {
   readonly run: ActiveRun;
   readonly through: number;
   /** False once the run has ended, after which its history may be deleted. */
-  readonly isWanted: () => boolean;
+  readonly isRequested: () => boolean;
   readonly onRead: (events: readonly RunEvent[]) => void;
 }
 
@@ -316,12 +316,12 @@ export class Hydration {
     }
   }
 
-  async #read({ run, through, isWanted, onRead }: HydrationRequest): Promise<void> {
-    if (!isWanted()) return;
+  async #read({ run, through, isRequested, onRead }: HydrationRequest): Promise<void> {
+    if (!isRequested()) return;
     let events = await this.#eventsIn(historyOf(run, { through }));
     // The run has ended, and its whole history is stored in the row of its last event.
     if (events.length === 0) events = (await this.#eventsIn(historyOf(run))).slice(0, through + 1);
-    if (!isWanted()) return;
+    if (!isRequested()) return;
     invariant(
       events.length === through + 1,
       `run ${run.runNumber} of ${run.workflowId} has ${events.length} events, expected ${through + 1}`,

@@ -59,7 +59,7 @@ export interface StateListener {
   applied(effects: readonly Effect[]): void;
   /** This node leads in `term` and has applied everything before its first entry. */
   leads(term: number): void;
-  leadsNoMore(): void;
+  lostLeadership(): void;
   /** A snapshot has replaced the state, so everything derived from it in memory is stale. This node does not lead. */
   stateReplaced(): void;
   /** The active runs of the new state are loaded. Called before the next effect. */
@@ -281,7 +281,7 @@ export class StateHost implements LogSink {
       case "lostLeadership":
         this.#term = null;
         this.#firstIndex = null;
-        this.#listener.leadsNoMore();
+        this.#listener.lostLeadership();
         this.#proposals.termEnded();
         return;
       case "leaderKnown": {
@@ -394,7 +394,7 @@ export class SavePace {
   #submittedIndex: number;
   #savedIndex: number;
   #bytes = 0;
-  #isWanted = false;
+  #isRequested = false;
   #isOverdue = false;
   #isEnding = false;
   #timer: TimerHandle | null = null;
@@ -409,10 +409,10 @@ export class SavePace {
   /** Whether a save is due. */
   get isDue(): boolean {
     if (this.#submittedIndex === this.#appliedIndex) return false;
-    if (this.#isWanted || this.#isEnding) return true;
-    const isUnderWay = this.#savedIndex < this.#submittedIndex;
-    if (this.#isOverdue && !isUnderWay) return true;
-    const times = isUnderWay ? BACKLOG : 1;
+    if (this.#isRequested || this.#isEnding) return true;
+    const isInProgress = this.#savedIndex < this.#submittedIndex;
+    if (this.#isOverdue && !isInProgress) return true;
+    const times = isInProgress ? BACKLOG : 1;
     return this.#bytes >= times * BYTES_MAX || this.#options.untaken() >= times * ROWS_MAX;
   }
 
@@ -430,14 +430,14 @@ export class SavePace {
 
   /** Makes a save due at once, because the log is waiting for it. */
   hurry(): void {
-    this.#isWanted = true;
+    this.#isRequested = true;
   }
 
   /** Records that all changes were handed to the log. */
   given(): void {
     this.#submittedIndex = this.#appliedIndex;
     this.#bytes = 0;
-    this.#isWanted = false;
+    this.#isRequested = false;
     this.#isOverdue = false;
     this.#disarm();
   }

@@ -67,10 +67,10 @@ export function startAnswer(
  * @throws {WorkflowIdConflictError} when it belongs to another workflow than the caller named.
  */
 export function foundRun(machine: Machine, target: RunTarget): RunView {
-  const run = machine.meantRun(target);
+  const run = machine.targetRun(target);
   if (run === undefined) throw new WorkflowNotFoundError(target);
   if (isMeant(run, target)) return run;
-  throw notMeant(target, run);
+  throw notTarget(target, run);
 }
 
 /** Whether a run belongs to the workflow that the caller named, if it named one. */
@@ -79,7 +79,7 @@ export function isMeant(run: { workflowName: string }, { workflowName }: RunTarg
 }
 
 /** The error for a call to a run of another workflow. */
-export function notMeant(
+export function notTarget(
   { workflowId, workflowName }: RunTarget,
   found: { workflowName: string; workflowVersion: number } | undefined,
 ): WorkflowIdConflictError {
@@ -96,7 +96,7 @@ export function waitTimedOut(
   timeoutMs: number,
   { host, engine }: { readonly host: StateHost; readonly engine: RunStatusSource },
 ): WaitTimeoutError {
-  const run = host.machine.meantRun(target);
+  const run = host.machine.targetRun(target);
   const standstill = run === undefined ? null : engine.runStatus.standstill(run);
   return new WaitTimeoutError({ workflowId: target.workflowId, timeoutMs, standstill });
 }
@@ -156,7 +156,7 @@ export function checkCallResult(call: CallOfRun, result: CommandResult, machine:
     case "closing":
       throw new RunEndedError({ workflowId, call: name, status: "about to end" });
     case "otherWorkflow":
-      throw notMeant(target, machine.findRun(workflowId, result.runNumber));
+      throw notTarget(target, machine.findRun(workflowId, result.runNumber));
     default:
       unreachable(result);
   }

@@ -278,7 +278,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   workflowOf(target: RunTarget): { name: string; version: number } | undefined {
-    const run = this.#options.host.machine.meantRun(target);
+    const run = this.#options.host.machine.targetRun(target);
     return run === undefined ? undefined : { name: run.workflowName, version: run.workflowVersion };
   }
 

@@ -31,7 +31,7 @@ import { invariant } from "../../util/assert.ts";
 import type { IdSource } from "../../util/ids.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { StateHost } from "../cache/state-host.ts";
-import { beginsAtOnce } from "../execution/function-call.ts";
+import { startsImmediately } from "../execution/function-call.ts";
 import type { Registry } from "../execution/registry.ts";
 import { foundRun } from "./call-answers.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
@@ -252,7 +252,7 @@ function newRules({ historyLimits }: ForkCallOptions): HistoryLimits & { rules: 
  */
 function delayIn(copied: readonly EventSummary[], start: RunStart): number | undefined {
   // An Admit may also be that of a queued fork, whose function had been called before.
-  if (beginsAtOnce(start)) return undefined;
+  if (startsImmediately(start)) return undefined;
   const isLater = copied.some(({ type, key }) => key === START_KEY || type === "Admit");
   // The length of the delay no longer matters.
   return isLater ? (start.startDelayMs ?? 1) : undefined;

@@ -152,7 +152,7 @@ export class RunReader {
   }
 
   /** Returns a run's status without hydrating it; null if it has been deleted. */
-  glance({ workflowId, runNumber }: RunName): RunStatusSummary | null {
+  statusSummary({ workflowId, runNumber }: RunName): RunStatusSummary | null {
     const { runStatus, host } = this.#options;
     const run = host.machine.findRun(workflowId, runNumber);
     if (run === undefined) return null;

@@ -22,7 +22,7 @@ import type { EngineListener } from "../cache/engine-options.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { endingOf } from "../execution/run-ending.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
-import { foundRun, isMeant, notMeant } from "./call-answers.ts";
+import { foundRun, isMeant, notTarget } from "./call-answers.ts";
 import type { RunReader } from "./run-reader.ts";
 
 /** A call that waits for the end of a run. */
@@ -61,10 +61,10 @@ export class RunWaits {
     const { machine } = this.#options.host;
     const active = machine.activeRun(workflowId);
     const isActive = active !== undefined && (runNumber ?? active.runNumber) === active.runNumber;
-    const run = isActive ? active : machine.meantRun(target);
+    const run = isActive ? active : machine.targetRun(target);
     if (run === undefined) return null;
     const wait = { call, follow, run: { workflowId, runNumber: run.runNumber } };
-    if (!isMeant(run, target)) call.reject(notMeant(target, run));
+    if (!isMeant(run, target)) call.reject(notTarget(target, run));
     else if (!this.#await(wait)) return null;
     return wait;
   }
@@ -109,7 +109,7 @@ export class RunWaits {
     for (const wait of waits) {
       // Another run may have its number by now. Only a later run of its chain is its continuation.
       const { machine } = this.#options.host;
-      const found = wait.follow ? machine.meantRun({ ...wait.run, follow: true }) : undefined;
+      const found = wait.follow ? machine.targetRun({ ...wait.run, follow: true }) : undefined;
       if (found !== undefined && found.runNumber > run.runNumber) this.#awaitAgain(wait);
       else wait.call.reject(new WorkflowNotFoundError(wait.run));
     }
@@ -150,7 +150,7 @@ export class RunWaits {
 
   #awaitAgain(wait: EndWait): void {
     const { machine } = this.#options.host;
-    const found = machine.meantRun({ ...wait.run, follow: wait.follow });
+    const found = machine.targetRun({ ...wait.run, follow: wait.follow });
     if (found !== undefined) {
       wait.run = { workflowId: found.workflowId, runNumber: found.runNumber };
     }

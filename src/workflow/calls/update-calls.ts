@@ -192,7 +192,7 @@ export class UpdateGate {
       return "late";
     }
     const { name, payload: input } = update;
-    const run = host.machine.meantRun(update);
+    const run = host.machine.targetRun(update);
     // The state machine answers these itself: the run is not running, or the update is a repeat.
     if (run?.status !== "running" || host.machine.requestResult(update) !== undefined)
       return "free";

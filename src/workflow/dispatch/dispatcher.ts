@@ -37,14 +37,14 @@ import { childCancels } from "./child-cancels.ts";
 import { FailureLog } from "./failure-log.ts";
 import { HeldTasks } from "./held-tasks.ts";
 import { AttributesTask, ProposalTask, SendTask } from "./proposal-tasks.ts";
-import { NOBODY, type ProposalOwner, type Proposals } from "./proposals.ts";
+import { NO_OWNER, type ProposalOwner, type Proposals } from "./proposals.ts";
 import { RunEnds, type RunEndsHost } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { SlowSteps } from "./slow-steps.ts";
 import type { StepDependencies } from "./step-link.ts";
 import type { StepCalls } from "./step-run.ts";
 import { type OwnAttempt, StepTask } from "./step-task.ts";
-import { mayHaveBegun, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
+import { mayHaveStarted, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
 import { DueTimers, isTimed, type Timer, timedOperation, timersOf } from "./timers.ts";
 import { type WorkerSettings, Workers } from "./workers.ts";
 
@@ -237,8 +237,8 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   /** Undoes one `drain`. After the last one, the held steps start. */
-  goOn(): void {
-    this.#held.goOn();
+  endDrain(): void {
+    this.#held.endDrain();
   }
 
   /** Aborts all running steps. Called when the runtime closes. */
@@ -255,7 +255,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
 
   // ---- TaskHost
 
-  get tellsMore(): boolean {
+  get hasMoreToReport(): boolean {
     return this.#proposals.knownLevel >= ATTEMPT_DETAILS_LEVEL;
   }
 
@@ -282,8 +282,8 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#own.propose(slot, command, owner);
   }
 
-  mayHaveBegun(task: Task): boolean {
-    return mayHaveBegun(task, this.term);
+  mayHaveStarted(task: Task): boolean {
+    return mayHaveStarted(task, this.term);
   }
 
   mayStart(task: Task): boolean {
@@ -341,7 +341,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
 
   #cancelChildren(slot: RunSlot, executor: RunExecutor): void {
     for (const command of childCancels(slot, executor, this.#runs)) {
-      this.#own.propose(slot, command, NOBODY);
+      this.#own.propose(slot, command, NO_OWNER);
     }
   }
 
@@ -566,7 +566,7 @@ class OwnProposals {
 
   /** Removes an operation's rows from the state. */
   cancelTimer(slot: RunSlot, key: string): void {
-    this.propose(slot, { type: "TimerCancelled", ...refOf(slot), key }, NOBODY);
+    this.propose(slot, { type: "TimerCancelled", ...refOf(slot), key }, NO_OWNER);
   }
 
   /** Fails a run whose own operations would make its history too large. Acts once per term. */
@@ -576,7 +576,7 @@ class OwnProposals {
     this.#failing(slot);
     const failure = failureOf(new HistoryLimitError(full));
     const consumedThrough = slot.run.lastSeq;
-    this.propose(slot, { type: "RunFail", ...refOf(slot), failure, consumedThrough }, NOBODY);
+    this.propose(slot, { type: "RunFail", ...refOf(slot), failure, consumedThrough }, NO_OWNER);
   }
 }
 

@@ -59,14 +59,14 @@ export class HeldTasks {
     return mayStart;
   }
 
-  /** Stops starting steps until `goOn` has been called as many times. */
+  /** Stops starting steps until `endDrain` has been called as many times. */
   drain(): void {
     this.#drains += 1;
     for (const task of [...this.#held, ...(this.#round?.kept ?? [])]) task.noteNotStarted();
   }
 
   /** Undoes one `drain`. After the last one steps start again, the held ones first. */
-  goOn(): void {
+  endDrain(): void {
     this.#drains -= 1;
     if (this.#drains === 0) this.#wake();
   }

@@ -35,7 +35,7 @@ export interface ProposalOwner {
 }
 
 /** An owner that ignores the outcome. */
-export const NOBODY: ProposalOwner = Object.freeze({ proposalSettled: () => {} });
+export const NO_OWNER: ProposalOwner = Object.freeze({ proposalSettled: () => {} });
 
 /** One command to propose. */
 export interface ProposalRequest {

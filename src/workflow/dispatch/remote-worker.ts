@@ -33,7 +33,7 @@ interface Assignment {
   /** True if the worker has or may have received it. */
   isMaybeThere: boolean;
   /** Latest time at which the worker may start it, however late the request arrives, on this node's monotonic clock. */
-  mayBeginUntil: number;
+  mayStartUntil: number;
   /** Called when the worker is lost or was never reached. */
   readonly lost: () => void;
   readonly reported: (report: StepReport) => void;
@@ -213,10 +213,10 @@ export class RemoteWorker implements StepWorker {
     const attempts = isFresh ? this.#take() : [];
     const payload = this.#encode(attempts, isFresh ? heldMs + contactLeftMs : 0);
     const isNew = attempts.filter(({ isMaybeThere }) => !isMaybeThere);
-    const mayBeginUntil = sentAt + contactLeftMs;
+    const mayStartUntil = sentAt + contactLeftMs;
     for (const attempt of attempts) {
       attempt.isMaybeThere = true;
-      attempt.mayBeginUntil = mayBeginUntil;
+      attempt.mayStartUntil = mayStartUntil;
     }
     const answer = await link.ask(replicaId, "steps", payload);
     if (this.#isOver) return false;
@@ -392,7 +392,7 @@ export class RemoteAttempt implements Assignment {
   readonly isStartRecorded: boolean;
   readonly isPlaced: boolean;
   isMaybeThere: boolean;
-  mayBeginUntil: number = -Infinity;
+  mayStartUntil: number = -Infinity;
   readonly #options: RemoteAttemptOptions;
   readonly #clock: AttemptClock | null;
   /** Sequence number among the worker's assignments in this term. */
@@ -436,7 +436,7 @@ export class RemoteAttempt implements Assignment {
       return;
     }
     const { scheduler } = this.#options;
-    const leftMs = this.mayBeginUntil - scheduler.now();
+    const leftMs = this.mayStartUntil - scheduler.now();
     if (leftMs < 0) this.#end({ type: "lost" }, 0);
     else if (!this.#hasEnded && this.#lostTimer === null) {
       this.#lostTimer = scheduler.setTimeout(() => {

@@ -74,7 +74,7 @@ export class RunSlot {
   }
 
   /** Starts the steps that were held during a pause, once the function has reached the resume event. */
-  goOnFromPause(): void {
+  resumeFromPause(): void {
     if (this.executor?.hasResumed !== true || this.isPaused) return;
     this.executor.hasResumed = false;
     for (const task of this.tasks.values()) task.resumed();
@@ -96,7 +96,7 @@ export class RunSlot {
   }
 
   /** Notifies and removes the waiters that are due. */
-  tellSettled(isDue: (waiter: SettledWaiter) => boolean): void {
+  notifySettled(isDue: (waiter: SettledWaiter) => boolean): void {
     const waiters = this.onSettled ?? [];
     const due = waiters.filter(isDue);
     const others = waiters.filter((waiter) => !due.includes(waiter));

@@ -11,7 +11,7 @@ import { SCHEDULE_RULES, SCHEDULE_RULES_LEVEL, SCHEDULE_WORKFLOW } from "../../m
 import { encodePayload } from "../../model/payload-codec.ts";
 import type { StateReader } from "../../model/state-reader.ts";
 import type { IdSource } from "../../util/ids.ts";
-import { NOBODY, type Proposals } from "./proposals.ts";
+import { NO_OWNER, type Proposals } from "./proposals.ts";
 
 /** Dependencies of `ScheduleUpgrades`. */
 export interface ScheduleUpgradesOptions {
@@ -60,7 +60,7 @@ export class ScheduleUpgrades {
       historyEventsMax: 0,
       historyBytesMax: 0,
     });
-    proposals.propose({ command, term, source: "engine", owner: NOBODY });
+    proposals.propose({ command, term, source: "engine", owner: NO_OWNER });
   }
 
   #isKnownToAll(): boolean {

@@ -68,7 +68,7 @@ export class SlowSteps {
   #checkLongRunning(): void {
     this.#longRunningTimer = this.#scheduler.setTimeout(() => {
       this.#longRunningTimer = null;
-      for (const task of this.#attempts) task.maybeLasts?.();
+      for (const task of this.#attempts) task.maybeLongRunning?.();
       if (this.#attempts.size > 0) this.#checkLongRunning();
     }, CHECK_INTERVAL_MS);
   }

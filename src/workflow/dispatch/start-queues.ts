@@ -6,7 +6,7 @@
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
-import { mayBegin, type PlaceCounts, type QueueView, waitingPlace } from "../../machine/queues.ts";
+import { mayStart, type PlaceCounts, type QueueView, waitingPlace } from "../../machine/queues.ts";
 import { encodeCommand, PLACE_KEY, START_KEY } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { ADMIT_RUNS_MAX } from "../../model/limits.ts";
@@ -40,7 +40,7 @@ interface LeaderQueue {
   /** Runs whose definition this node does not have. */
   homeless: ActiveRun[];
   starts: number;
-  isUnderWay: boolean;
+  isInProgress: boolean;
   /** Machine time at which the rate limit allows a start again; Infinity if the queue does not wait for that. */
   dueAt: number;
 }
@@ -178,7 +178,7 @@ export class StartQueues {
       dueKeys: new MinHeap(),
       homeless: [],
       starts: 0,
-      isUnderWay: false,
+      isInProgress: false,
       dueAt: Infinity,
     };
     this.#queues.set(name, queue);
@@ -187,13 +187,13 @@ export class StartQueues {
 
   #mayStart(run: ActiveRun): boolean {
     const { machine, machineTimeNow } = this.#options;
-    return machine().activeRun(run.workflowId) === run && mayBegin(run, machineTimeNow());
+    return machine().activeRun(run.workflowId) === run && mayStart(run, machineTimeNow());
   }
 
   #admit(name: string): void {
     const view = this.#options.machine().queues.get(name);
     const queue = this.#queues.get(name);
-    if (queue === undefined || queue.isUnderWay) return;
+    if (queue === undefined || queue.isInProgress) return;
     if (view === undefined || view.waiting === 0) {
       this.#queues.delete(name);
       return;
@@ -256,12 +256,12 @@ export class StartQueues {
     const { runs, usedUp, windowMs } = given;
     const term = this.#term;
     if (term === null) return;
-    queue.isUnderWay = true;
+    queue.isInProgress = true;
     const refs = runs.map(({ workflowId, runId }) => ({ workflowId, runId }));
     const command = encodeCommand({ type: "Admit", queue: queue.name, runs: refs, windowMs });
     const proposalSettled = ({ type }: ProposalOutcome): void => {
       if (this.#queues.get(queue.name) !== queue) return;
-      queue.isUnderWay = false;
+      queue.isInProgress = false;
       // The state's counts for these keys are up to date again.
       for (const key of usedUp) queue.line.release(key);
       if (type !== "committed") for (const run of runs) this.#enqueue(run);

@@ -21,7 +21,7 @@ export interface StepLink {
 }
 
 /** Handles step requests from other nodes. */
-export interface StepDoor {
+export interface StepEndpoint {
   /** Handles assignments and returns the response. @throws {MalformedBytesError} */
   assigned(payload: Uint8Array): Promise<Uint8Array>;
   /** Handles reports and returns the response. @throws {MalformedBytesError} */
@@ -50,7 +50,7 @@ export interface StepDependencies {
 export function linkWithItself(
   link: StepLink,
   isItself: (replicaId: number) => boolean,
-  door: () => Pick<StepDoor, "assigned" | "reported">,
+  door: () => Pick<StepEndpoint, "assigned" | "reported">,
 ): StepLink {
   return {
     ask: async (replicaId, method, payload) => {

@@ -113,7 +113,7 @@ export interface StepBefore {
   readonly known: PendingOperation | undefined;
   readonly isAtMostOnce: boolean;
   /** True if an earlier leader, or an earlier process on this node, may have started an attempt. */
-  readonly mayHaveBegun: boolean;
+  readonly mayHaveStarted: boolean;
   /** True if the record only marks the step as not started. */
   readonly isNotedNotStarted: boolean;
 }
@@ -132,28 +132,28 @@ export function longRunningAttempt(known: PendingOperation | undefined): LongRun
 
 /** Decides a task's first attempt. Earlier tasks of the step may have started others. */
 export function firstAttempt(step: StepBefore): NextAttempt {
-  const { known, isAtMostOnce, mayHaveBegun, isNotedNotStarted } = step;
+  const { known, isAtMostOnce, mayHaveStarted, isNotedNotStarted } = step;
   const failed = known?.attempt ?? 0;
   const { startedAttempt: started = 0, interruptions = 0 } = known?.progress ?? {};
   if (isAtMostOnce) {
     if (started > 0) return { type: "interrupted", interruptions: 1 };
     return { type: "announce", attempt: 1, interrupted: false };
   }
-  if (mayHaveBegun) return after(Math.max(failed + 1, started), interruptions + 1);
+  if (mayHaveStarted) return after(Math.max(failed + 1, started), interruptions + 1);
   if (isNotedNotStarted || known === undefined) return { type: "run" };
   return { type: "announce", attempt: failed + 1, interrupted: false };
 }
 
 /**
- * Decides what follows a lost remote attempt. `isGivenBack`: the worker released it cleanly, so it is no sign that the step crashes its
+ * Decides what follows a lost remote attempt. `isReleased`: the worker released it cleanly, so it is no sign that the step crashes its
  * process.
  */
 export function attemptAfterLoss(
   { known, isAtMostOnce }: Pick<StepBefore, "known" | "isAtMostOnce">,
-  { attempt, isGivenBack }: { readonly attempt: number; readonly isGivenBack: boolean },
+  { attempt, isReleased }: { readonly attempt: number; readonly isReleased: boolean },
 ): NextAttempt {
   if (isAtMostOnce) return { type: "interrupted", interruptions: 1 };
-  if (isGivenBack) return { type: "announce", attempt: attempt + 1, interrupted: false };
+  if (isReleased) return { type: "announce", attempt: attempt + 1, interrupted: false };
   return after(attempt, (known?.progress?.interruptions ?? 0) + 1);
 }
 

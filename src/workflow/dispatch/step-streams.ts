@@ -12,7 +12,7 @@ import { STREAM_BYTES_MAX } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import { encodePayload } from "../../model/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
-import { HeardPromise } from "../../util/heard-promise.ts";
+import { ObservedPromise } from "../../util/heard-promise.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 
 /** Receives the stream writes of this node's steps. */
@@ -50,7 +50,7 @@ interface BufferedChunk {
 
 /** A writer that waits for capacity. */
 interface Writer {
-  readonly told: HeardPromise<void>;
+  readonly told: ObservedPromise<void>;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
 }
@@ -74,7 +74,7 @@ export class StepStreams {
   #hasEnded = false;
   /** True if the attempt is obsolete; its chunks are discarded. */
   #isObsolete = false;
-  readonly #refused: { readonly error: Error; readonly told: HeardPromise<void> }[] = [];
+  readonly #refused: { readonly error: Error; readonly told: ObservedPromise<void> }[] = [];
 
   constructor(options: StepStreamsOptions) {
     this.#options = options;
@@ -131,7 +131,7 @@ export class StepStreams {
 
   #waitForCapacity(): Promise<void> {
     let settle: Omit<Writer, "told"> | null = null;
-    const told = new HeardPromise<void>((resolve, reject) => {
+    const told = new ObservedPromise<void>((resolve, reject) => {
       settle = { resolve, reject };
     });
     invariant(settle !== null, "the executor of a promise is called at once");
@@ -140,14 +140,14 @@ export class StepStreams {
   }
 
   #refuse(error: Error): Promise<void> {
-    const told = new HeardPromise<void>((_resolve, reject) => {
+    const told = new ObservedPromise<void>((_resolve, reject) => {
       reject(error);
     });
     this.#noteRefused(error, told);
     return told;
   }
 
-  #noteRefused(error: Error, told: HeardPromise<void>): void {
+  #noteRefused(error: Error, told: ObservedPromise<void>): void {
     if (this.#refused.length < REFUSED_MAX) this.#refused.push({ error, told });
   }
 

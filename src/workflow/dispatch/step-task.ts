@@ -18,7 +18,7 @@ import { errorOf, failureOf } from "../../model/failure.ts";
 import type { NotBegun, StepAssignment } from "../../model/step-messages.ts";
 import { isEngineFailure, type Operation, type StepWork } from "../execution/operation.ts";
 import { Heartbeats } from "./heartbeats.ts";
-import { NOBODY, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
+import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
 import {
   RemoteAttempt,
   type RemoteAttemptEnd,
@@ -43,11 +43,11 @@ import {
   interruption,
   lateOutcome,
   refOf,
+  reportFailure,
   stepOutcome,
   type Task,
   type TaskHost,
   type TaskOptions,
-  tellFailure,
   tookOf,
 } from "./task.ts";
 import { timedOperation } from "./timers.ts";
@@ -125,7 +125,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
 
   begin(): void {
     if (this.#state !== "ready") return;
-    this.#mayHaveStarted ??= this.#host.mayHaveBegun(this);
+    this.#mayHaveStarted ??= this.#host.mayHaveStarted(this);
     const longRunning = this.#newest === null ? reattach(this, this.#host, this.#placement) : null;
     if (longRunning !== null) {
       this.#hasRows = true;
@@ -180,7 +180,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     });
   }
 
-  maybeLasts(): void {
+  maybeLongRunning(): void {
     if (!(this.#attempt instanceof StepAttempt)) return;
     const elapsedMs = this.#elapsedMs;
     const known = { host: this.#host, work: this.#work, placement: this.#placement, elapsedMs };
@@ -230,7 +230,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   }
 
   remoteLongRunning(attempt: RemoteAttempt): void {
-    if (this.#attempt !== attempt || attempt.isPlaced || !this.#host.tellsMore) return;
+    if (this.#attempt !== attempt || attempt.isPlaced || !this.#host.hasMoreToReport) return;
     this.#hasRows = true;
     recordWorker(this, this.#host, attempt);
   }
@@ -250,8 +250,8 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     else if (end.type === "outOfTime" && end.isTotal) this.#fail(end.error, number);
     else if (end.type === "outOfTime") this.#failed(number, end.error);
     else {
-      const isGivenBack = end.type !== "lost" && end.why !== "unknown";
-      this.#follow(attemptAfterLoss(this.#before(), { attempt: number, isGivenBack }));
+      const isReleased = end.type !== "lost" && end.why !== "unknown";
+      this.#follow(attemptAfterLoss(this.#before(), { attempt: number, isReleased }));
     }
   }
 
@@ -296,7 +296,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     return {
       known: this.slot.run.pending(this.#operation.key),
       isAtMostOnce: this.#work.isAtMostOnce,
-      mayHaveBegun: this.#mayHaveStarted === true,
+      mayHaveStarted: this.#mayHaveStarted === true,
       isNotedNotStarted: this.#isNotedNotStarted,
     };
   }
@@ -411,7 +411,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     if (this.#state === "over") return;
     this.#state = "proposed";
     this.#host.places.leave(this.#placement);
-    if (outcome.type === "failure") tellFailure(this, this.#host, outcome);
+    if (outcome.type === "failure") reportFailure(this, this.#host, outcome);
     const { key } = this.#operation;
     const command = { key, outcome, ...refOf(this.slot), ...tookOf(this.#tookMs, this.#host) };
     this.#host.propose({ type: "Checkpoint", ...command }, this, this);
@@ -537,8 +537,6 @@ class StepBeats {
   }
 }
 
-const NO_OWNER: ProposalOwner = { proposalSettled: () => {} };
-
 // The not-started note is an empty heartbeat of the first attempt, written for a step that is held by a drain or a pause.
 // It shows the next leader that no attempt was made.
 
@@ -625,7 +623,7 @@ function recordWorker(
   { number: attempt, replicaId }: Pick<RemoteAttempt, "number" | "replicaId">,
 ): void {
   const command = { key: task.operation.key, attempt, replicaId, ...refOf(task.slot) };
-  host.propose({ type: "StepPlaced", ...command }, task, NOBODY);
+  host.propose({ type: "StepPlaced", ...command }, task, NO_OWNER);
 }
 
 /**
@@ -635,14 +633,14 @@ function recordWorker(
 function reattach(task: Task, host: TaskHost, placement: StepPlacement | null): number | null {
   const longRunning = longRunningAttempt(task.slot.run.pending(task.operation.key));
   if (longRunning === null || placement === null) return null;
-  return host.places.goOnAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
+  return host.places.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
 }
 
 // A long-running attempt that the leader started itself is handed to its node's worker side (workflow/worker/). From then on it is like a
 // remote attempt: the log records its worker, and it outlives the term.
 
 /** An attempt is long-running after this time, in ms. Its worker is then in the log by the time it is a second old. */
-export const LASTS_MS = 700;
+export const LONG_RUNNING_MS = 700;
 
 /** An attempt that this node started as the leader. */
 export interface OwnAttempt {
@@ -675,7 +673,7 @@ function outliveTerm(
 ): RemoteAttempt | null {
   const { host, work, elapsedMs } = known;
   const { number, tookMs } = attempt;
-  if (tookMs < LASTS_MS || placement === null || !host.tellsMore) return null;
+  if (tookMs < LONG_RUNNING_MS || placement === null || !host.hasMoreToReport) return null;
   const { slot, operation, term } = task;
   const assignment: StepAssignment = {
     ...refOf(slot),

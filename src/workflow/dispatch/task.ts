@@ -57,7 +57,7 @@ export interface Task {
    */
   noteNotStarted(): void;
   /** Called periodically, so that a long-running attempt can outlive this term. Only steps have it. */
-  maybeLasts?(): void;
+  maybeLongRunning?(): void;
   /** Adopts the same operation as recreated by another executor. */
   adopt(operation: Operation): void;
   /** Stops the task. A running attempt is aborted and its result is discarded. */
@@ -77,13 +77,13 @@ export interface TaskHost extends StepNode {
   /** Logs failed attempts and steps. */
   readonly failures: FailureLog;
   /** True if all members support attempt durations and recorded workers in commands. */
-  readonly tellsMore: boolean;
+  readonly hasMoreToReport: boolean;
   machineTimeNow(): number;
   propose(command: Command, task: Task, owner: ProposalOwner): void;
   /** Returns the operation's record in the state, if any. */
   recordOf(task: Task): OperationRecord | undefined;
   /** Whether an attempt of this step may have started, and not ended, under an earlier leader or in an earlier process on this node. */
-  mayHaveBegun(task: Task): boolean;
+  mayHaveStarted(task: Task): boolean;
   /** Returns false while no function may start; the dispatcher calls `begin` again later. */
   mayStart(task: Task): boolean;
   /** Calls back in a macrotask that belongs to the run: steps are not run inside the log's delivery. */
@@ -155,7 +155,7 @@ export function lateOutcome(
 }
 
 /** Logs the permanent failure of a step. */
-export function tellFailure(
+export function reportFailure(
   task: Task,
   host: TaskHost,
   { failure }: Extract<Outcome, { readonly type: "failure" }>,
@@ -171,14 +171,14 @@ function startedAttempts(task: Task, host: TaskHost): number {
 }
 
 /** Returns the duration field for a command. It is omitted below one millisecond, and while some member does not support it. */
-export function tookOf(tookMs: number, { tellsMore }: TaskHost): { tookMs?: number } {
-  return tookMs > 0 && tellsMore ? { tookMs } : NO_DURATION;
+export function tookOf(tookMs: number, { hasMoreToReport }: TaskHost): { tookMs?: number } {
+  return tookMs > 0 && hasMoreToReport ? { tookMs } : NO_DURATION;
 }
 
 const NO_DURATION = {};
 
 /** Whether an attempt of a step may have started, and not ended, before this node's `term`. */
-export function mayHaveBegun(
+export function mayHaveStarted(
   { slot, operation }: Pick<Task, "slot" | "operation">,
   term: number | null,
 ): boolean {

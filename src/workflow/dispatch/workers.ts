@@ -193,7 +193,7 @@ export class Workers {
   }
 
   /** Assigns the step to the worker that the log records, regardless of capacity. Returns false if there is no such node. */
-  goOnAt(placement: StepPlacement, replicaId: number): boolean {
+  resumeAt(placement: StepPlacement, replicaId: number): boolean {
     const { steps } = this.#options;
     if (this.#term === null || steps === null) return false;
     const isHere = replicaId === steps.replicaId();

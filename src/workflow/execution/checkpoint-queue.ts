@@ -20,7 +20,7 @@ import type { RunExecutor } from "./executor.ts";
 import type { FunctionCall } from "./function-call.ts";
 import { isPatchKey } from "./patches.ts";
 import type { RunInspector } from "./run-inspector.ts";
-import { giveMessage } from "./waits.ts";
+import { deliverMessage } from "./waits.ts";
 
 /** Consumed slots are removed in batches of this size, so that `take` does not copy the rest each time. */
 const CUT_AT = 1024;
@@ -255,8 +255,9 @@ export class Delivery {
     const place = { seq, behind: this.#lastSent };
     this.#lastSent = seq;
     if (command.type === "Cancel") {
-      if (!continuation.setAsideCancel(place)) this.#cancel(command.reason);
-    } else if (!continuation.setAside(command, place)) giveMessage(this.#executor, command, place);
+      if (!continuation.deferredCancel(place)) this.#cancel(command.reason);
+    } else if (!continuation.setAside(command, place))
+      deliverMessage(this.#executor, command, place);
   }
 
   #cancel(reason: string): void {

@@ -104,7 +104,7 @@ export class EndedRuns {
     const replay = new ReplayedRun({ ...this.#options, run, definition });
     try {
       await replay.feed(given);
-      await replay.goOnToEnd();
+      await replay.runToEnd();
     } catch (error) {
       if (replay.executor.blockedBy === null) {
         replay.close();
@@ -229,8 +229,8 @@ export class ReplayedRun implements ExecutorHost {
   }
 
   /** Runs the function to its end. Call it when the run ended after the events that were fed. */
-  async goOnToEnd(): Promise<void> {
-    while (this.executor.goOnToEnd()) {
+  async runToEnd(): Promise<void> {
+    while (this.executor.runToEnd()) {
       await new Promise<void>((resolve, reject) => {
         this.#settled = resolve;
         this.#failed = reject;

@@ -71,7 +71,7 @@ export class RunExecutor implements TurnTaker {
   #state: ExecutorState = "idle";
   /** The condition that is settled in the next turn. */
   #judged: JudgedCondition | null = null;
-  /** No more events will be fed: see `goOnToEnd`. */
+  /** No more events will be fed: see `runToEnd`. */
   #hasAllEvents = false;
   #now = 0;
   #historyBytes = 0;
@@ -203,7 +203,7 @@ export class RunExecutor implements TurnTaker {
    * Called when the run ended after the events that were fed, so unanswered patch markers took the old branch. Returns true if that needs
    * a turn; call it again after the turn.
    */
-  goOnToEnd(): boolean {
+  runToEnd(): boolean {
     if (this.#state !== "idle" || !this.patches.isOpen) return false;
     this.#hasAllEvents = true;
     this.#state = "ready";

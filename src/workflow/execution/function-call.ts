@@ -134,7 +134,7 @@ export class FunctionCall {
     this.#scheduledTime = start.scheduledTime ?? null;
     this.#earlierRandom = start.forkedFrom?.dice ?? [];
     this.#keepsIds = start.forkedFrom?.keepsIds === true;
-    if (beginsAtOnce(start)) this.call();
+    if (startsImmediately(start)) this.call();
   }
 
   /** @throws {MalformedBytesError} when the input cannot be decoded on this node. */
@@ -155,7 +155,7 @@ export class FunctionCall {
   }
 
   /** Called when a handler starts. */
-  handlerBegan(): void {
+  handlerStarted(): void {
     if (this.#end === null) return;
     this.#isCalledLate = true;
     // An ending caused by a failed handler is final.
@@ -238,6 +238,6 @@ export class FunctionCall {
 }
 
 /** True when the start event itself calls the function. */
-export function beginsAtOnce({ startDelayMs = 0, debounceMs = 0, place }: RunStart): boolean {
+export function startsImmediately({ startDelayMs = 0, debounceMs = 0, place }: RunStart): boolean {
   return startDelayMs === 0 && debounceMs === 0 && place === undefined;
 }

@@ -24,7 +24,7 @@ class Listeners {
   /** Callbacks of the combinators that may still listen. */
   #callbacks: (readonly NativeCallback[])[] = [];
   #hasPermanentListener = false;
-  heardAgain: (() => void) | null = null;
+  observedAgain: (() => void) | null = null;
 
   get isHeard(): boolean {
     if (this.#hasPermanentListener || this.#reads > this.#combined) return true;
@@ -48,13 +48,13 @@ class Listeners {
     this.#combined += 1;
   }
 
-  heardByHand(): void {
+  observedDirectly(): void {
     this.#listens();
     this.#hasPermanentListener = true;
   }
 
   #listens(): void {
-    if (this.heardAgain !== null && !this.isHeard) this.heardAgain();
+    if (this.observedAgain !== null && !this.isHeard) this.observedAgain();
   }
 }
 
@@ -94,9 +94,9 @@ export function isHeard(promise: Promise<unknown>): boolean {
 }
 
 /** Calls back when a promise that was no longer heard gets a new listener. */
-export function whenHeardAgain(promise: Promise<unknown>, callback: () => void): void {
+export function whenObservedAgain(promise: Promise<unknown>, callback: () => void): void {
   const listeners = known.get(promise);
-  if (listeners !== undefined) listeners.heardAgain = callback;
+  if (listeners !== undefined) listeners.observedAgain = callback;
 }
 
 const HEARD: object = Object.create(Promise.prototype, {
@@ -121,7 +121,7 @@ const HEARD: object = Object.create(Promise.prototype, {
         ? [onFulfilled, onRejected].map((one) => given(one, isRead))
         : [];
       if (isCombined && isRead) listeners?.combined(functions);
-      else listeners?.heardByHand();
+      else listeners?.observedDirectly();
       isInside = true;
       const [fulfilled, rejected] = functions;
       const derived = Reflect.apply(nativeThen, this, [

@@ -59,7 +59,7 @@ export interface SendHost {
 }
 
 /** The run and operation that make a call to another run. */
-export interface SendPlace {
+export interface SendOrigin {
   readonly run: ActiveRun;
   readonly key: string;
   readonly host: SendHost;
@@ -71,7 +71,7 @@ export interface SendWork {
   /** Null unless it starts a child. */
   readonly child: ChildPolicy | null;
   /** Builds the call on the leader. If it rejects, nothing is sent and the caller gets the error. */
-  readonly prepare: (place: SendPlace) => Promise<SentCall>;
+  readonly prepare: (place: SendOrigin) => Promise<SentCall>;
 }
 
 /** A child whose start a fork has copied: the leader needs this to adopt it. */

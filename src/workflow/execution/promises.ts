@@ -24,7 +24,7 @@ import { type RunName, runKey } from "../../model/state-keys.ts";
 import { readValue } from "../../model/state-rows.ts";
 import type { Duration } from "../../util/duration.ts";
 import { acceptUnheard } from "./hearing.ts";
-import type { SendPlace } from "./operation.ts";
+import type { SendOrigin } from "./operation.ts";
 import { checkSent, encodedNow } from "./run-calls.ts";
 import { countedAs } from "./scope.ts";
 import { type ScopeCalls, waitWork } from "./scope-calls.ts";
@@ -69,7 +69,7 @@ function settle(calls: ScopeCalls, id: string, outcomeOf: () => Outcome): Promis
   const promise = parsePromiseId(id, "the id of the promise");
   const { workflowId, runNumber, key: promiseKey } = promise;
   // oxlint-disable-next-line typescript/require-await -- async, so that a throw becomes a rejection
-  const prepare = async ({ run, key, host }: SendPlace): Promise<PromiseSettled> => {
+  const prepare = async ({ run, key, host }: SendOrigin): Promise<PromiseSettled> => {
     // The id arrived through the log, so the start of the run that made it is already applied.
     const record = readValue(host.state, runKey(promise), decodeRunRecord);
     if (record === undefined || !isMadeBy(promise, record.runId)) throw new PromiseNotFoundError();

@@ -9,7 +9,7 @@ import {
   type DefinitionDetails,
   definitionDetails,
 } from "../../api/definition.ts";
-import { declaredSchema, type GivenSignal, signalRequest } from "../../api/message-requests.ts";
+import { declaredSchema, type SignalInput, signalRequest } from "../../api/message-requests.ts";
 import { checkFlag, describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import type { ChildOptions, InnerStartOptions } from "../../api/other-runs.ts";
 import type { SignalOptions } from "../../api/run.ts";
@@ -39,7 +39,7 @@ import { assertWellFormed } from "../../model/names.ts";
 import { decodePayload, encodeChecked, encodePayload } from "../../model/payload-codec.ts";
 import { REPLAY_RULES } from "../../model/replay-rules.ts";
 import { invariant, unreachable } from "../../util/assert.ts";
-import type { CopiedChild, Operation, SendHost, SendPlace, SendWork } from "./operation.ts";
+import type { CopiedChild, Operation, SendHost, SendOrigin, SendWork } from "./operation.ts";
 import { endingOf } from "./run-ending.ts";
 import { countedAs } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
@@ -58,7 +58,7 @@ const START_KEYS = [
 ];
 const CHILD_KEYS = [...START_KEYS, "parentClosePolicy", "cancellation", "keepOnContinueAsNew"];
 
-type SignalledOptions = InnerStartOptions & { signal?: GivenSignal | undefined };
+type SignalledOptions = InnerStartOptions & { signal?: SignalInput | undefined };
 
 /** Arguments of a start. */
 interface StartArguments<Options> {
@@ -229,7 +229,7 @@ function startWork(
   const choices = startChoices(options, limitBytes);
   const given = encodedNow(input, { field: "input", limitBytes });
   const signal = signalNow(options.signal, { field, limitBytes });
-  const prepare = async ({ run, key, host }: SendPlace): Promise<RunStart> => {
+  const prepare = async ({ run, key, host }: SendOrigin): Promise<RunStart> => {
     const found = await startable({ definition, details, input: given }, host);
     const request = await startRequest(found.workflow, found.input, {
       choices,
@@ -293,9 +293,9 @@ function nameOf(definition: AnyWorkflow | string): string {
  * @throws {InvalidArgumentError}
  */
 function signalNow(
-  signal: GivenSignal | undefined,
+  signal: SignalInput | undefined,
   { field, limitBytes }: { readonly field: string; readonly limitBytes: number },
-): (() => GivenSignal) | undefined {
+): (() => SignalInput) | undefined {
   if (signal === undefined) return undefined;
   const known = ["name", "payload", "signalId"];
   const { name, payload = null, signalId } = optionsObject(`${field}.signal`, signal, { known });
@@ -358,7 +358,7 @@ class OtherRunHandle {
     const field = `signal ${JSON.stringify(name)}`;
     const { payloadBytesMax: limitBytes } = executor.settings;
     const given = encodedNow(payload ?? null, { field, limitBytes });
-    const prepare = async ({ run, key, host }: SendPlace): Promise<Signal> => {
+    const prepare = async ({ run, key, host }: SendOrigin): Promise<Signal> => {
       const checked = await withValidated(
         { schema, field },
         decodePayload(given(), field),
@@ -382,7 +382,7 @@ class OtherRunHandle {
     this.#calls.executor.enter("cancel of another run");
     const { reason = "" } = optionsObject("cancel", options, { known: ["reason"] });
     if (reason !== "") assertWellFormed(reason, "cancel.reason");
-    const prepare = ({ run, key }: SendPlace): Promise<Cancel> => {
+    const prepare = ({ run, key }: SendOrigin): Promise<Cancel> => {
       const { requestId } = sendIds(run.runId, key);
       return Promise.resolve({ type: "Cancel", ...this.#ref(), requestId, reason });
     };

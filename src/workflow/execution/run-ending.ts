@@ -32,7 +32,7 @@ import { isHeard } from "./hearing.ts";
 import type { Operation } from "./operation.ts";
 import { handlersAround, type Scope } from "./scope.ts";
 import type { EventPosition } from "./signals.ts";
-import { giveMessage } from "./waits.ts";
+import { deliverMessage } from "./waits.ts";
 
 /** The command that ends a run. */
 export type RunEndingCommand = RunComplete | RunFail;
@@ -170,7 +170,7 @@ interface NextRun {
 }
 
 /** A message or cancel that is set aside for the next run. */
-interface SetAside extends EventPosition {
+interface Deferred extends EventPosition {
   /** Null for a Cancel. */
   readonly message: Signal | Update | null;
 }
@@ -181,7 +181,7 @@ const INPUT = "ctx.continueAsNew: input";
 export class Continuation {
   readonly #executor: RunExecutor;
   #next: NextRun | null = null;
-  #aside: SetAside[] = [];
+  #aside: Deferred[] = [];
   /** Waits that were open when the function asked to continue as new. They count as abandoned. */
   #abandonedWaits: ReadonlySet<Operation> | null = null;
 
@@ -220,27 +220,27 @@ export class Continuation {
   }
 
   /** True while messages are kept for the next run. */
-  get setsAside(): boolean {
+  get defers(): boolean {
     return this.#next !== null && !this.#isAwaited();
   }
 
   /** Keeps a signal or an update for the next run. Returns false if this run must handle it. */
   setAside(message: Signal | Update, place: EventPosition): boolean {
-    if (!this.setsAside) return false;
+    if (!this.defers) return false;
     this.#aside.push({ ...place, message });
     return true;
   }
 
   /** Keeps a Cancel for the next run, so that the caller gets a run that ends as cancelled. Returns false if this run must handle it. */
-  setAsideCancel(place: EventPosition): boolean {
+  deferredCancel(place: EventPosition): boolean {
     if (this.#next === null) return false;
     this.#aside.push({ ...place, message: null });
     return true;
   }
 
   /** Called when a wait for a signal or a condition starts. */
-  waitBegan(): void {
-    if (this.#aside.length > 0) void this.#deliverSetAside();
+  waitStarted(): void {
+    if (this.#aside.length > 0) void this.#deliverDeferred();
   }
 
   /** Names of the messages that were set aside. */
@@ -267,14 +267,14 @@ export class Continuation {
     this.#abandonedWaits = null;
   }
 
-  async #deliverSetAside(): Promise<void> {
+  async #deliverDeferred(): Promise<void> {
     // Let the waiting code run to its next await first.
     await Promise.resolve();
     if (!this.#isAwaited() || !this.#executor.isActing()) return;
     const aside = this.#aside;
     this.#aside = aside.filter(({ message }) => message === null);
     for (const { message, ...place } of aside) {
-      if (message !== null) giveMessage(this.#executor, message, place);
+      if (message !== null) deliverMessage(this.#executor, message, place);
     }
   }
 

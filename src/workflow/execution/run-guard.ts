@@ -14,7 +14,7 @@ export interface WatchedTurns {
 /** The engine's interface to the guard. Called for every turn, so it must be very cheap. */
 export interface RunGuard {
   /** Called when a turn starts. The run's code executes from here until `turnEnded`. */
-  turnBegan(turns: WatchedTurns): void;
+  turnStarted(turns: WatchedTurns): void;
   turnEnded(): void;
   /** Returns why a run must not be executed on this node; null if it may be. */
   suspicionOf(run: RunName): string | null;
@@ -36,7 +36,7 @@ export interface RunGuard {
 
 /** A guard that watches and suspects nothing, for nodes that run in a test's process. */
 export const noGuard: RunGuard = {
-  turnBegan: () => {},
+  turnStarted: () => {},
   turnEnded: () => {},
   suspicionOf: () => null,
   acquit: () => {},

@@ -48,7 +48,7 @@ export interface SignalHandler {
 export interface SignalsHost {
   /** Version of the rules by which the history is replayed: see replay-rules.ts. @defaultValue 0 */
   readonly rules?: number | undefined;
-  handlerBegan(): void;
+  handlerStarted(): void;
   handlerEnded(): void;
   /** `scope` is that of the call. */
   handlerFailed(error: unknown, scope: Scope): void;
@@ -93,7 +93,7 @@ export class Signals {
     const { name, payload } = signal;
     const box = this.#box(name);
     const received = { name, payload, ...place, ...this.#count(box) };
-    if (this.#giveToHandler(box, received)) return null;
+    if (this.#deliverToHandler(box, received)) return null;
     const wait = nextWait(box);
     if (wait === undefined) box.buffered.push(copyForBuffer(received));
     return wait ?? null;
@@ -106,7 +106,7 @@ export class Signals {
   ): void {
     const box = this.#box(name, "update");
     const update = { name, payload, requestId, ...place, ...this.#count(box) };
-    if (!this.#giveToHandler(box, update)) box.buffered.push(copyForBuffer(update));
+    if (!this.#deliverToHandler(box, update)) box.buffered.push(copyForBuffer(update));
   }
 
   /** Returns the handler of a name; null if there is none. */
@@ -183,7 +183,7 @@ export class Signals {
     }
     box.handler = handler;
     this.#handlers += 1;
-    if (box.buffered.length > 0) void this.#giveBuffered(box, handler);
+    if (box.buffered.length > 0) void this.#deliverBuffered(box, handler);
   }
 
   /** Removes the handlers of a scope. Their signals are buffered again. */
@@ -238,7 +238,7 @@ export class Signals {
   }
 
   /** Returns false if there is no handler. */
-  #giveToHandler(box: Mailbox, received: ReceivedSignal): boolean {
+  #deliverToHandler(box: Mailbox, received: ReceivedSignal): boolean {
     if (box.handler === null) return false;
     // Keep the order: a newly registered handler is about to receive the buffered messages.
     if (box.buffered.length > 0) box.buffered.push(copyForBuffer(received));
@@ -246,17 +246,17 @@ export class Signals {
     return true;
   }
 
-  async #giveBuffered(box: Mailbox, handler: SignalHandler): Promise<void> {
+  async #deliverBuffered(box: Mailbox, handler: SignalHandler): Promise<void> {
     // Let the function run to its next await first.
     await Promise.resolve();
     if ((this.#host.rules ?? 0) >= 1) {
       for (let next = this.#firstBuffered(); next !== undefined; next = this.#firstBuffered()) {
-        this.#giveNext(next);
+        this.#deliverNext(next);
       }
-    } else while (box.handler === handler && box.buffered.length > 0) this.#giveNext(box);
+    } else while (box.handler === handler && box.buffered.length > 0) this.#deliverNext(box);
   }
 
-  #giveNext(box: Mailbox): void {
+  #deliverNext(box: Mailbox): void {
     const { handler } = box;
     const received = handler === null ? undefined : box.buffered.shift();
     if (handler !== null && received !== undefined) this.#start(box, handler, received);
@@ -266,7 +266,7 @@ export class Signals {
     const { name, number, payload } = received;
     const scope = handler.scope.openNumbered(countedAs(kind, name), number);
     this.#running += 1;
-    this.#host.handlerBegan();
+    this.#host.handlerStarted();
     void this.#run(scope, () => handler.handle(scope, payload, received));
   }
 

@@ -105,7 +105,7 @@ export class TurnQueue {
     if (taker === undefined) return;
     this.#current = taker;
     this.#isInTurn = true;
-    this.#guard.turnBegan(taker);
+    this.#guard.turnStarted(taker);
     try {
       taker.turn();
     } catch (error) {

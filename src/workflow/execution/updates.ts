@@ -107,7 +107,7 @@ async function answer(
  */
 export function validateUpdate(executor: RunExecutor, { name, input }: Question): Uint8Array {
   const { workflowId } = executor.run;
-  if (executor.continuation.setsAside) return ASK_NEXT_RUN;
+  if (executor.continuation.defers) return ASK_NEXT_RUN;
   // The function has ended, so its validator would check stale state.
   if (executor.ending !== null) {
     const call = `update ${JSON.stringify(name)}`;

@@ -7,7 +7,7 @@ import { assertWellFormed } from "../../model/names.ts";
 import { decodePayload } from "../../model/payload-codec.ts";
 import type { Duration } from "../../util/duration.ts";
 import type { RunExecutor } from "./executor.ts";
-import { whenHeardAgain } from "./hearing.ts";
+import { whenObservedAgain } from "./hearing.ts";
 import { NEVER, type Operation } from "./operation.ts";
 import { countedAs, type Scope } from "./scope.ts";
 import { assertFunction, type ScopeCalls, waitWork } from "./scope-calls.ts";
@@ -35,7 +35,7 @@ export function waitForCondition(
   const hooks = { fired: () => false };
   const operation = calls.create("condition", { name: "condition", work, hooks });
   executor.conditions.add(operation, predicate);
-  executor.continuation.waitBegan();
+  executor.continuation.waitStarted();
   return operation.promise as Promise<boolean>;
 }
 
@@ -64,9 +64,9 @@ export function waitForSignal<P>(
   const operation = calls.create(base, { name, work });
   if (!operation.isSettled) {
     signals.wait(name, operation);
-    executor.continuation.waitBegan();
+    executor.continuation.waitStarted();
     // If the wait is awaited again, it gets a signal that arrived meanwhile.
-    whenHeardAgain(operation.promise, () => {
+    whenObservedAgain(operation.promise, () => {
       const missed = executor.isActing() ? signals.takeFor(name, operation) : undefined;
       if (missed !== undefined) settleWait(executor, operation, missed);
     });
@@ -75,7 +75,7 @@ export function waitForSignal<P>(
 }
 
 /** Passes a signal or an update to its handler or to a pending wait. */
-export function giveMessage(
+export function deliverMessage(
   executor: RunExecutor,
   message: Signal | Update,
   place: EventPosition,

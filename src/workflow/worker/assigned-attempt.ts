@@ -15,7 +15,7 @@ import type { RunSlot } from "../dispatch/run-slot.ts";
 import { type AttemptEnd, StepAttempt, totalLeftMs } from "../dispatch/step-attempt.ts";
 import { StepRetries } from "../dispatch/step-retries.ts";
 import type { StepNode, StepRun, StepRunHost } from "../dispatch/step-run.ts";
-import { LASTS_MS, type OwnAttempt } from "../dispatch/step-task.ts";
+import { LONG_RUNNING_MS, type OwnAttempt } from "../dispatch/step-task.ts";
 import { failedOutcome, stepOutcome } from "../dispatch/task.ts";
 import type { Operation, StepWork } from "../execution/operation.ts";
 
@@ -191,7 +191,7 @@ export class AssignedAttempt implements StepRunHost {
   }
 
   /** Aborts the attempt and reports to the leader that no result will come. */
-  giveBack(reason: Error): void {
+  release(reason: Error): void {
     if (this.hasEnded) return;
     const attempt = this.#attempt;
     this.#attempt = null;
@@ -200,25 +200,26 @@ export class AssignedAttempt implements StepRunHost {
   }
 
   /** Resends the result, which the leader has not received. */
-  tellAgain(): void {
+  resend(): void {
     if (this.#end === null) return;
     if (!this.hasBegun) this.overSince = Infinity;
     this.#options.tell(this, this.#end, this.#tookMs);
   }
 
   /** Switches to a new leader, and resends the result or last heartbeat, which the previous one may not have committed. */
-  goOnFor(leader: AskingLeader, assignment: StepAssignment): void {
+  continueFor(leader: AskingLeader, assignment: StepAssignment): void {
     this.#leader = leader;
     this.#assignment = assignment;
     const details = this.#heartbeats?.last ?? null;
-    if (this.#end !== null) this.tellAgain();
+    if (this.#end !== null) this.resend();
     else if (details !== null) this.#options.tell(this, { type: "heartbeat", details }, 0);
   }
 
   /** Notifies the leader, once, if the attempt has become long-running. */
-  maybeLasts(): void {
+  maybeLongRunning(): void {
     const now = this.#options.dependencies.scheduler.now();
-    if (this.#isLongRunning || this.hasEnded || now - (this.#startedAt ?? now) < LASTS_MS) return;
+    if (this.#isLongRunning || this.hasEnded || now - (this.#startedAt ?? now) < LONG_RUNNING_MS)
+      return;
     this.#isLongRunning = true;
     this.#options.tell(this, { type: "lasts" }, 0);
   }

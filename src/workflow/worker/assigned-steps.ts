@@ -192,7 +192,7 @@ export class AssignedSteps {
     }
   }
 
-  /** Refuses new attempts until `goOn` has been called as many times, and calls back when none is in flight. */
+  /** Refuses new attempts until `endDrain` has been called as many times, and calls back when none is in flight. */
   drain(onDrained: () => void): void {
     this.#drains += 1;
     this.#onDrained.push(onDrained);
@@ -200,7 +200,7 @@ export class AssignedSteps {
   }
 
   /** Undoes one `drain`. */
-  goOn(): void {
+  endDrain(): void {
     this.#drains -= 1;
   }
 
@@ -265,12 +265,12 @@ export class AssignedSteps {
     const known = this.#attempts.get(step.runId, step.key);
     if (known?.isNewerThan(step, from.term) === true) return;
     if (step.isPlaced) {
-      if (known?.assignment.attempt === step.attempt) known.goOnFor(from, step);
+      if (known?.assignment.attempt === step.attempt) known.continueFor(from, step);
       else this.#report(from, step, { what: UNKNOWN, tookMs: 0 });
       return;
     }
     if (known?.isOf(step, from.term) === true) {
-      known.tellAgain();
+      known.resend();
       return;
     }
     const attempt = this.#attemptOf(step, { leader: from, untilMs });
@@ -351,14 +351,14 @@ export class AssignedSteps {
       return leader.term === this.#term && leader.leaderId === leader.replicaId;
     });
     if (own.length === 0) return;
-    for (const attempt of own) attempt.giveBack(this.#deposed());
+    for (const attempt of own) attempt.release(this.#deposed());
     // There is no leader to report to. The next one requests the result.
     this.#reporter?.end();
     this.#reporter = null;
   }
 
   #releaseAll(reason: Error): void {
-    for (const attempt of this.#attempts) attempt.giveBack(reason);
+    for (const attempt of this.#attempts) attempt.release(reason);
   }
 
   #deposed(): NotLeaderError {
@@ -374,7 +374,7 @@ export class AssignedSteps {
       const before = scheduler.now() - REMEMBERED_MS;
       for (const attempt of this.#attempts) {
         if (attempt.overSince < before) this.#attempts.forget(attempt);
-        else attempt.maybeLasts();
+        else attempt.maybeLongRunning();
       }
       if (this.#attempts.size > 0) this.#scheduleCheck();
     }, CHECK_INTERVAL_MS);

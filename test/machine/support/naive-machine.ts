@@ -443,7 +443,7 @@ export class NaiveMachine {
         const { requestId, reason } = command;
         const wasPaused = run.pausedAt !== null;
         if (wasPaused) {
-          this.#goOn(run, { type: "Resume", workflowId, runNumber, requestId, reason });
+          this.#endDrain(run, { type: "Resume", workflowId, runNumber, requestId, reason });
         }
         const isAdmitted = run.isQueuedFork && this.#givePlace(run);
         if (run.cancelRequested) return answer(wasPaused || isAdmitted ? "done" : "repeated");
@@ -462,7 +462,7 @@ export class NaiveMachine {
         const waits = run.pending.some(({ attempt, deadline }) => attempt > 0 && deadline !== null);
         const ofSteps = isPaused ? run.isExhausted : waits;
         if (!(command.onlySteps === true ? ofSteps : isPaused)) return answer("repeated");
-        this.#goOn(run, command);
+        this.#endDrain(run, command);
         return answer("done");
       }
       default:
@@ -471,7 +471,7 @@ export class NaiveMachine {
     }
   }
 
-  #goOn(run: NaiveRun, command: Command): void {
+  #endDrain(run: NaiveRun, command: Command): void {
     const { pausedAt } = run;
     run.pending = run.pending.map((one) => {
       if (one.deadline === null) return one;

@@ -189,8 +189,8 @@ export class HostNode {
   resume(life: Life): void {
     if (this.life !== life || !life.scheduler.isStopped) return;
     this.#around.world.trace.note(`${this.nodeId} goes on`);
-    life.scheduler.goOn();
-    life.users.goOn();
+    life.scheduler.endDrain();
+    life.users.endDrain();
     this.#around.world.network.resume(this.nodeId);
     this.#around.reachChanged();
   }

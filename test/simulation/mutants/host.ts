@@ -150,7 +150,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   }),
   hostPatch("host: places filled twice", "what is under way is not counted", {
     file: "src/workflow/dispatch/start-queues.ts",
-    original: "if (queue === undefined || queue.isUnderWay) return;",
+    original: "if (queue === undefined || queue.isInProgress) return;",
     replacement: "if (queue === undefined) return;",
   }),
   hostPatch("host: places forgotten", "who has a place is not known to a node that starts again", {

@@ -12,7 +12,7 @@ test("a run that is replayed before it has settled goes on; those behind it come
     new RunSlot({ workflowId, runNumber: 1 } as ActiveRun);
   const [first, second, accused] = [slotOf("first"), slotOf("second"), slotOf("accused")];
   const settle = (slot: RunSlot): void => {
-    slot.tellSettled(() => true);
+    slot.notifySettled(() => true);
   };
   const careful = new CrashLoopRecovery({
     scheduler,

@@ -75,7 +75,7 @@ describe("a step that is called while its node drains", () => {
     parts.letGo();
     await node.wait(drained, 1000);
     // The drain is cancelled.
-    node.group.goOn();
+    node.group.endDrain();
     await node.advance(10);
     expect(attempts).toEqual([1]);
     node = await again(node, workflow);

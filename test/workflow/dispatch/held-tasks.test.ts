@@ -69,10 +69,10 @@ class Line {
     this.held.drain();
   }
 
-  goOn(): void {
+  endDrain(): void {
     if (this.#drains === 0) return;
     this.#drains -= 1;
-    this.held.goOn();
+    this.held.endDrain();
   }
 
   /** Makes the log congested. */
@@ -92,7 +92,7 @@ class Line {
   async finish(): Promise<void> {
     this.log.contact = true;
     this.log.room = true;
-    while (this.#drains > 0) this.goOn();
+    while (this.#drains > 0) this.endDrain();
     await this.pass();
     while (this.#turns.length > 0) {
       this.turn();
@@ -175,20 +175,20 @@ describe("steps that wait", () => {
     const line = new Line();
     line.drain();
     for (const step of [1, 2, 3]) line.come(step);
-    line.goOn();
+    line.endDrain();
     await line.pass();
     line.turn();
     line.drain();
     line.drain();
     line.come(4);
     line.turn();
-    line.goOn();
+    line.endDrain();
     await line.pass();
     line.turn();
     line.come(5);
     await line.pass();
     expect(line.begun).toEqual([1]);
-    line.goOn();
+    line.endDrain();
     line.come(6);
     await line.finish();
     expect(line.begun).toEqual([1, 2, 3, 4, 5, 6]);
@@ -243,7 +243,7 @@ describe("steps that wait", () => {
           else if (one === "contact") line.log.contact = true;
           else if (one === "no contact") line.log.contact = false;
           else if (one === "drain") line.drain();
-          else if (one === "go on") line.goOn();
+          else if (one === "go on") line.endDrain();
           else if (one === "congest") line.congest();
           else if (one === "room") line.log.room = true;
           else if (came > 0 && !line.begun.includes(came)) line.abandoned.add(came);
@@ -277,7 +277,7 @@ test("steps of runs that start while others wait begin behind them", async () =>
   node.log.contact = true;
   await node.wait(drained);
   await node.start(workflow, "d", { workflowId: "d" });
-  node.group.goOn();
+  node.group.endDrain();
   await node.start(workflow, "e", { workflowId: "e" });
   await node.advance(50);
   expect(begun).toEqual(["a"]);

@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { encodeBatch } from "../../../src/model/batch.ts";
 import { encodeCommand } from "../../../src/model/command.ts";
-import { hear, isHeard, whenHeardAgain } from "../../../src/workflow/execution/hearing.ts";
+import { hear, isHeard, whenObservedAgain } from "../../../src/workflow/execution/hearing.ts";
 import { start } from "../../machine/support/commands.ts";
 import { Harness } from "../harness.ts";
 
@@ -75,16 +75,16 @@ describe("somebody can hear of a promise", () => {
 
   test("again as soon as somebody listens, who is told of once", async () => {
     const [one, other] = [given(), given()];
-    let heardAgain = 0;
-    whenHeardAgain(one.promise, () => {
-      heardAgain += 1;
+    let observedAgain = 0;
+    whenObservedAgain(one.promise, () => {
+      observedAgain += 1;
     });
     void Promise.race([one.promise, other.promise]);
     other.resolve();
     await settled();
-    expect(heardAgain).toBe(0);
+    expect(observedAgain).toBe(0);
     const value = Promise.race([one.promise, given().promise]);
-    expect(heardAgain).toBe(1);
+    expect(observedAgain).toBe(1);
     expect(isHeard(one.promise)).toBe(true);
     one.resolve("late");
     expect(await value).toBe("late");
