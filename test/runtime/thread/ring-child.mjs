@@ -3,8 +3,7 @@
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 
 const dist = new URL("../../../dist/", import.meta.url);
-const { RingPort } = await import(new URL("runtime/thread/ring-port.js", dist).href);
-const { ThreadRing } = await import(new URL("runtime/thread/ring.js", dist).href);
+const { RingPort, ThreadRing } = await import(new URL("runtime/thread/ring.js", dist).href);
 const { systemScheduler } = await import(new URL("util/scheduler.js", dist).href);
 const { SeededRandom } = await import(new URL("util/random.js", dist).href);
 
