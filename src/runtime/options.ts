@@ -138,7 +138,7 @@ export interface RuntimeOptions {
   /**
    * Where the log, storage and network run. `thread`: in their own thread, so that a function that blocks the main thread causes no
    * election. `inline`: in the main thread, which runs more steps per second and needs no thread file next to a bundle.
-   * @defaultValue the environment variable RAFTWORK_RAFT_HOST, and "thread" without it
+   * @defaultValue the environment variable RAFTWORK_RAFT_HOST; without it "thread" if `listen`, `cluster` or `watchdog` is set, otherwise "inline"
    */
   raftHost?: "thread" | "inline" | undefined;
   /**

@@ -38,7 +38,7 @@ test("a default that is given means the same as nothing", () => {
   expect(compared.length).toBeGreaterThan(15);
   for (const { name, defaultValue } of compared) {
     const [group = "", option] = name.split(".");
-    // What belongs to a cluster needs one.
+    // These need a cluster.
     if (group === "listen" || group === "cluster") continue;
     const value = valueOf(defaultValue);
     const given = option === undefined ? { [group]: value } : { [group]: { [option]: value } };
@@ -47,7 +47,8 @@ test("a default that is given means the same as nothing", () => {
 });
 
 function checked(options: object): object {
-  const { limits, ...rest } = checkOptions({ dataDir: "x", ...options }, {});
+  // Without `raftHost`, setting `watchdog` would also choose the thread.
+  const { limits, ...rest } = checkOptions({ dataDir: "x", raftHost: "thread", ...options }, {});
   return {
     ...rest,
     logger: null,

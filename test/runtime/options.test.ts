@@ -254,11 +254,15 @@ describe("execution", () => {
 });
 
 describe("of a definition", () => {
-  test("raftHost: in a thread of its own unless the option or the environment says otherwise", () => {
+  test("raftHost: a thread for a node of a cluster, inline for a standalone one, unless the option or the environment chooses", () => {
     const raftHost = (given: object, environment: object): string =>
       checkOptions({ dataDir: "/tmp/x", ...given }, { ...environment }).raftHost;
-    expect(raftHost({}, {})).toBe("thread");
-    expect(raftHost({}, { RAFTWORK_RAFT_HOST: "inline" })).toBe("inline");
+    const member = { nodeId: "amber", listen: { host: "127.0.0.1", port: 0 }, cluster: {} };
+    expect(raftHost({}, {})).toBe("inline");
+    expect(raftHost(member, {})).toBe("thread");
+    expect(raftHost({ watchdog: "2s" }, {})).toBe("thread");
+    expect(raftHost({}, { RAFTWORK_RAFT_HOST: "thread" })).toBe("thread");
+    expect(raftHost(member, { RAFTWORK_RAFT_HOST: "inline" })).toBe("inline");
     expect(raftHost({ raftHost: "thread" }, { RAFTWORK_RAFT_HOST: "inline" })).toBe("thread");
     expect(() => raftHost({ raftHost: "worker" }, {})).toThrow(/raftHost.*"thread".*"worker"/);
     expect(() => raftHost({}, { RAFTWORK_RAFT_HOST: "no" })).toThrow(/RAFTWORK_RAFT_HOST.*"no"/);
@@ -280,7 +284,7 @@ describe("of a definition", () => {
     }
     const environment = { RAFTWORK_BUSY_POLL: "", RAFTWORK_RAFT_HOST: "" };
     const { busyPoll, raftHost } = checkOptions({ dataDir: "/tmp/x" }, environment);
-    expect({ busyPoll, raftHost }).toEqual({ busyPoll: true, raftHost: "thread" });
+    expect({ busyPoll, raftHost }).toEqual({ busyPoll: true, raftHost: "inline" });
   });
 
   test("busyPoll: on unless the option or the environment says otherwise", () => {

@@ -9,6 +9,7 @@ export interface HostOptions {
   readonly raftHost?: "thread" | "inline" | undefined;
   readonly watchdog?: Duration | undefined;
   readonly busyPoll?: boolean | undefined;
+  readonly listen?: unknown;
   readonly cluster?: { readonly transport?: unknown } | undefined;
 }
 
@@ -37,7 +38,7 @@ export function checkHostChoice(
 
 /** An empty variable counts as not set, as in shells and compose files. */
 function checkRaftHost(
-  { raftHost, cluster }: HostOptions,
+  { raftHost, cluster, listen, watchdog }: HostOptions,
   variable: string | undefined,
 ): HostChoice["raftHost"] {
   const hosts = ["thread", "inline"] as const;
@@ -49,7 +50,10 @@ function checkRaftHost(
   }
   if (raftHost !== undefined) return oneOf("raftHost", raftHost, hosts);
   const text = variable?.trim().toLowerCase();
-  return oneOf("RAFTWORK_RAFT_HOST", (text || undefined) as "thread" | undefined, hosts);
+  if (text) return oneOf("RAFTWORK_RAFT_HOST", text as "thread", hosts);
+  // The thread prevents elections and costs speed. A standalone node holds no elections.
+  const needsThread = cluster !== undefined || listen !== undefined || watchdog !== undefined;
+  return needsThread ? "thread" : "inline";
 }
 
 function checkWatchdog(given: Duration | undefined, raftHost: HostChoice["raftHost"]): number {
