@@ -1,7 +1,7 @@
 /** A broken promise of the group, found by a checker. Never thrown by the code under test. */
 export class Violation extends Error {
   override readonly name = "Violation";
-  /** Which promise: a word of docs/internals/testing.md. */
+  /** The name of the broken rule. */
   readonly rule: string;
 
   constructor(rule: string, message: string) {
