@@ -74,9 +74,9 @@ export const KNOWN_SEEDS: Readonly<Record<string, number>> = {
   "host: trimmed behind what is applied in memory": 4,
   "host: journal before the state of a snapshot": 108,
   "host: last file removed beside the first frame of the next": 16,
-  "host: nothing replaces what a file begins with": 82,
+  "host: nothing replaces what a file begins with": 120,
   "host: rows that change while they are saved": 1,
-  "host: tails let go of when they are given": 4,
+  "host: tails let go of when they are given": 5,
   "host: packed rows stay": 1,
   "host: histories packed by what is on the disk": 1,
 };
