@@ -1,7 +1,4 @@
-/**
- * Opens a node with its Raft host in the same thread. This file imports the log, the storage and the cluster, so the main thread never
- * loads it when the host has its own thread.
- */
+/** Opens a node with its Raft host in the same thread, as standalone nodes and test runtimes do. */
 import { NodeHost } from "./host/node-host.ts";
 import { NodeCore, type NodeCoreOptions } from "./node-core.ts";
 

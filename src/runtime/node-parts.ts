@@ -1,10 +1,12 @@
 /** Opens the process resources of a runtime: the data directory, the crash-loop guard and the network. */
+
 import type { Discoveries } from "../cluster/discovery/discoveries.ts";
 import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { openRunQueue } from "../util/contention.ts";
 import { openDiscoveries } from "./host/open-discoveries.ts";
 import { openTransport } from "./host/open-transport.ts";
+import { openInlineCore } from "./inline-core.ts";
 import { NodeCore, type NodeCoreOptions, type WorkflowSideOptions } from "./node-core.ts";
 import type { CheckedOptions } from "./options.ts";
 import { ThreadHost } from "./thread/thread-host.ts";
@@ -41,7 +43,6 @@ async function openInline(options: DiscoveringParts): Promise<NodeCore> {
   const parts = await openNodeParts(options);
   const { discoveries: candidates } = options;
   const cluster = parts.cluster === undefined ? undefined : { ...parts.cluster, candidates };
-  const { openInlineCore } = await import("./inline-core.ts");
   return openInlineCore({ ...options, ...parts, cluster, openRunQueue });
 }
 
