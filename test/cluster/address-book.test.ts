@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { AddressBook } from "../../src/cluster/gossip.ts";
 
-test("nobody is believed to be at all interfaces, whoever says it: everybody would find himself there", () => {
+test("a wildcard address is ignored whichever node advertises it, because every node would dial itself", () => {
   const book = new AddressBook(() => 1000);
   const everywhere = ["0.0.0.0:7400", "[::]:7400", "0:7400", "[::ffff:0.0.0.0]:7400"];
   for (const address of everywhere) {

@@ -47,7 +47,7 @@ test.each(
 );
 
 test.each(some([1, 2, 3], 1))(
-  "a node that moved is found although its clock is behind what it was (SEED=%d)",
+  "a node that moved is found although its clock was set back (SEED=%d)",
   async (seed) => {
     cluster = await TestCluster.open({ nodes: NODES, seed });
     const at = cluster;
@@ -60,8 +60,8 @@ test.each(some([1, 2, 3], 1))(
   },
 );
 
-describe.each(some([1, 2, 3], 1))("a clock that is behind what it was (SEED=%d)", (seed) => {
-  test("does not keep out a node whose disk was lost", async () => {
+describe.each(some([1, 2, 3], 1))("a clock that was set back (SEED=%d)", (seed) => {
+  test("does not keep a node that lost its disk from rejoining", async () => {
     cluster = await TestCluster.open({ nodes: NODES, seed });
     const at = cluster;
     const leader = await at.waitForLeader();
@@ -74,7 +74,7 @@ describe.each(some([1, 2, 3], 1))("a clock that is behind what it was (SEED=%d)"
     expect(at.members(lost).toSorted()).toEqual(NODES);
   });
 
-  test("does not keep out one that was removed and whose directory was emptied, but its old directory", async () => {
+  test("does not keep a removed node from rejoining with an empty directory; its old directory is refused", async () => {
     cluster = await TestCluster.open({ nodes: NODES, seed });
     const at = cluster;
     const leader = await at.waitForLeader();

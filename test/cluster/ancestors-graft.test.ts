@@ -1,5 +1,6 @@
-// Goal: what the second ancestor of this project promised of its clusters and did not keep (F16 to F20 of its list; those of its graphs are in
-// test/scenarios/graphs.test.ts). Method: three whole nodes on virtual time; where options are refused, a node as users open it.
+// Goal: cluster guarantees that the second ancestor of this project broke (F16 to F20 of its list; those about graphs are in
+// test/scenarios/graphs.test.ts). Method: three whole nodes on virtual time; invalid options are tested on a node opened through the
+// public API.
 import { getEventListeners } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -55,7 +56,7 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async () => {
 });
 
 test.each(seeds(2))(
-  "F16: nodes that start at once are one cluster, and the same one with its runs after each restart of all of them (SEED=%d)",
+  "F16: nodes that start at once form one cluster, which keeps its identity and runs across full restarts (SEED=%d)",
   async (seed) => {
     const [at, dice] = await started(seed, { workflows: [counting] });
     const clusterId = at.clusterId("n1");
@@ -82,7 +83,7 @@ test.each<[string, object, string]>([
   ["TLS where nobody listens", { cluster: { tls: missing } }, "listen"],
   ["a policy that is none", { listen, cluster: { policy: "closed" } }, "cluster.policy"],
   ["an option that is none", { listen, tls: missing }, "tls"],
-])("F17: %s is an error, and the directory is as it was", async (_what, options, field) => {
+])("F17: %s is an error, and the directory is unchanged", async (_what, options, field) => {
   const dataDir = await mkdtemp(join(tmpdir(), "raftwork-f17-"));
   onTestFinished(() => rm(dataDir, { recursive: true, force: true }));
   const opening = WorkflowRuntime.open({ nodeId: "a", dataDir, logger: silentLogger, ...options });
@@ -134,7 +135,7 @@ test.each(seeds(2))(
   },
 );
 
-test("F19: who asks, subscribes and waits, however often, leaves nothing behind", async () => {
+test("F19: repeated requests, subscriptions and waits leak nothing", async () => {
   const review = defineGraph<object, { ask: void }>({
     name: "review",
     version: 1,
@@ -187,7 +188,7 @@ test("F19: who asks, subscribes and waits, however often, leaves nothing behind"
   expect(after["listeners"]).toBe(0);
 });
 
-test("F20: a node is ready when it has all that was committed, and not while it knows of no leader", async () => {
+test("F20: a node is ready once it has all committed entries, and not while it knows no leader", async () => {
   const [at] = await started(5, { workflows: [counting] });
   // Health uses the system's clock and timers, not those of the cluster.
   vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });

@@ -1,5 +1,5 @@
-// Goal: what the ancestor of this project promised and did not keep (R12 to R20 of its list). Method: three whole nodes on virtual
-// time, each with definitions of its own; effects of steps are counted outside.
+// Goal: guarantees that the ancestor of this project broke (R12 to R20 of its list). Method: three whole nodes on virtual time, each with
+// its own definitions; side effects of steps are counted externally.
 import { afterEach, describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { WorkflowFailedError } from "../../src/errors/index.ts";
@@ -40,7 +40,7 @@ async function endingOf(at: EachNodeCluster, nodeId: string, workflowId: string)
 
 describe.each(seeds(1))("SEED=%d", (seed) => {
   slowTest(
-    "R12: five leaders die one after the other, and all runs end, each effect as often as it may be",
+    "R12: five leaders die in turn, all runs finish, and no side effect happens more often than allowed",
     async () => {
       const outside = new Outside();
       const walk = defineWalk(outside, pause);
@@ -80,7 +80,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   );
 
   slowTest(
-    "R13: a member that nobody reaches, dead or deaf, slows nobody down and ends nobody's loop",
+    "R13: an unreachable member, dead or unresponsive, neither slows nor stops the other nodes",
     async () => {
       const at = await form({
         seed,
@@ -124,7 +124,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     },
   );
 
-  test("R14: a follower that lags behind the end of a run comes to its end too, and its memory is freed", async () => {
+  test("R14: a follower that lags when a run ends also finishes the run and frees its memory", async () => {
     const seen = new Seen();
     const at = await form({
       seed,
@@ -159,7 +159,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R15: who waits for a run hears of its end, however the wait and the end fall together", async () => {
+  test("R15: a caller that waits for a run gets its outcome, however the wait races with the end of the run", async () => {
     const at = await form({
       seed,
       workflowsOf: () => [
@@ -186,7 +186,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  slowTest("R16: what ended is forgotten on every node, and is in no snapshot", async () => {
+  slowTest("R16: finished runs are removed from every node and from snapshots", async () => {
     const at = await form({
       seed,
       trailingEntries: 5,
@@ -226,7 +226,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(rowsOf("n4")).toBeLessThan((few[0] ?? 0) + 40);
   });
 
-  test("R17: runs whose ids look like each other's keys have nothing to do with each other", async () => {
+  test("R17: runs whose ids resemble each other's storage keys do not interfere", async () => {
     const at = await form({
       seed,
       workflowsOf: () => [
@@ -270,7 +270,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R18: whatever is thrown or cannot be kept ends its run as failed, with its own error, on every node", async () => {
+  test("R18: any thrown or unstorable value fails its run with its own error, on every node", async () => {
     const once = { retry: { maximumAttempts: 1 } };
     const kinds = ["throws", "text", "nothing", "step", "handler", "result", "stepResult"] as const;
     const at = await form({
@@ -327,7 +327,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const nodeId of NODES) expect(at.core(nodeId).group.activeRuns).toBe(0);
   });
 
-  test("R19: a checkpoint takes as long as its way to a majority, and not until the next tick", async () => {
+  test("R19: a checkpoint takes as long as replication to a majority, and does not wait for the next tick", async () => {
     const tickMs = 100;
     const at = await form({
       seed,
@@ -347,7 +347,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R20: where no node that lives has the function its run waits visibly and holds nobody up; who has it leads, and the run goes on", async () => {
+  test("R20: a run whose function no live node has waits visibly without blocking others, and resumes when a node that has it leads", async () => {
     const lacking = new Set<string>();
     const rare = (): AnyWorkflow =>
       defineWorkflow({ name: "rare", version: 1 }, async (ctx) => {

@@ -1,5 +1,5 @@
-// Goal: what the ancestor of this project promised and did not keep (R1 to R11 of its list). Method: three whole nodes on virtual
-// time, each with definitions of its own, so that what a function was given on each node is compared, not only results.
+// Goal: guarantees that the ancestor of this project broke (R1 to R11 of its list). Method: three whole nodes on virtual time, each with
+// its own definitions, so that the values that a function receives on each node are compared, not only results.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow, type WorkflowDefinition } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -57,7 +57,7 @@ function counting(nodeId: string, seen: Seen): WorkflowDefinition<number, number
 }
 
 describe.each(seeds(1))("SEED=%d", (seed) => {
-  test("R1: what a computed variable does outside is done once over three nodes, and again by nobody who comes back", async () => {
+  test("R1: the side effect of a computed variable happens once across three nodes, and not again on a restarted node", async () => {
     const effects: string[] = [];
     const seen = new Seen();
     const at = await form({
@@ -98,7 +98,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(effects).toHaveLength(3);
   });
 
-  test("R2: a function on every node is given each value once, in one order", async () => {
+  test("R2: the function on every node receives each value once, in the same order", async () => {
     const seen = new Seen();
     const at = await form({ seed, workflowsOf: (nodeId) => [counting(nodeId, seen)] });
     for (const nodeId of NODES) {
@@ -111,7 +111,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await allSaw(at, seen, { runs: { n1: values, n2: values, n3: values } });
   });
 
-  test("R3: who follows a run at any node hears of every event, however the node was stopped meanwhile", async () => {
+  test("R3: a subscriber on any node receives every event of a run, however the node was stopped meanwhile", async () => {
     const at = await form({ seed, workflowsOf: (nodeId) => [counting(nodeId, new Seen())] });
     const dice = new SeededRandom(seed);
     const run = await at.wait(
@@ -141,7 +141,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     }
   });
 
-  test("R4: a node that slept through hundreds of starts runs every one of them, by its log and by a snapshot", async () => {
+  test("R4: a node that missed hundreds of starts executes all of those runs, whether it catches up by log or by snapshot", async () => {
     for (const trailingEntries of [100_000, 5]) {
       const called = new Map<string, Set<string>>(NODES.map((nodeId) => [nodeId, new Set()]));
       const at = await form({
@@ -173,7 +173,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     cluster = null;
   });
 
-  test("R5: the leader consumes its own values as the others do, each once, none skipped, many under way at once", async () => {
+  test("R5: the leader consumes its own values as followers do: each once, none skipped, with many in flight", async () => {
     const seen = new Seen();
     const at = await form({
       seed,
@@ -205,7 +205,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const nodeId of NODES) expect(seen.of(nodeId, "b")).toEqual(own);
   });
 
-  test("R6: branches that run at the same time are given their own values, also where their names are the same", async () => {
+  test("R6: concurrent branches receive their own values, even if their names are equal", async () => {
     const dice = new SeededRandom(seed);
     const seen = new Seen();
     const at = await form({
@@ -243,7 +243,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     await allSaw(at, seen, { runs: expected });
   });
 
-  test("R7: time, dice and ids are the same on every node; values that are not are found and told", async () => {
+  test("R7: time, random numbers and ids are the same on every node; values that differ are detected and reported", async () => {
     const seen = new Seen();
     const mismatches: string[] = [];
     const at = await form({
@@ -291,7 +291,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     expect(mismatches.toSorted()).toEqual(others.map((nodeId) => `${nodeId} var:own#0.dice`));
   });
 
-  test("R8: a node that comes back, its definitions late, goes on from its state and computes nothing again", async () => {
+  test("R8: a restarted node that registers its definitions late resumes from its state and recomputes nothing", async () => {
     for (const trailingEntries of [100_000, 5]) {
       const effects: string[] = [];
       const seen = new Seen();
@@ -332,7 +332,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     cluster = null;
   });
 
-  test("R9: who joins when the log is trimmed gets all there is, runs what is active, and takes it over", async () => {
+  test("R9: a node that joins after the log was trimmed gets the whole state, executes the active runs and takes them over", async () => {
     const effects: string[] = [];
     const seen = new Seen();
     const at = await form({
@@ -383,9 +383,9 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
 const AT_ONCE = 6;
 const MOMENTS = Array.from({ length: 24 }, (_, at) => at * 0.1);
 
-describe("leaders that go", () => {
+describe("leader changes", () => {
   test.each(seeds(1))(
-    "R10: a leader that dies while a checkpoint is on its way neither fails the run nor leaves it hanging (SEED=%d)",
+    "R10: a leader that dies with a checkpoint in flight neither fails the run nor leaves it hanging (SEED=%d)",
     async (seed) => {
       const seen = new Seen();
       const applied = new Set<string>();
@@ -449,7 +449,7 @@ describe("leaders that go", () => {
     },
   );
   test.each(seeds(1))(
-    "R11: of racing starts on all nodes one starts; of racing ends one counts, the same everywhere (SEED=%d)",
+    "R11: of racing starts on all nodes one wins; of racing ends one wins, the same on every node (SEED=%d)",
     async (seed) => {
       const dice = new SeededRandom(seed);
       const at = await form({
@@ -515,7 +515,7 @@ describe("leaders that go", () => {
   );
 
   test.each(seeds(1))(
-    "R11: a leader that was cut off does not get its own value in, nor a second end (SEED=%d)",
+    "R11: a partitioned leader commits neither its own value nor a second end of the run (SEED=%d)",
     async (seed) => {
       const finish = new Map<string, () => void>();
       const at = await form({

@@ -17,8 +17,8 @@ afterEach(async () => {
   cluster = null;
 });
 
-describe.each(seeds(1))("attributes beside version 0.1.0 (SEED=%d)", (seed) => {
-  test("those of a start are shown and not searched, and changes wait for the upgrade", async () => {
+describe.each(seeds(1))("attributes with a member of version 0.1.0 (SEED=%d)", (seed) => {
+  test("initial attributes are visible but not searchable, and changes wait for the upgrade", async () => {
     const workflows = [parcel];
     const nodes = ["n1", "n2"];
     const at = await TestCluster.open({ nodes, seed, workflows, commandLevels: V010 });

@@ -38,7 +38,7 @@ async function open(
 }
 
 describe.each(some([1, 2, 3], 1))("calls on followers (SEED=%d)", (seed) => {
-  test("start, signal, describe, list and history do what they do on the leader", async () => {
+  test("start, signal, describe, list and history behave as on the leader", async () => {
     const { at, leader, followers } = await open(seed);
     for (const id of followers) {
       const run = await at.wait(at.node(id).startWorkflow(gather, 2, { workflowId: `of-${id}` }));
@@ -74,7 +74,7 @@ describe.each(some([1, 2, 3], 1))("calls on followers (SEED=%d)", (seed) => {
     }
   });
 
-  test("a read whose question is lost on its way to the leader is asked again", async () => {
+  test("a read whose request to the leader is lost is retried", async () => {
     const { at, leader, followers } = await open(seed);
     const [id = ""] = followers;
     const run = await at.wait(at.node(id).startWorkflow(gather, 1, { workflowId: "r" }));
@@ -97,7 +97,7 @@ describe.each(some([1, 2, 3], 1))("calls on followers (SEED=%d)", (seed) => {
     expect(at.scheduler.now() - before).toBeLessThan(1000);
   });
 
-  test("what the leader has no room for is refused to the caller as such", async () => {
+  test("a call that the leader has no capacity for is refused as overloaded", async () => {
     const limits = { inFlightBytesMax: 300_000, payloadBytesMax: 65_536, entryBytesMax: 131_072 };
     const { at, followers } = await open(seed, { limits });
     const [id = ""] = followers;
@@ -113,13 +113,13 @@ describe.each(some([1, 2, 3], 1))("calls on followers (SEED=%d)", (seed) => {
   });
 });
 
-describe("calls while leaders go", () => {
+describe("calls during leader changes", () => {
   test.each(
     some(
       Array.from({ length: 40 }, (_, at) => at + 1),
       8,
     ),
-  )("have one effect each, whether the leader dies or closes (SEED=%d)", async (seed) => {
+  )("take effect once each, whether the leader dies or closes (SEED=%d)", async (seed) => {
     const { at } = await open(seed);
     const dice = new SeededRandom(seed);
     const caller = NODES[dice.below(3)] ?? "";
@@ -146,7 +146,7 @@ describe("calls while leaders go", () => {
   });
 
   test.each(some([1, 2, 3, 4, 5], 2))(
-    "a leader that closes hands over: nobody waits for an election timeout (SEED=%d)",
+    "a leader that closes transfers leadership, so no call waits for an election timeout (SEED=%d)",
     async (seed) => {
       const { at, leader, followers } = await open(seed);
       const [id = ""] = followers;

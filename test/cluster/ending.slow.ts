@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
 
-test("a process whose nodes are closed has nothing left to wait for, and ends", async () => {
+test("a process exits by itself once its nodes are closed", async () => {
   const script = fileURLToPath(new URL("./ending-child.ts", import.meta.url));
   const child = spawn(process.execPath, ["--import", "tsx", script], {
     stdio: ["ignore", "pipe", "inherit"],

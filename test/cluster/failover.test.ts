@@ -30,41 +30,41 @@ function othersThan(at: TestCluster, leader: string): string[] {
   return voters.map((id) => admin?.nodeIdOf(id) ?? "").filter((id) => id !== leader);
 }
 
+test.each(seeds(1, 20))("the first live voter leads in the next term (SEED=%d)", async (seed) => {
+  cluster = await TestCluster.open({ nodes: NODES, seed });
+  const at = cluster;
+  for (let kill = 0; kill < KILLS; kill += 1) {
+    const leader = await at.waitForLeader();
+    await at.converge();
+    const [first = ""] = othersThan(at, leader);
+    const { term } = at.core(leader).cluster?.info() ?? {};
+    at.kill(leader);
+    const killedAt = at.scheduler.now();
+    expect(await at.waitForLeader()).toBe(first);
+    expect(at.core(first).cluster?.info().term).toBe((term ?? 0) + 1);
+    expect(at.scheduler.now() - killedAt).toBeLessThan(REPLACED_WITHIN_MS);
+    await at.wait(at.start(leader));
+    // A stream that has just been opened is not redialled at once.
+    await at.advance(200);
+  }
+});
+
 test.each(seeds(1, 20))(
-  "the first voter that lives leads in the next term (SEED=%d)",
+  "if the first voter is missing entries, the next one leads (SEED=%d)",
   async (seed) => {
-    cluster = await TestCluster.open({ nodes: NODES, seed });
+    cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [signalled] });
     const at = cluster;
-    for (let kill = 0; kill < KILLS; kill += 1) {
-      const leader = await at.waitForLeader();
-      await at.converge();
-      const [first = ""] = othersThan(at, leader);
-      const { term } = at.core(leader).cluster?.info() ?? {};
-      at.kill(leader);
-      const killedAt = at.scheduler.now();
-      expect(await at.waitForLeader()).toBe(first);
-      expect(at.core(first).cluster?.info().term).toBe((term ?? 0) + 1);
-      expect(at.scheduler.now() - killedAt).toBeLessThan(REPLACED_WITHIN_MS);
-      await at.wait(at.start(leader));
-      // A stream that has just been opened is not redialled at once.
-      await at.advance(200);
-    }
+    const leader = await at.waitForLeader();
+    await at.converge();
+    const [first = "", second = ""] = othersThan(at, leader);
+    at.network.cut(leader, first);
+    await at.wait(at.node(leader).startWorkflow(signalled));
+    at.kill(leader);
+    expect(await at.waitForLeader()).toBe(second);
   },
 );
 
-test.each(seeds(1, 20))("when it lacks entries the next one does (SEED=%d)", async (seed) => {
-  cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [signalled] });
-  const at = cluster;
-  const leader = await at.waitForLeader();
-  await at.converge();
-  const [first = "", second = ""] = othersThan(at, leader);
-  at.network.cut(leader, first);
-  await at.wait(at.node(leader).startWorkflow(signalled));
-  at.kill(leader);
-  expect(await at.waitForLeader()).toBe(second);
-});
-
-test("a leader that loses a connection doubts what it was told before", () => {
+test("a leader that loses a connection stops relying on the lease that was promised earlier", () => {
   const scheduler = new VirtualScheduler();
   const failover = new Failover({ scheduler, tickMs: 15, nodeIdOf: () => "n1" });
   let doubts = 0;

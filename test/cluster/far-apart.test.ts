@@ -43,27 +43,24 @@ async function openFarApart(seed: number, starts: Start[] = []): Promise<TestClu
 }
 
 describe.each(seeds(1, 20))("nodes 200 ms apart (SEED=%d)", (seed) => {
-  slowTest(
-    "run steps one after the other, and a killed leader is replaced after four times there and back",
-    async () => {
-      const at = await openFarApart(seed);
-      const leader = await at.waitForLeader();
-      for (const nodeId of [leader, NODES.find((id) => id !== leader) ?? ""]) {
-        const run = await at.wait(at.node(nodeId).startWorkflow(work, STEPS));
-        const from = at.scheduler.now();
-        expect(await at.wait(run.waitForCompletion())).toHaveLength(STEPS);
-        expect(at.scheduler.now() - from).toBeLessThan((STEPS + 2) * STEP_MS);
-      }
-      at.kill(leader);
-      const killedAt = at.scheduler.now();
-      const next = await at.waitForLeader();
-      expect(at.scheduler.now() - killedAt).toBeLessThan(4 * 2 * WAY_MS + 200);
-      const run = await at.wait(at.node(next).startWorkflow(work, STEPS));
+  slowTest("run sequential steps, and replace a killed leader after four round trips", async () => {
+    const at = await openFarApart(seed);
+    const leader = await at.waitForLeader();
+    for (const nodeId of [leader, NODES.find((id) => id !== leader) ?? ""]) {
+      const run = await at.wait(at.node(nodeId).startWorkflow(work, STEPS));
+      const from = at.scheduler.now();
       expect(await at.wait(run.waitForCompletion())).toHaveLength(STEPS);
-    },
-  );
+      expect(at.scheduler.now() - from).toBeLessThan((STEPS + 2) * STEP_MS);
+    }
+    at.kill(leader);
+    const killedAt = at.scheduler.now();
+    const next = await at.waitForLeader();
+    expect(at.scheduler.now() - killedAt).toBeLessThan(4 * 2 * WAY_MS + 200);
+    const run = await at.wait(at.node(next).startWorkflow(work, STEPS));
+    expect(await at.wait(run.waitForCompletion())).toHaveLength(STEPS);
+  });
 
-  test("are led by another one soon after their leader has closed", async () => {
+  test("get a new leader soon after their leader has closed", async () => {
     const at = await openFarApart(seed);
     await at.advance(5000);
     const leader = await at.waitForLeader();
@@ -75,14 +72,14 @@ describe.each(seeds(1, 20))("nodes 200 ms apart (SEED=%d)", (seed) => {
     expect(await at.wait(run.waitForCompletion())).toHaveLength(STEPS);
   });
 
-  test("elect a leader when none of them knows how far they are apart", async () => {
+  test("elect a leader when none of them knows the latency yet", async () => {
     const at = await openFarApart(seed);
     for (const nodeId of NODES) at.kill(nodeId);
     await at.wait(Promise.all(NODES.map((nodeId) => at.start(nodeId))));
     await at.waitForLeader();
   });
 
-  test("do not begin steps on a leader that is cut off once another one leads", async () => {
+  test("start no steps on a partitioned leader once another node leads", async () => {
     const starts: Start[] = [];
     const at = await openFarApart(seed, starts);
     const old = await at.waitForLeader();

@@ -52,7 +52,7 @@ function configured(at: TestCluster, id: string): string {
 
 describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
   test.each(some([11, 12, 13, 14], 1))(
-    "started in any order are one cluster (SEED=%d)",
+    "started in any order form one cluster (SEED=%d)",
     async (seed) => {
       const nodes = names(count);
       const at = world(seed, nodes);
@@ -70,7 +70,7 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
       Array.from({ length: 10 }, (_, at) => 100 * count + at),
       2,
     ),
-  )("killed while they form, over a bad network, are one cluster (SEED=%d)", async (seed) => {
+  )("killed during bootstrap, on a lossy network, form one cluster (SEED=%d)", async (seed) => {
     const nodes = names(count);
     const at = world(seed, nodes);
     const dice = new SeededRandom(seed);
@@ -90,7 +90,7 @@ describe.each([1, 2, 3, 4, 5])("%d nodes", (count) => {
 });
 
 describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (seed) => {
-  test.each(["n1", "n2", "n3"])("comes back as a new replica: %s", async (victim) => {
+  test.each(["n1", "n2", "n3"])("rejoins as a new replica: %s", async (victim) => {
     const nodes = names(3);
     const at = world(seed, nodes);
     for (const id of nodes) begin(at, id);
@@ -111,7 +111,7 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
     expect(replica?.replicaId).toBeGreaterThan(3);
   });
 
-  test("loses it again and again at any moment, and the old replicas leave", async () => {
+  test("repeatedly, at any moment, rejoins, and its old replicas are removed", async () => {
     const nodes = names(3);
     const at = world(seed + 70, nodes);
     const dice = new SeededRandom(seed);
@@ -128,7 +128,7 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
     await untilAllVote(at, nodes);
   });
 
-  test("and has the smallest id waits for the others rather than found a second cluster", async () => {
+  test("and that has the smallest id waits for the others instead of bootstrapping a second cluster", async () => {
     const nodes = names(3);
     const at = world(seed, nodes);
     for (const id of nodes) begin(at, id);
@@ -150,7 +150,7 @@ describe.each(some([1, 2, 3, 4], 1))("a node whose disk was lost (SEED=%d)", (se
   });
 });
 
-test("a node between its identity and its group finishes what it began, wherever the disk stops", async () => {
+test("a node that crashes between storing its identity and its group finishes the bootstrap, at any crash point", async () => {
   // In the quick suite at each seventh moment.
   for (let seed = 1; seed <= 40; seed += IS_SLOW ? 1 : 7) {
     const nodes = names(3);

@@ -47,7 +47,7 @@ test.each(
     Array.from({ length: 12 }, (_, at) => at + 1),
     4,
   ),
-)("three nodes that see each other in any order are one cluster (SEED=%d)", async (seed) => {
+)("three nodes that discover each other in any order form one cluster (SEED=%d)", async (seed) => {
   const nodes = ["n1", "n2", "n3"];
   const at = new TestCluster({ nodes, seed });
   cluster = at;
@@ -74,7 +74,7 @@ test.each(
   expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
 });
 
-slowTest("two of three found nothing, and a late one completes them", async () => {
+slowTest("two of three expected nodes do not bootstrap until the third arrives", async () => {
   const at = new TestCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });
   cluster = at;
   for (const id of ["n1", "n2"]) begin(at, id, ["n1", "n2", "n3"], () => 10);
@@ -84,7 +84,7 @@ slowTest("two of three found nothing, and a late one completes them", async () =
   await at.until(() => ["n1", "n2", "n3"].every((id) => at.voters(id).length === 3));
 });
 
-test("a word is one founder's until it is given back or has been silent for long", async () => {
+test("a bootstrap vote stays with one node until it is released or expires", async () => {
   const scheduler = new VirtualScheduler();
   const word = new BootstrapVote("n2", scheduler);
   expect([word.giveTo("n3"), word.giveTo("n1"), word.spend()]).toEqual([true, false, false]);

@@ -12,7 +12,7 @@ function leader(progress: readonly ProgressStatus[]): Status {
   return leaderStatus({ confState, progress });
 }
 
-describe("a peer can lead at once", () => {
+describe("whether a peer can take over leadership at once", () => {
   test.each<{ name: string; change: Partial<ProgressStatus>; can: boolean }>([
     { name: "when nothing speaks against it", change: {}, can: true },
     { name: "when little is missing", change: { match: 744 }, can: true },
@@ -37,18 +37,18 @@ describe("the successor", () => {
   const behind = { ...GOOD, match: 900 };
   const ahead = { ...GOOD, id: 3 };
 
-  test("is who has most of the log of those that may lead", () => {
+  test("is the eligible peer with the longest log", () => {
     const status = leader([behind, ahead]);
     expect(successorOf(status, () => true)).toBe(3);
     expect(successorOf(status, ({ id }) => id !== 3)).toBe(2);
     expect(successorOf(status, () => false)).toBe(null);
   });
 
-  test("is nobody while leadership is being handed over", () => {
+  test("is not chosen while a leadership transfer is in progress", () => {
     expect(successorOf({ ...leader([ahead]), leadTransferee: 2 }, () => true)).toBe(null);
   });
 
-  test("is one whose host is silent only when there is no other one", () => {
+  test("is a peer with an unresponsive host only if there is no other", () => {
     const silent = { ...GOOD, id: 3, match: 1200, hostSilent: true };
     expect(successorOf(leader([behind, silent]), () => true)).toBe(behind.id);
     // An unknown host state ranks above an unresponsive one.

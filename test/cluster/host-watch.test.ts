@@ -153,8 +153,8 @@ class Watched {
   }
 }
 
-describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
-  test("does not lead: another node does, and the log goes on", async () => {
+describe.each(some([1, 2, 3], 1))("an unresponsive host (SEED=%d)", (seed) => {
+  test("loses leadership to another node, and the log makes progress", async () => {
     const at = await Watched.open(seed);
     const [leader, ...others] = await at.roles();
     at.host(leader).silent();
@@ -173,7 +173,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect(others.flatMap((id) => at.host(id).lines)).toEqual([]);
   });
 
-  test("is told of before its time is over by a look, and not a moment earlier", async () => {
+  test("is reported one check interval before its timeout, and no earlier", async () => {
     const at = await Watched.open(seed);
     const [leader, one] = await at.roles();
     at.host(one).silent();
@@ -189,7 +189,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect(IDS.flatMap((id) => at.host(id).lines)).toEqual([]);
   });
 
-  test("that is heard again in time has changed nothing", async () => {
+  test("that responds again in time causes no change", async () => {
     const at = await Watched.open(seed);
     const [leader] = await at.roles();
     const { term } = at.status(leader);
@@ -208,7 +208,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect(at.status(leader)).toMatchObject({ term, role: "leader" });
   });
 
-  test("keeps leading when all fall silent at once; leadership goes to the first that is back", async () => {
+  test("keeps leading when all hosts become unresponsive at once; leadership goes to the first that recovers", async () => {
     const at = await Watched.open(seed);
     const [leader, one, other] = await at.roles();
     const { term } = at.status(leader);
@@ -227,7 +227,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect(at.host(one).lines).toEqual([]);
   });
 
-  test("warns again when it falls silent again and still nobody can take leadership", async () => {
+  test("warns again when it becomes unresponsive again and still no node can take over", async () => {
     const at = await Watched.open(seed);
     const [leader, ...others] = await at.roles();
     for (const id of IDS) at.host(id).silent();
@@ -241,7 +241,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect(others.flatMap((id) => at.host(id).lines)).toEqual([]);
   });
 
-  test("that wins an election hands leadership over at its next look", async () => {
+  test("that wins an election transfers leadership at its next check", async () => {
     const at = await Watched.open(seed);
     const [leader, one, other] = await at.roles();
     at.host(one).silent();
@@ -262,7 +262,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
   });
 
   slowTest(
-    "that wins an election keeps leadership until another one has said that it is alive",
+    "that wins an election keeps leadership until another host has reported itself responsive",
     async () => {
       const at = await Watched.open(seed);
       const [, one, other] = await at.roles();
@@ -282,7 +282,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     },
   );
 
-  test("hands over to a node that has almost all of the log, once there is one", async () => {
+  test("transfers leadership once a node has almost the whole log", async () => {
     const at = await Watched.open(seed);
     const [leader, one, other] = await at.roles();
     at.cluster.network.isLost = ({ to, entries }) => to === one && entries.length > 0;
@@ -297,7 +297,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     await at.until(() => at.leads(one));
   });
 
-  test("of two silent ones none hands over to the other before it has heard of it", async () => {
+  test("does not transfer leadership to another unresponsive host whose state it has not received yet", async () => {
     const at = await Watched.open(seed);
     const [leader, one, other] = await at.roles();
     at.host(one).silent();
@@ -312,7 +312,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect([...at.host(one).handedOverAt, ...at.host(other).handedOverAt]).toEqual([]);
   });
 
-  test("hands over to a node that can be reached, not to one that is cut off", async () => {
+  test("transfers leadership to a reachable node, not to a partitioned one", async () => {
     const at = await Watched.open(seed);
     const [leader, one, other] = await at.roles();
     at.cluster.network.cut.add(one);
@@ -322,7 +322,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     at.cluster.network.cut.clear();
   });
 
-  test("hands over only to who may lead", async () => {
+  test("transfers leadership only to an eligible node", async () => {
     const at = await Watched.open(seed, (id) => ({ mayLead: (other) => other === (id % 3) + 1 }));
     const [leader] = await at.roles();
     at.host(leader).silent();
@@ -330,7 +330,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     expect(at.host(leader).handedOverAt).toHaveLength(1);
   });
 
-  test("tries a hand-over again that did not work, once a second", async () => {
+  test("retries a failed transfer once a second", async () => {
     const at = await Watched.open(seed);
     const [leader, ...others] = await at.roles();
     at.cluster.network.isLost = ({ type }) => type === "timeoutNow";
@@ -345,7 +345,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
     await at.until(() => others.some((id) => at.leads(id)));
   });
 
-  test("leaves a hand-over alone that is on its way for another reason", async () => {
+  test("does not interfere with a transfer that is in progress for another reason", async () => {
     const at = await Watched.open(seed);
     const [leader, ...others] = await at.roles();
     let [one, other] = others;
@@ -363,7 +363,7 @@ describe.each(some([1, 2, 3], 1))("a silent host (SEED=%d)", (seed) => {
 });
 
 describe("the watch", () => {
-  test("gives a host a moment whose whole process was stopped", async () => {
+  test("gives the host a grace period after the whole process was paused", async () => {
     const paused = new Map<number, PausableScheduler>();
     const at = await Watched.open(7, (id, inner) => {
       const scheduler = new PausableScheduler(inner);
@@ -392,7 +392,7 @@ describe("the watch", () => {
     expect(await at.until(() => !at.leads(leader))).toBeLessThan(2 * CHECK_INTERVAL_MS);
   });
 
-  test("sees a silence also when its own thread is always late", async () => {
+  test("detects an unresponsive host even if its own thread is always late", async () => {
     const at = await Watched.open(7, (_id, inner) => ({
       scheduler: {
         now: () => inner.now(),
@@ -410,7 +410,7 @@ describe("the watch", () => {
     );
   });
 
-  test("tells a core of a silence that began before it was opened", async () => {
+  test("notifies a newly opened core that the host is already unresponsive", async () => {
     const at = await Watched.open(8);
     const [leader, one] = await at.roles();
     at.host(one).watch.stop();
@@ -469,7 +469,7 @@ describe("the watch", () => {
     await at.until(() => !at.leads(leader));
   });
 
-  test.each([0, -1, NaN])("takes no timeout of %d ms", async (timeoutMs) => {
+  test.each([0, -1, NaN])("refuses a timeout of %d ms", async (timeoutMs) => {
     const at = await Watched.open(10);
     const { scheduler } = at.cluster;
     const parts = { replica: at.replica(1), scheduler, logger: silentLogger };

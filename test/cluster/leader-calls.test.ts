@@ -12,7 +12,7 @@ function forward(net: Net, { transport }: TestNode): ReturnType<typeof forwardTo
 }
 
 test.each(NETS)(
-  "a call for a node that is starting did not happen, one that failed there may have ($name)",
+  "a call to a starting node has no effect; one that failed there has an unknown outcome ($name)",
   async ({ make }) => {
     await using net = make();
     const a = await net.node("a");
@@ -26,7 +26,7 @@ test.each(NETS)(
 );
 
 test.each(NETS)(
-  "a call for a node that has its identity and does not take calls yet did not happen ($name)",
+  "a call to a node that has its identity but does not handle calls yet has no effect ($name)",
   async ({ make }) => {
     await using net = make();
     const a = await net.node("a");
@@ -37,7 +37,7 @@ test.each(NETS)(
 );
 
 test.each(NETS)(
-  "a call for a node that says it is another one did not happen ($name)",
+  "a call to a node that reports a different identity has no effect ($name)",
   async ({ make }) => {
     await using net = make();
     const a = await net.node("a");

@@ -57,7 +57,7 @@ async function atRest(cluster: TestCluster): Promise<Rest> {
 }
 
 test(
-  `after ${CHANGES} changes of the leader there is nothing that was not there before (SEED=${SEED})`,
+  `${CHANGES} leader changes leak nothing (SEED=${SEED})`,
   async () => {
     const sleeps = defineWorkflow({ name: "sleeps", version: 1 }, async (ctx) => ctx.sleep("300d"));
     const works = defineWorkflow({ name: "works", version: 1 }, async (ctx) => {

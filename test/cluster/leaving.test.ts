@@ -52,24 +52,27 @@ async function untilConfigured(at: TestCluster, voters: number): Promise<void> {
 }
 
 describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
-  test.each(["a follower", "the leader"])("%s leaves, and others are told", async (who) => {
-    const at = await open(seed);
-    const gone = who === "the leader" ? await at.waitForLeader() : await followerOf(at);
-    const { term } = at.node(gone).cluster.info();
-    const runtime = at.node(gone);
-    await at.wait(runtime.cluster.leave());
-    await expect(runtime.startWorkflow(counts, 1)).rejects.toThrow(RuntimeClosedError);
-    at.forget(gone);
-    await untilConfigured(at, 2);
-    for (const id of at.living) expect(at.events).toContain(`${id}: ${gone} left`);
-    expect(at.events.filter((event) => event.includes("fatal"))).toEqual([]);
-    const next = await at.waitForLeader();
-    // By a transfer, not a contested election.
-    expect(at.node(next).cluster.info().term).toBe(who === "the leader" ? term + 1 : term);
-    expect(await at.wait(at.node(next).runWorkflow(counts, 3))).toBe(6);
-  });
+  test.each(["a follower", "the leader"])(
+    "%s leaves, and the other nodes are notified",
+    async (who) => {
+      const at = await open(seed);
+      const gone = who === "the leader" ? await at.waitForLeader() : await followerOf(at);
+      const { term } = at.node(gone).cluster.info();
+      const runtime = at.node(gone);
+      await at.wait(runtime.cluster.leave());
+      await expect(runtime.startWorkflow(counts, 1)).rejects.toThrow(RuntimeClosedError);
+      at.forget(gone);
+      await untilConfigured(at, 2);
+      for (const id of at.living) expect(at.events).toContain(`${id}: ${gone} left`);
+      expect(at.events.filter((event) => event.includes("fatal"))).toEqual([]);
+      const next = await at.waitForLeader();
+      // By a transfer, not a contested election.
+      expect(at.node(next).cluster.info().term).toBe(who === "the leader" ? term + 1 : term);
+      expect(await at.wait(at.node(next).runWorkflow(counts, 3))).toBe(6);
+    },
+  );
 
-  test("its directory is refused from then on; an empty one is taken in", async () => {
+  test("its directory is refused from then on; with an empty one it can rejoin", async () => {
     const at = await open(seed);
     const gone = await followerOf(at);
     await at.wait(at.node(gone).cluster.leave());
@@ -81,16 +84,19 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     await untilConfigured(at, 3);
   });
 
-  test.each(["the follower", "the leader"])("%s of two leaves, the other goes on", async (who) => {
-    const at = await open(seed, { nodes: ["n1", "n2"] });
-    const gone = who === "the leader" ? await at.waitForLeader() : await followerOf(at);
-    await at.wait(at.node(gone).cluster.leave());
-    at.forget(gone);
-    await untilConfigured(at, 1);
-    const [left = ""] = at.living;
-    expect(at.members(left)).toEqual([left]);
-    expect(await at.wait(at.node(left).runWorkflow(counts, 3))).toBe(6);
-  });
+  test.each(["the follower", "the leader"])(
+    "%s of two leaves, and the other keeps working",
+    async (who) => {
+      const at = await open(seed, { nodes: ["n1", "n2"] });
+      const gone = who === "the leader" ? await at.waitForLeader() : await followerOf(at);
+      await at.wait(at.node(gone).cluster.leave());
+      at.forget(gone);
+      await untilConfigured(at, 1);
+      const [left = ""] = at.living;
+      expect(at.members(left)).toEqual([left]);
+      expect(await at.wait(at.node(left).runWorkflow(counts, 3))).toBe(6);
+    },
+  );
 
   test("all but one leave at once: the last one is refused and stays", async () => {
     const at = await open(seed);
@@ -121,7 +127,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     expect(await at.wait(at.node("n1").runWorkflow(counts, 3))).toBe(6);
   });
 
-  slowTest("without a quorum it fails in time, and the node goes on as a member", async () => {
+  slowTest("without a quorum leaving times out, and the node stays a member", async () => {
     const at = await open(seed);
     const leaver = await at.waitForLeader();
     const others = NODES.filter((id) => id !== leaver);
@@ -144,7 +150,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     await untilConfigured(at, 2);
   });
 
-  test("it leaves all the same when somebody removes it meanwhile", async () => {
+  test("leaving succeeds when the node is removed meanwhile", async () => {
     const at = await open(seed);
     const gone = await followerOf(at);
     const leader = at.node(await at.waitForLeader());
@@ -156,7 +162,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     expect(at.events.filter((event) => event.includes("fatal"))).toEqual([]);
   });
 
-  test("one that had no time to wait for the configuration can be repeated", async () => {
+  test("leaving can be retried after it timed out waiting for the configuration change", async () => {
     const at = await open(seed);
     const gone = await followerOf(at);
     // Removed by its own word, and the last time that anybody is heard for a while.
@@ -176,7 +182,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     await untilConfigured(at, 2);
   });
 
-  test("a leader whose steps were held back for its leaving starts them when it stays", async () => {
+  test("a leader that held steps back in order to leave starts them if it stays", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     const { members } = at.core(leader).group.members();
@@ -193,7 +199,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     expect(at.node(leader).cluster.info()).toMatchObject({ term, leaderNodeId: leader });
   });
 
-  test("steps in flight end before it leaves: they run once", async () => {
+  test("steps in flight finish before the node leaves, and run once", async () => {
     const starts: string[] = [];
     const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) =>
       ctx.step("work", async ({ attempt }) => {
@@ -215,7 +221,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     expect(starts).toEqual(["attempt 1"]);
   });
 
-  test("one of three is dead: another one leaves when that is back, and its vote is there until then", async () => {
+  test("with one of three nodes dead, another keeps its vote and leaves only when the dead one is back", async () => {
     const at = await open(seed);
     const leaver = await followerOf(at);
     const leader = await at.waitForLeader();
@@ -235,7 +241,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     expect(await at.wait(at.node(dead).runWorkflow(counts, 3))).toBe(6);
   });
 
-  slowTest("runs go on while nodes leave and others join in their place", async () => {
+  slowTest("runs continue while nodes leave and others replace them", async () => {
     const at = await open(seed);
     const run = await at.wait(at.node("n1").startWorkflow(counts, 200, { workflowId: "long" }));
     for (const [gone, fresh] of [
@@ -252,7 +258,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     expect(run.workflowId).toBe("long");
   });
 
-  test("closing ends it", async () => {
+  test("closing the node aborts leaving", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     for (const id of NODES.filter((other) => other !== leader)) at.kill(id);

@@ -64,8 +64,8 @@ function levelsAt(at: TestCluster, nodeId: string): Map<string, number> {
   return new Map(members.map((one) => [one.nodeId, one.commandLevel]));
 }
 
-describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
-  test("a call that an old member does not know is refused on every node, until that is upgraded", async () => {
+describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
+  test("a call that an old member does not support is refused on every node until that member is upgraded", async () => {
     const at = await halfUpgraded(seed);
     const run = await at.wait(at.node("n1").startWorkflow(listens, undefined, { workflowId: "a" }));
     for (const id of NODES) {
@@ -77,7 +77,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     expect(await at.wait(run.waitForCompletion())).toBe("now");
   });
 
-  test("beside a node of version 0.1.0 runs go on, and are paused when it is upgraded", async () => {
+  test("with a member of version 0.1.0 runs continue, and are paused once it is upgraded", async () => {
     const first = { known: 1, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
     const at = await TestCluster.open({ nodes: NODES, seed, ...OPTIONS, commandLevels: first });
     cluster = at;
@@ -99,7 +99,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     expect(await at.wait(run.waitForCompletion())).toBe("later");
   });
 
-  test("a leader that does not know a call of a newer node at all says so", async () => {
+  test("a leader reports that it does not support a call from a newer node", async () => {
     const at = await TestCluster.open({ nodes: NODES, seed });
     cluster = at;
     // Number 99, without content.
@@ -109,7 +109,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     await expect(answer).resolves.toEqual({ type: "tooNew", knownLevel: COMMAND_LEVEL });
   });
 
-  test("what the engine has to say waits until all know it, and holds up nothing else", async () => {
+  test("engine commands wait until all members support them, and block nothing else", async () => {
     const at = await halfUpgraded(seed);
     await at.leadBy("n1");
     await at.wait(at.node("n1").startWorkflow(listens, undefined, { workflowId: "a" }));
@@ -130,7 +130,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     await at.wait(at.node("n1").getRun("b").waitForCompletion());
   });
 
-  test("a member that is removed counts while its vote is needed", async () => {
+  test("the level of a removed member counts while its vote is needed", async () => {
     const at = await halfUpgraded(seed);
     await at.wait(at.node("n1").startWorkflow(listens, undefined, { workflowId: "a" }));
     await at.leadBy("n2");
@@ -153,7 +153,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     expect(await at.wait(at.node("n1").getRun("a").waitForCompletion())).toBe(1);
   });
 
-  test("a node that knows less than all members is not taken in, one that knows as much is", async () => {
+  test("a node with a lower level than all members cannot join; one with the same level can", async () => {
     const at = await halfUpgraded(seed);
     const late = { initialNodes: [], join: ["n1"] };
     await at.wait(at.start("n4", { ...OPTIONS, ...late, commandLevels: OLD }));
@@ -166,7 +166,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     expect(at.members("n1")).not.toContain("n5");
   });
 
-  test("a member that comes back with an older version than all have does not start", async () => {
+  test("a member that restarts with an older version than all others refuses to start", async () => {
     const at = await halfUpgraded(seed);
     await upgrade(at, "n3");
     await at.advance(1000);
@@ -176,7 +176,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     expect(levelsAt(at, "n1").get("n3")).toBe(NEXT);
   });
 
-  test("a member may go back while another one is of that version still", async () => {
+  test("a member may be downgraded while another member still has that version", async () => {
     const at = await halfUpgraded(seed);
     await at.stop("n2");
     await at.wait(at.start("n2", { ...OPTIONS, commandLevels: OLD }));
@@ -187,7 +187,7 @@ describe.each(seeds(1))("levels of commands (SEED=%d)", (seed) => {
     await expect(sent).rejects.toThrow(UpgradeInProgressError);
   });
 
-  test("a member that goes back while the last old one is upgraded elsewhere stops, and says why", async () => {
+  test("a member that is downgraded while the last old one is upgraded stops and reports why", async () => {
     const at = await halfUpgraded(seed);
     await at.leadBy("n2");
     await at.stop("n1");

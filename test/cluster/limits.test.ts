@@ -34,7 +34,7 @@ async function open(large: string): Promise<TestCluster> {
 }
 
 slowTest(
-  "an entry larger than the frames of a new leader reaches the member that has not got it",
+  "an entry larger than a new leader's frame limit reaches the member that is missing it",
   async () => {
     const at = await open("n1");
     at.network.isolate("n3");
@@ -51,7 +51,7 @@ slowTest(
   },
 );
 
-test("a leader refuses a call that is larger than its own limits, and goes on", async () => {
+test("a leader refuses a call that exceeds its own limits, and keeps working", async () => {
   const at = await open("n2");
   const text = "x".repeat(8 * MEBIBYTE);
   const starting = at.node("n2").startWorkflow(length, text, { workflowId: "large" });

@@ -93,7 +93,7 @@ describe("a broken link", () => {
     );
   });
 
-  test("from the leader to one follower is named by all three nodes", async () => {
+  test("from the leader to one follower is reported by all three nodes", async () => {
     const cluster = await open();
     const probe = await probeOf(cluster, "n3");
     cluster.network.cut("n1", "n3");
@@ -143,7 +143,7 @@ describe("a broken link", () => {
     expect(linksAt(cluster, "n2")).toEqual(["n1>n4", "n2>n4", "n3>n4"]);
   });
 
-  test("is found from this end when the other nodes are of an older version", () => {
+  test("is detected locally when the other nodes are of an older version", () => {
     const self = { nodeId: "n1", address: "n1:7001", saidAt: 1 };
     const { links = null } = decodeHello(
       encodeHello({ self, incarnation: 1, founding: "nothing" }),
@@ -166,7 +166,7 @@ describe("a broken link", () => {
   });
 });
 
-describe("no link is called broken", () => {
+describe("no link is reported as broken", () => {
   test("when leaders die and restart, and the other nodes stay ready", async () => {
     const cluster = await open();
     const probe = await probeOf(cluster, "n3");
@@ -207,7 +207,7 @@ describe("no link is called broken", () => {
   });
 });
 
-test("a follower that misses the leader but reaches a majority does not deny the quorum", async () => {
+test("a follower that reaches a majority but not the leader does not report a lost quorum", async () => {
   const cluster = await open();
   const probe = await probeOf(cluster, "n3");
   // Without reports, as beside nodes of an older version.

@@ -37,7 +37,7 @@ async function untilConfigured(at: TestCluster, voters: number): Promise<void> {
 }
 
 describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
-  test("a removal that waits for a leader ends with the node that was asked", async () => {
+  test("a removal that waits for a leader ends when the requesting node closes", async () => {
     const at = await open(seed);
     at.kill("n2");
     at.kill("n3");
@@ -57,7 +57,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     expect(at.clusterId("n4")).toBe(at.clusterId("n1"));
   });
 
-  test("a node joins while everything it can ask is down, as soon as that is up", async () => {
+  test("a node whose join addresses are all down joins as soon as they are up", async () => {
     const at = await open(seed);
     at.kill("n2");
     const starting = at.start("n4", { initialNodes: [], join: ["n2"] });
@@ -69,7 +69,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
   });
 
   test.each(["restricted", "strict"] as const)(
-    "policy %s refuses who is not listed",
+    "policy %s refuses an unlisted node",
     async (policy) => {
       const at = await open(seed, { policy });
       const refused = at.wait(at.start("n4", { initialNodes: [], join: ["n1"] }));
@@ -89,7 +89,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     expect(at.members("n1").toSorted()).toEqual(["n1", "n2"]);
   });
 
-  test("a dead node is removed; its directory is refused, an empty one is taken in", async () => {
+  test("a dead node is removed; its directory is refused, and with an empty one it can rejoin", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     const [dead = "", asked = ""] = NODES.filter((id) => id !== leader);
@@ -103,7 +103,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     await untilConfigured(at, 3);
   });
 
-  test("a living node that is removed stops and says why", async () => {
+  test("a live node that is removed stops and reports why", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     const [gone = "", asked = ""] = NODES.filter((id) => id !== leader);
@@ -115,7 +115,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     expect(at.members(leader)).toHaveLength(2);
   });
 
-  test("the leader is removed, by itself or another: it hands over, and stops", async () => {
+  test("a leader that is removed, by itself or another node, transfers leadership and stops", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     const asked = seed === 1 ? leader : (NODES.find((id) => id !== leader) ?? "");
@@ -131,7 +131,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     expect(at.node(next).cluster.info().term).toBe(term + 1);
   });
 
-  test("one of three is dead, another one is removed: its vote is there until the dead one is back", async () => {
+  test("with one of three nodes dead, a removed node keeps its vote until the dead one is back", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     const [dead = "", gone = ""] = NODES.filter((id) => id !== leader);
@@ -149,7 +149,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     await at.waitForLeader();
   });
 
-  test("living and dead nodes are removed at the same time: the dead ones go first, so that a quorum is there throughout", async () => {
+  test("when live and dead nodes are removed together, the dead ones go first, so the quorum is never lost", async () => {
     const at = await open(seed, { nodes: ["n1", "n2", "n3", "n4", "n5"] });
     await untilConfigured(at, 5);
     const leader = await at.waitForLeader();
@@ -168,7 +168,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     await untilConfigured(at, 2);
   });
 
-  test("a node that was removed and comes back empty is not said to be connected where it cannot be reached", async () => {
+  test("a removed node that rejoins empty is not reported as connected by nodes that cannot reach it", async () => {
     const at = await open(seed);
     const leader = await at.waitForLeader();
     const [gone = "", other = ""] = NODES.filter((id) => id !== leader);
@@ -188,7 +188,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     expect(connected.toSorted()).toEqual([leader, other].toSorted());
   });
 
-  test("a node that is not there cannot be removed", async () => {
+  test("an unknown node cannot be removed", async () => {
     const at = await open(seed);
     for (const id of NODES) {
       const removed = at.wait(at.node(id).cluster.remove("n9"));
@@ -196,7 +196,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     }
   });
 
-  test("a node that was away follows a leader who joined meanwhile", async () => {
+  test("a node that was down follows a leader that joined meanwhile", async () => {
     const at = await open(seed);
     at.kill("n3");
     for (const id of ["n4", "n5"]) await at.wait(at.start(id, { initialNodes: [], join: ["n1"] }));
@@ -210,7 +210,7 @@ describe.each(some([1, 2, 3], 1))("members (SEED=%d)", (seed) => {
     expect(at.members("n3")).toHaveLength(5);
   });
 
-  test("a node that was away follows a leader who was removed before, and has come back empty", async () => {
+  test("a node that was down follows a leader that was removed earlier and rejoined empty", async () => {
     const at = await open(seed);
     await at.wait(at.start("n4", { initialNodes: [], join: ["n1"] }));
     await untilConfigured(at, 4);

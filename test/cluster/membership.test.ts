@@ -95,7 +95,7 @@ async function askedIn(situation: Situation): Promise<readonly Asked[]> {
   return asked;
 }
 
-describe("a replica that the state names", () => {
+describe("a replica that the state lists as a member", () => {
   test("becomes a learner first", async () => {
     const confState = { voters: [1, 2] };
     const asked = await askedIn({ members: [1, 2, 3], confState });
@@ -143,13 +143,13 @@ describe("a replica that the state names", () => {
       change: { progress: { 3: { recentlyActive: false } } },
       asked: [],
     },
-  ])("asked of a learner when $when: $asked", async ({ change, asked }) => {
+  ])("changes requested for a learner when $when: $asked", async ({ change, asked }) => {
     expect(await askedIn({ ...JOINING, ...change })).toEqual(asked);
   });
 });
 
-describe("a replica that the state does not name", () => {
-  test("goes, a learner before a voter", async () => {
+describe("a replica that the state does not list as a member", () => {
+  test("is removed, a learner before a voter", async () => {
     const confState = { voters: [1, 2, 3], learners: [4] };
     expect(await askedIn({ members: [1, 2], confState })).toEqual([
       [{ type: "remove", peerId: 4 }],
@@ -159,7 +159,7 @@ describe("a replica that the state does not name", () => {
     ]);
   });
 
-  test("goes in the change in which another one takes its place", async () => {
+  test("is removed in the same change that promotes its replacement", async () => {
     const confState = { voters: [1, 2, 3], learners: [4] };
     const situation = { members: [1, 2, 4], confState };
     expect(await askedIn(situation)).toEqual([
@@ -224,11 +224,11 @@ describe("a replica that the state does not name", () => {
       situation: { members: [1], confState: { voters: [1, 2] } },
       asked: [[{ type: "remove", peerId: 2 }]],
     },
-  ])("asked while it lives, when $when: $asked", async ({ situation, asked }) => {
+  ])("changes requested while it is alive, when $when: $asked", async ({ situation, asked }) => {
     expect(await askedIn(situation)).toEqual(asked);
   });
 
-  test("hands leadership over first when it leads, to one that stays", async () => {
+  test("first transfers leadership to a remaining member, if it leads", async () => {
     const situation = { members: [2, 3], confState: { voters: [1, 2, 3] } };
     const progress = { 2: { match: 990 } };
     expect(await askedIn({ ...situation, progress })).toEqual([{ successor: 3 }]);
@@ -237,6 +237,6 @@ describe("a replica that the state does not name", () => {
   });
 });
 
-test("nothing is asked where the configuration is what the state says", async () => {
+test("no change is requested when the configuration matches the state", async () => {
   expect(await askedIn({ members: [1, 2, 3], confState: { voters: [1, 2, 3] } })).toEqual([]);
 });

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { TestCluster } from "../support/cluster.ts";
 
-test("each node says once of a member that is away for long why it is not reached, and nothing of a restart", async () => {
+test("each node logs once why a long-absent member is unreachable, and logs nothing for a restart", async () => {
   const at = await TestCluster.open({ nodes: ["n1", "n2", "n3"], seed: 1 });
   try {
     const leader = await at.waitForLeader();

@@ -46,7 +46,7 @@ function join(incarnation: number): Promise<JoinAnswer> {
   });
 }
 
-test("a second node with the id of a living one is refused, and told where that one is", async () => {
+test("a second node with a live member's id is refused, with that member's address", async () => {
   for (; now < 15_000; now += 500) {
     expect(await join(8)).toMatchObject({ outcome: "again" });
   }
@@ -54,18 +54,18 @@ test("a second node with the id of a living one is refused, and told where that 
   expect(await join(8)).toMatchObject({ outcome: "refused", reason });
 });
 
-test("a node that lost its disk takes its place as soon as its former life is found dead", async () => {
+test("a node that lost its disk replaces its earlier incarnation as soon as that is found dead", async () => {
   expect(await join(8)).toMatchObject({ outcome: "again" });
   now = 3000;
   isAlive = false;
   expect(await join(8)).toMatchObject({ outcome: "joined", replicaId: 4 });
 });
 
-test("a member that asks again is let in, whoever sees it", async () => {
+test("a member that repeats its join request is admitted, whichever nodes see it", async () => {
   expect(await join(7)).toMatchObject({ outcome: "joined" });
 });
 
-test("who comes back after a while has its time anew", async () => {
+test("the waiting period restarts for a node that returns after a while", async () => {
   await join(8);
   now = 60_000;
   expect(await join(8)).toMatchObject({ outcome: "again" });

@@ -4,7 +4,7 @@ import type { ClusterStats } from "../../src/api/cluster.ts";
 import { ownVersion } from "../../src/util/own-version.ts";
 import { TestCluster } from "../support/cluster.ts";
 
-test("nodes say their version and how far they are; one that is dead says nothing", async () => {
+test("nodes report their version and progress; a dead node reports nothing", async () => {
   const nodes = ["amber", "birch", "cedar"];
   const cluster = await TestCluster.open({ nodes, seed: 3 });
   await cluster.converge();
@@ -19,7 +19,7 @@ test("nodes say their version and how far they are; one that is dead says nothin
   await cluster.close();
 });
 
-test("cluster.stats() tells how far each node is behind, and waits no longer than a second", async () => {
+test("cluster.stats() reports each node's lag, and waits at most a second", async () => {
   const nodes = ["amber", "birch", "cedar"];
   const cluster = await TestCluster.open({ nodes, seed: 4 });
   await cluster.converge();

@@ -22,7 +22,7 @@ afterEach(async () => {
   cluster = null;
 });
 
-test("a start with a queue, and a change of one, are refused until the last member is upgraded", async () => {
+test("starts with a queue and changes to a queue are refused until the last member is upgraded", async () => {
   const nodes = ["n1", "n2", "n3"];
   const at = await TestCluster.open({ nodes, seed: 1, ...OPTIONS, commandLevels: OLD });
   cluster = at;

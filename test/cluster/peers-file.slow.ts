@@ -86,10 +86,10 @@ async function says(
   }
 }
 
-describe.each(seeds(1))("a node of another cluster that has a member's name (SEED=%d)", (seed) => {
+describe.each(seeds(1))("a node of another cluster that has a member's id (SEED=%d)", (seed) => {
   const IDENTITY = { clusterId: "another", incarnation: 5 };
 
-  test("is not taken for it when it asks", async () => {
+  test("is not mistaken for the member when it sends a request", async () => {
     const at = await open(seed);
     const foreign = at.network.transport({ nodeId: "foreign" });
     foreign.identify(IDENTITY);
@@ -102,7 +102,7 @@ describe.each(seeds(1))("a node of another cluster that has a member's name (SEE
     for (const id of NODES) expect(addressAt(at, id, "n2")).toBe(old("n2"));
   });
 
-  test("is not taken for it when it answers where a member was", async () => {
+  test("is not mistaken for the member when it responds at the member's former address", async () => {
     const at = await open(seed);
     await at.stop("n3");
     const foreign = at.network.transport({ nodeId: "n2" });
@@ -127,7 +127,7 @@ describe.each(seeds(1))("a node of another cluster that has a member's name (SEE
   });
 });
 
-test("a node that has a cluster says of which it is whenever it says where it is", async () => {
+test("a member includes its cluster id whenever it advertises its address", async () => {
   const at = await open(1);
   const clusterId = at.clusterId("n1");
   for (const id of ["n2", "n3"]) await at.stop(id);
@@ -148,37 +148,34 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   test.each([
     ["by its file", true],
     ["not at all without it", false],
-  ])(
-    "a node finds others %s when they moved before the log could say so",
-    async (_how, hasFile) => {
-      const at = await open(seed);
-      for (const id of ["n1", "n2"]) at.kill(id);
-      // Each advertises its new address and dies: without a majority, that reaches no log.
-      for (const id of ["n1", "n2"]) {
-        const dies = expect(at.start(id, { addressOf: selfMoved(id) })).rejects.toThrow();
-        await at.until(() => addressAt(at, "n3", id) === moved(id));
-        at.kill(id);
-        await at.wait(dies);
-      }
-      await at.stop("n3");
-      expect(peersOf(at, "n3")).toMatchObject([
-        { nodeId: "n1", address: moved("n1") },
-        { nodeId: "n2", address: moved("n2") },
-      ]);
-      if (!hasFile) at.disk("n3").peers = undefined;
-      // All are at unknown addresses, with their original configurations.
-      await Promise.all(NODES.map((id) => at.wait(at.start(id, { addressOf: selfMoved(id) }))));
-      if (hasFile) {
-        await at.waitForLeader();
-        await allLed(at);
-      } else {
-        await at.advance(60_000);
-        expect(at.leader).toBeNull();
-      }
-    },
-  );
+  ])("a node finds others %s when they moved before the log recorded it", async (_how, hasFile) => {
+    const at = await open(seed);
+    for (const id of ["n1", "n2"]) at.kill(id);
+    // Each advertises its new address and dies: without a majority, that reaches no log.
+    for (const id of ["n1", "n2"]) {
+      const dies = expect(at.start(id, { addressOf: selfMoved(id) })).rejects.toThrow();
+      await at.until(() => addressAt(at, "n3", id) === moved(id));
+      at.kill(id);
+      await at.wait(dies);
+    }
+    await at.stop("n3");
+    expect(peersOf(at, "n3")).toMatchObject([
+      { nodeId: "n1", address: moved("n1") },
+      { nodeId: "n2", address: moved("n2") },
+    ]);
+    if (!hasFile) at.disk("n3").peers = undefined;
+    // All are at unknown addresses, with their original configurations.
+    await Promise.all(NODES.map((id) => at.wait(at.start(id, { addressOf: selfMoved(id) }))));
+    if (hasFile) {
+      await at.waitForLeader();
+      await allLed(at);
+    } else {
+      await at.advance(60_000);
+      expect(at.leader).toBeNull();
+    }
+  });
 
-  test("the log says where members are, too: a node that was away needs no file", async () => {
+  test("the log also records the members' addresses, so a node that was down needs no peers file", async () => {
     const at = await open(seed);
     for (const id of ["n1", "n2"]) {
       await at.stop(id);
@@ -235,7 +232,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     expect(warned).toMatchObject([{ level: "warn", fields: { nodeId: "n3" } }]);
   });
 
-  test("a file of another cluster says nothing", async () => {
+  test("a peers file of another cluster is ignored", async () => {
     const at = await open(seed);
     await at.stop("n3");
     const file = {
@@ -250,7 +247,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     expect(at.lines.filter(({ message }) => message.includes("PEERS"))).toEqual([]);
   });
 
-  test("the file is written seldom", async () => {
+  test("the peers file is written rarely", async () => {
     const at = await open(seed);
     await at.advance(1000);
     const first = at.disk("n1").peers;
@@ -258,7 +255,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     expect(at.disk("n1").peers).toBe(first);
   });
 
-  test("a stranger whose address is none does no harm", async () => {
+  test("an unknown node with an invalid address does no harm", async () => {
     const at = await open(seed);
     for (const address of ["nonsense", ":1", "a:0", "a b:7", `${"x".repeat(300)}:1`, ""]) {
       expect(await says(at, { nodeId: "stranger", address })).not.toContain("stranger");
@@ -274,18 +271,21 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
       "as late as it is believed",
       (at: TestCluster) => at.scheduler.wallMs() + ADVERTISED_AHEAD_MAX_MS,
     ],
-  ])("a stranger who speaks for a member, at %s, is topped", async (_when, saidAt) => {
-    const at = await open(seed);
-    await says(at, { nodeId: "n2", address: "evil:1", saidAt: saidAt(at) });
-    // Connected nodes do not ask for each other's addresses.
-    await at.stop("n2");
-    await at.wait(at.start("n2"));
-    await at.advance(5000);
-    for (const id of NODES) expect(addressAt(at, id, "n2")).toBe(old("n2"));
-    await allLed(at);
-  });
+  ])(
+    "an address that an unknown node advertises for a member, at %s, is overridden",
+    async (_when, saidAt) => {
+      const at = await open(seed);
+      await says(at, { nodeId: "n2", address: "evil:1", saidAt: saidAt(at) });
+      // Connected nodes do not ask for each other's addresses.
+      await at.stop("n2");
+      await at.wait(at.start("n2"));
+      await at.advance(5000);
+      for (const id of NODES) expect(addressAt(at, id, "n2")).toBe(old("n2"));
+      await allLed(at);
+    },
+  );
 
-  test("any number of strangers is forgotten again, and no member is", async () => {
+  test("any number of unknown nodes is eventually forgotten, but no member is", async () => {
     const at = await open(seed);
     let known: readonly string[] = [];
     for (let number = 1; number <= 3 * UNKNOWN_NODES_MAX; number += 1) {
@@ -299,7 +299,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
   });
 });
 
-test("a node with join never founds a cluster, and says that it waits", async () => {
+test("a node with join never bootstraps a cluster, and logs that it is waiting", async () => {
   cluster = new TestCluster({ nodes: ["n1", "n2"], seed: 1 });
   const at = cluster;
   const waiting = at.start("n1", { join: ["n9"] });
@@ -320,7 +320,7 @@ test("a node with join never founds a cluster, and says that it waits", async ()
   await Promise.all([waiting, other].map((start) => expect(start).rejects.toThrow("died")));
 });
 
-test("beside join the list says whom the policy lets in", async () => {
+test("together with join, the peer list defines which nodes the policy admits", async () => {
   const options = { policy: "restricted", initialNodes: ["n1", "n2"] } as const;
   cluster = new TestCluster({ nodes: ["n1", "n2"], seed: 2 });
   const at = cluster;
@@ -336,7 +336,7 @@ test("beside join the list says whom the policy lets in", async () => {
 });
 
 describe("the address book", () => {
-  test("believes what a node has said last, then the configuration, then the state", () => {
+  test("prefers a node's latest advertised address, then the configuration, then the state", () => {
     const book = new AddressBook(() => 0);
     book.members([place("a", "state:1")]);
     expect(book.addressOf("a")).toBe("state:1");
@@ -348,7 +348,7 @@ describe("the address book", () => {
     expect(book.advertisedAddressOf("b")).toBeUndefined();
   });
 
-  test("forgets who was heard of longest ago", () => {
+  test("evicts the least recently seen node", () => {
     const book = new AddressBook(() => 0);
     const hear = (number: number): void => {
       book.heard({ nodeId: `s${number}`, address: `s${number}:1`, saidAt: 1 });
@@ -376,7 +376,7 @@ function place(
   return { nodeId, address, saidAt: 9 };
 }
 
-test("a node that joined, moved before it got anything, and knows nobody, asks those it was told to join", async () => {
+test("a node that joined, moved before it received anything and knows no peer contacts its join addresses", async () => {
   cluster = await TestCluster.open({ nodes: NODES, seed: 5 });
   const at = cluster;
   await at.waitForLeader();

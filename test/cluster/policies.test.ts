@@ -29,7 +29,7 @@ test.each([
   { policy: "restricted", stranger: "refused", renamed: "refused" },
   { policy: "strict", stranger: "refused", renamed: "refused" },
 ] as const)(
-  "policy $policy: a stranger $stranger, a node that lost its disk joins",
+  "policy $policy: an unknown node $stranger, a node that lost its disk joins",
   async (row) => {
     const { policy } = row;
     const at = await TestCluster.open({ nodes: NODES, seed: 5, policy });

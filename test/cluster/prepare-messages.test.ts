@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { decodePrepareAnswer, encodePrepareAnswer } from "../../src/cluster/remote-definitions.ts";
 
-test("issues with half a character in key or words are still issues", () => {
+test("issues with a lone surrogate in their key or message are still returned as issues", () => {
   const issues = [{ message: "got \ud83d", path: "a.\udc00" }];
   expect(decodePrepareAnswer(encodePrepareAnswer({ type: "invalid", issues }))).toEqual({
     type: "invalid",

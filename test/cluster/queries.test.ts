@@ -1,5 +1,5 @@
-// Goal: a query is answered wherever it is asked, as long as one node that can be reached can run the workflow. Method: whole nodes on
-// virtual time with workflows of their own; functions that differ from node to node.
+// Goal: a query is answered on any node, as long as one reachable node can run the workflow. Method: whole nodes on virtual time, each
+// with its own workflows; the functions differ from node to node.
 import { afterEach, describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import {
@@ -45,7 +45,7 @@ async function open(
 }
 
 describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
-  test("a node without the workflow asks one that has it, while the run goes on and after its end", async () => {
+  test("a node without the workflow forwards to one that has it, while the run is open and after it has ended", async () => {
     const at = await open(seed, { n2: [sums] });
     const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     await at.wait(run.signal("add", 4));
@@ -63,7 +63,7 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
     }
   });
 
-  test("where the run is blocked another node answers; when it is everywhere the caller is told why", async () => {
+  test("if the run is blocked on one node another answers; if it is blocked on all, the caller gets the reason", async () => {
     const at = await open(seed, { n1: [changed], n2: [sums], n3: [changed] });
     const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     await at.wait(run.signal("add", 4));
@@ -78,7 +78,7 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
     expect((error as Error).cause).toMatchObject({ code: "ERR_NON_DURABLE_AWAIT" });
   });
 
-  test("when the only node with the workflow does not answer, the caller is told so", async () => {
+  test("when the only node with the workflow does not respond, the caller gets an error that says so", async () => {
     const at = await open(seed, { n2: [sums] });
     await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
     at.kill("n2");
@@ -94,15 +94,18 @@ describe.each(seeds(2))("queries (SEED=%d)", (seed) => {
     );
   });
 
-  slowTest("more questions at once than a node is asked are all answered by it", async () => {
-    const at = await open(seed, { n2: [sums] });
-    const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
-    await at.wait(run.signal("add", 4));
-    const asked = Array.from({ length: 1000 }, () => at.node("n1").getRun("s").query("total"));
-    expect(new Set(await at.wait(Promise.all(asked)))).toEqual(new Set([4]));
-  });
+  slowTest(
+    "more concurrent queries than may be in flight to one node are all answered by it",
+    async () => {
+      const at = await open(seed, { n2: [sums] });
+      const run = await at.wait(at.node("n2").startWorkflow(sums, undefined, { workflowId: "s" }));
+      await at.wait(run.signal("add", 4));
+      const asked = Array.from({ length: 1000 }, () => at.node("n1").getRun("s").query("total"));
+      expect(new Set(await at.wait(Promise.all(asked)))).toEqual(new Set([4]));
+    },
+  );
 
-  test("without a majority there is no answer", async () => {
+  test("without a majority a query fails", async () => {
     const at = await open(seed, { n1: [sums], n2: [sums], n3: [sums] });
     await at.wait(at.node("n1").startWorkflow(sums, undefined, { workflowId: "s" }));
     at.kill("n2");

@@ -118,7 +118,7 @@ async function compareEndings(at: TestCluster, { endings, wrong }: RandomCallers
 }
 
 test.each(seeds(3))(
-  "what callers are told is true while nodes come and go (SEED=%d)",
+  "callers get true outcomes while nodes fail and recover (SEED=%d)",
   { timeout: 60_000 },
   async (seed) => {
     const dice = new SeededRandom(seed);

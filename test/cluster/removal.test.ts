@@ -52,7 +52,7 @@ async function remove(
   return removed;
 }
 
-test("a removal that the next term commits has happened, wherever the leader is", async () => {
+test("a removal that the next term commits succeeds, whether the leader is local or remote", async () => {
   expect(await remove("n2", { group: new Unlucky() })).toBe("removed");
   const leader = new Unlucky();
   const isHeard = (): Promise<boolean> => Promise.resolve(true);
@@ -66,7 +66,7 @@ test("a removal that the next term commits has happened, wherever the leader is"
   expect(await remove("n2", { group: follower, call })).toBe("removed");
 });
 
-test("a node that never was a member is not removed because the leader was out of reach at first", async () => {
+test("removing a node that never was a member does not succeed because the leader was unreachable at first", async () => {
   const answers: (Error | LeaveAnswer)[] = [
     new PeerUnreachableError({ peer: "n1", maybeDelivered: false, reason: "nobody listens" }),
     "notFound",
@@ -83,7 +83,7 @@ test("a node that never was a member is not removed because the leader was out o
   expect(await remove("n9", { group, call })).toContain(MemberNotFoundError.name);
 });
 
-test("a removal that may have happened does not say that there is no leader when its time is over", async () => {
+test("a removal that times out with an unknown outcome does not report that there is no leader", async () => {
   const answers: LeaveAnswer[] = ["unknown"];
   const call = (): Promise<Uint8Array> =>
     Promise.resolve(encodeLeaveAnswer(answers.shift() ?? "again"));

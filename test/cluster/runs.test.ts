@@ -72,7 +72,7 @@ async function end(at: TestCluster, ids: readonly string[]): Promise<void> {
 
 describe("a leader that dies at any moment", () => {
   test.each(seeds(4, 61))(
-    "is replaced, and every run ends as if it had not (SEED=%d)",
+    "is replaced, and every run ends as it would without the failure (SEED=%d)",
     async (seed) => {
       const { at, outside } = await openWalk(seed);
       const dice = new SeededRandom(seed);
@@ -101,9 +101,9 @@ describe("a leader that dies at any moment", () => {
   );
 });
 
-describe("a leader that is cut off", () => {
+describe("a partitioned leader", () => {
   test.each(seeds(5, 15))(
-    "starts no step later than an election timeout after its last contact, changes nothing (SEED=%d)",
+    "starts no step more than an election timeout after it last reached a majority, and changes nothing (SEED=%d)",
     async (seed) => {
       const { at, outside } = await openWalk(seed);
       const dice = new SeededRandom(seed);
@@ -178,7 +178,7 @@ describe("a leader that is cut off", () => {
 });
 
 test.each(some([1, 2, 3, 4, 5], 2))(
-  "a leader that was stopped and goes on starts no attempt that others may have made meanwhile (SEED=%d)",
+  "a leader that resumes after a pause starts no attempt that other nodes may have made meanwhile (SEED=%d)",
   async (seed) => {
     const starts: string[] = [];
     const flaky = defineWorkflow(
@@ -221,56 +221,54 @@ const many = defineWorkflow({ name: "many", version: 1 }, async (ctx, count: num
   return sum;
 });
 
-describe.each(some([1, 2, 3], 1))(
-  "a follower that was away while many entries passed (SEED=%d)",
-  (seed) => {
-    test("comes back by a snapshot, and then leads", async () => {
-      cluster = await TestCluster.open({
-        nodes: NODES,
-        seed,
-        workflows: [many],
-        trailingEntries: 20,
-      });
-      const at = cluster;
-      const leader = await at.waitForLeader();
-      const [away = "", other = ""] = NODES.filter((id) => id !== leader);
-      const early = await at.wait(
-        at.node(leader).startWorkflow(many, 400, { workflowId: "early" }),
-      );
-      at.kill(away);
-      expect(await at.wait(early.waitForCompletion())).toBe(400);
-      await at.wait(at.start(away));
-      await at.converge();
-      expect(at.lines.filter(({ message }) => message === "receiving a snapshot")).toEqual([
-        expect.objectContaining({ fields: expect.objectContaining({ nodeId: away }) }),
-      ]);
-      // The other one lacks what is committed from now on: nobody can lead but who was away.
-      at.kill(other);
-      const late = await at.wait(at.node(away).startWorkflow(many, 300, { workflowId: "late" }));
-      await at.advance(20);
-      at.kill(leader);
-      await at.advance(100);
-      await at.wait(at.start(other));
-      expect(await at.wait(at.node(away).getRun(many, late.workflowId).waitForCompletion())).toBe(
-        300,
-      );
-      expect(at.leader).toBe(away);
-      await at.wait(at.start(leader));
-      await at.converge();
-      await agree(at, ["early", "late"]);
+describe.each(some([1, 2, 3], 1))("a follower that missed many entries (SEED=%d)", (seed) => {
+  test("catches up from a snapshot, and then leads", async () => {
+    cluster = await TestCluster.open({
+      nodes: NODES,
+      seed,
+      workflows: [many],
+      trailingEntries: 20,
     });
+    const at = cluster;
+    const leader = await at.waitForLeader();
+    const [away = "", other = ""] = NODES.filter((id) => id !== leader);
+    const early = await at.wait(at.node(leader).startWorkflow(many, 400, { workflowId: "early" }));
+    at.kill(away);
+    expect(await at.wait(early.waitForCompletion())).toBe(400);
+    await at.wait(at.start(away));
+    await at.converge();
+    expect(at.lines.filter(({ message }) => message === "receiving a snapshot")).toEqual([
+      expect.objectContaining({ fields: expect.objectContaining({ nodeId: away }) }),
+    ]);
+    // The other one lacks what is committed from now on: nobody can lead but who was away.
+    at.kill(other);
+    const late = await at.wait(at.node(away).startWorkflow(many, 300, { workflowId: "late" }));
+    await at.advance(20);
+    at.kill(leader);
+    await at.advance(100);
+    await at.wait(at.start(other));
+    expect(await at.wait(at.node(away).getRun(many, late.workflowId).waitForCompletion())).toBe(
+      300,
+    );
+    expect(at.leader).toBe(away);
+    await at.wait(at.start(leader));
+    await at.converge();
+    await agree(at, ["early", "late"]);
+  });
+});
+
+test.each(some([1, 2], 1))(
+  "five nodes keep working with two of them dead (SEED=%d)",
+  async (seed) => {
+    const nodes = ["n1", "n2", "n3", "n4", "n5"];
+    cluster = await TestCluster.open({ nodes, seed, workflows: [many] });
+    const at = cluster;
+    const leader = await at.waitForLeader();
+    const [second = "", third = ""] = nodes.filter((id) => id !== leader);
+    const run = await at.wait(at.node(third).startWorkflow(many, 100, { workflowId: "w" }));
+    await at.advance(15);
+    at.kill(leader);
+    at.kill(second);
+    expect(await at.wait(run.waitForCompletion())).toBe(100);
   },
 );
-
-test.each(some([1, 2], 1))("five nodes go on with two of them dead (SEED=%d)", async (seed) => {
-  const nodes = ["n1", "n2", "n3", "n4", "n5"];
-  cluster = await TestCluster.open({ nodes, seed, workflows: [many] });
-  const at = cluster;
-  const leader = await at.waitForLeader();
-  const [second = "", third = ""] = nodes.filter((id) => id !== leader);
-  const run = await at.wait(at.node(third).startWorkflow(many, 100, { workflowId: "w" }));
-  await at.advance(15);
-  at.kill(leader);
-  at.kill(second);
-  expect(await at.wait(run.waitForCompletion())).toBe(100);
-});

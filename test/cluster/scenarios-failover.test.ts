@@ -1,5 +1,5 @@
-// Goal: scenarios of SCENARIOS.md section 10 in which processes die. Method: whole nodes on virtual time, disks that forget what was
-// not synced, effects of steps counted outside.
+// Goal: scenarios of SCENARIOS.md section 10 in which processes die. Method: whole nodes on virtual time, with disks that lose unsynced
+// writes; side effects of steps are counted externally.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -52,7 +52,7 @@ function pause(ms: number): Promise<void> {
 }
 
 describe.each(seeds(1))("SEED=%d", (seed) => {
-  test("scenario 45: a sleep goes on when the owner closes in order, and is not longer for it", async () => {
+  test("scenario 45: a sleep survives a graceful shutdown of its owner, and takes no longer", async () => {
     const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => {
       const from = ctx.now();
       await ctx.sleep("4s");
@@ -75,7 +75,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   });
 
   slowTest(
-    "scenario 128: the owner of a hundred runs dies; all go on elsewhere soon, and nothing that was acknowledged runs again",
+    "scenario 128: the owner of a hundred runs dies; all resume soon on another node, and nothing acknowledged runs again",
     async () => {
       const outside = new Outside();
       const stepped: { workflowId: string; atMs: number }[] = [];
@@ -119,7 +119,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   );
 
   slowTest(
-    "scenario 132: all nodes lose power at once, again and again; what was acknowledged is there",
+    "scenario 132: all nodes repeatedly lose power at once, and nothing acknowledged is lost",
     async () => {
       const outside = new Outside();
       const walk = defineWalk(outside, pause);
@@ -207,7 +207,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     },
   );
 
-  test("scenario 142: a client at a follower sees no error while leaders come and go, and its calls keep their order", async () => {
+  test("scenario 142: a client on a follower sees no error during leader changes, and its calls keep their order", async () => {
     const at = await open({ seed, workflows: [gather] });
     const dice = new SeededRandom(seed);
     const client = follower(at);

@@ -235,7 +235,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     },
   );
 
-  test("a follower that dies behind a cut and is back is up to date long before keepalive finds its old streams", async () => {
+  test("a follower that dies during a partition and restarts catches up long before keepalive detects its old streams", async () => {
     const at = await open({ seed });
     const leader = await at.waitForLeader();
     const dead = NODES.find((id) => id !== leader) ?? "";
@@ -297,7 +297,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     },
   );
 
-  test("scenario 139: a slow disk of one follower slows nobody down", async () => {
+  test("scenario 139: one follower's slow disk does not slow the cluster", async () => {
     const at = await open({ seed });
     const leader = await at.waitForLeader();
     const stepsMs = async (): Promise<number> => {
@@ -315,7 +315,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
   });
 
   slowTest(
-    "scenario 139: a slow disk of the leader leads to refusals, and what is accepted is bounded and kept",
+    "scenario 139: a slow disk on the leader causes refusals, and accepted work is bounded and durable",
     async () => {
       const limits = { inFlightBytesMax: 400_000, payloadBytesMax: 65_536, entryBytesMax: 131_072 };
       const at = await open({ seed, limits });
@@ -362,7 +362,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     },
   );
 
-  test("scenario 141: a third of the messages lost, others twice and late: all runs end as they should", async () => {
+  test("scenario 141: all runs end correctly when a third of the messages are lost and others are duplicated and delayed", async () => {
     const outside = new Outside();
     const walk = defineWalk(outside, pause);
     const at = await open({ seed, workflows: [walk], onStep: outside.started });

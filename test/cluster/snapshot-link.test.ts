@@ -1,4 +1,4 @@
-// Snapshots over a transport that takes parts of a few bytes only: what arrives is what was sent.
+// Snapshots arrive intact over a transport whose parts hold only a few bytes.
 import { expect, test } from "vitest";
 import { receiveSnapshot, sendSnapshotTo } from "../../src/cluster/snapshot-link.ts";
 import { type Message, makeMessage } from "../../src/raft/types.ts";
@@ -67,14 +67,14 @@ async function received(
   return { message, chunks };
 }
 
-test("message and chunks arrive as they were sent, in parts that the transport takes", async () => {
+test("the message and its chunks arrive intact, in parts that fit the transport", async () => {
   const sent = await carried();
   expect(Math.max(...sent.parts.map(({ length }) => length))).toBe(64);
   expect(await received(sent, 0)).toEqual({ message: MESSAGE, chunks: CHUNKS });
   expect((await received(sent, 3)).chunks).toEqual(CHUNKS.slice(3));
 });
 
-test("a node that is not known, a group that is not here and broken parts are typed errors", async () => {
+test("an unknown node, an unknown group and corrupt parts cause typed errors", async () => {
   const sent = await carried();
   const outgoing = {
     group: 1,

@@ -23,7 +23,7 @@ function most({ calls }: StepsWorld, ms: number): number {
 const provider = defineQueue({ name: "provider", concurrency: 4 });
 
 test.each(["any", "others"] as const)(
-  "no more steps run than a queue takes, on all nodes: %s",
+  "a queue's limit on running steps holds across all nodes: %s",
   async (runOn) => {
     world = await StepsWorld.open();
     const steps = world;
@@ -36,7 +36,7 @@ test.each(["any", "others"] as const)(
   },
 );
 
-test("a step needs room in each of its queues, and gives it back when it fails or its node dies", async () => {
+test("a step needs capacity in each of its queues, and releases it when it fails or its node dies", async () => {
   world = await StepsWorld.open();
   const steps = world;
   const { cluster } = steps;
@@ -56,7 +56,7 @@ test("a step needs room in each of its queues, and gives it back when it fails o
   expect(most(steps, 100)).toBe(2);
 });
 
-test("whatever is no queue is refused where it is written", () => {
+test("a value that is not a queue is refused where it is passed", () => {
   expect(() => defineQueue({ name: "x", concurrency: 0 })).toThrow("defineQueue.concurrency");
   expect(() => defineQueue({ name: "", concurrency: 1 })).toThrow("defineQueue.name");
   const queue = [provider, { name: "y" } as Queue];

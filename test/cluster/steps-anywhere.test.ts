@@ -35,7 +35,7 @@ describe("steps of a cluster", () => {
     expect(steps.callsOfEach()).toEqual(Array.from({ length: 110 }, () => 1));
   });
 
-  test("run where their options want it", async () => {
+  test("run where their options specify", async () => {
     const steps = await open();
     const { leader, others } = steps;
     const whereFor = async (runOn: StepOptions["runOn"]): Promise<string[]> => {
@@ -48,7 +48,7 @@ describe("steps of a cluster", () => {
     for (const id of NODES) expect(await whereFor({ label: `node:${id}` })).toEqual([id]);
   });
 
-  test("a node carries out as many at a time as stepConcurrency says", async () => {
+  test("a node runs up to stepConcurrency steps at a time", async () => {
     const steps = await open({ execution: { placeSteps: "any", stepConcurrency: 3 } });
     const ended = await steps.run({ count: 30, ms: 50 });
     expect(new Set(ended.map(({ nodeId }) => nodeId))).toEqual(new Set(NODES));
@@ -62,7 +62,7 @@ describe("steps of a cluster", () => {
     expect(steps.callsOfEach()).toEqual(Array.from({ length: 30 }, () => 1));
   });
 
-  test("one for a label that no node has waits, is told of, and runs when such a node comes", async () => {
+  test("a step for a label that no node has waits, is reported, and runs when such a node arrives", async () => {
     const steps = await open();
     const { cluster, others } = steps;
     const [other = ""] = others;
@@ -80,7 +80,7 @@ describe("steps of a cluster", () => {
     expect(await cluster.wait(ended)).toMatchObject([{ nodeId: other, attempt: 1 }]);
   });
 
-  test("elsewhere one is retried, times out, and fails as on the leader", async () => {
+  test("a remote step is retried, times out and fails as on the leader", async () => {
     const steps = await open();
     const retry = { maximumAttempts: 3, initialInterval: 10 };
     steps.work = ({ attempt }) => {
@@ -120,7 +120,7 @@ describe("steps of a cluster", () => {
   });
 
   test.each<StepOptions>([{ runOn: "leader" }, OTHERS])(
-    "the history says when each attempt began: %j",
+    "the history records when each attempt started: %j",
     async (options) => {
       const steps = await open();
       const { cluster, leader } = steps;

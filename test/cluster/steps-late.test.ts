@@ -34,7 +34,7 @@ function holdOne(): () => void {
   };
 }
 
-test("a node that hears of a step when it is long committed, and of no new leader, does not begin it", async () => {
+test("a worker that knows of no new leader does not start a step whose assignment arrives long after it was committed", async () => {
   const steps = await StepsWorld.open({ nodes: FIVE });
   const { cluster, leader: old } = steps;
   const deliver = holdOne();

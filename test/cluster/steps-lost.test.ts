@@ -29,8 +29,8 @@ async function underWay(
   return { steps, ended, node, other };
 }
 
-describe("steps that another node than the leader carries out", () => {
-  test("run again when it is killed, those of the others do not", async () => {
+describe("steps on a remote worker", () => {
+  test("run again when the worker is killed; those of other workers do not", async () => {
     const { steps, ended, node, other } = await underWay();
     steps.cluster.kill(node);
     const done = await steps.cluster.wait(ended);
@@ -44,7 +44,7 @@ describe("steps that another node than the leader carries out", () => {
   });
 
   slowTest(
-    "run again when it is stopped, and what it says when it goes on is of no interest",
+    "run again when the worker is paused, and its reports after it resumes are ignored",
     async () => {
       const { steps, ended, node } = await underWay();
       const { cluster } = steps;
@@ -61,7 +61,7 @@ describe("steps that another node than the leader carries out", () => {
     },
   );
 
-  test("run again when the leader dies, and are aborted where they were", async () => {
+  test("run again when the leader dies, and are aborted on their worker", async () => {
     const { steps, ended, node, other } = await underWay();
     const { cluster, leader } = steps;
     cluster.kill(leader);
@@ -76,7 +76,7 @@ describe("steps that another node than the leader carries out", () => {
     );
   });
 
-  test("are given back by a node that closes: no attempt is counted as interrupted", async () => {
+  test("are released by a worker that closes, and no attempt counts as interrupted", async () => {
     const { steps, ended, node } = await underWay();
     await steps.cluster.stop(node);
     const done = await steps.cluster.wait(ended);
@@ -84,7 +84,7 @@ describe("steps that another node than the leader carries out", () => {
     expect(steps.aborted).toEqual(Array.from({ length: 4 }, () => `${node}: ERR_RUNTIME_CLOSED`));
   });
 
-  test("that may run at most once fail when it dies", async () => {
+  test("that may run at most once fail when the worker dies", async () => {
     const { steps, ended, node } = await underWay({ ...OTHERS, semantics: "atMostOnce" });
     steps.cluster.kill(node);
     await expect(steps.cluster.wait(ended)).rejects.toMatchObject({
@@ -93,7 +93,7 @@ describe("steps that another node than the leader carries out", () => {
     expect(steps.callsOfEach()).toEqual(Array.from({ length: 8 }, () => 1));
   });
 
-  test("are said again when an answer is lost, and begun once", async () => {
+  test("are resent when a response is lost, and started once", async () => {
     const steps = await StepsWorld.open();
     world = steps;
     const { cluster, leader, others } = steps;

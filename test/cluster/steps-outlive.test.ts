@@ -45,7 +45,7 @@ describe("steps older than a second", () => {
   test.each<{ name: string; options: StepOptions }>([
     { name: "at least once", options: OTHERS },
     { name: "at most once", options: { ...OTHERS, semantics: "atMostOnce" } },
-  ])("go on when their leader dies, on the next leader too: $name", async ({ options }) => {
+  ])("continue when their leader dies, even on the next leader: $name", async ({ options }) => {
     const steps = await longRunning(5000, options);
     const { others } = steps;
     steps.cluster.kill(steps.leader);
@@ -56,14 +56,14 @@ describe("steps older than a second", () => {
     expect(steps.aborted).toEqual([]);
   });
 
-  test("that end while nobody leads have their outcome taken by the next leader", async () => {
+  test("that finish while there is no leader have their outcome accepted by the next leader", async () => {
     const steps = await longRunning(1010);
     steps.cluster.kill(steps.leader);
     expect((await endOf(steps)).map(({ attempt }) => attempt)).toEqual(times(8, 1));
     expect(steps.calls).toHaveLength(8);
   });
 
-  test("go on under one leader after the other; those of a leader that dies run again", async () => {
+  test("continue under successive leaders; those running on a leader that dies run again", async () => {
     const steps = await StepsWorld.open({ nodes: FIVE });
     world = steps;
     const { cluster } = steps;
@@ -77,7 +77,7 @@ describe("steps older than a second", () => {
     expect(steps.calls).toHaveLength(5);
   });
 
-  test("run again when their node dies with the leader, those of the other one go on", async () => {
+  test("run again when their worker dies with the leader; those of the other worker continue", async () => {
     const steps = await StepsWorld.open({ nodes: FIVE });
     world = steps;
     const { cluster } = steps;
@@ -98,7 +98,7 @@ describe("steps older than a second", () => {
   });
 
   slowTest(
-    "run again when their node is cut off from everybody while the leader dies, and are aborted there first",
+    "run again when their worker is isolated while the leader dies, and are aborted there first",
     async () => {
       const steps = await StepsWorld.open({ nodes: FIVE });
       world = steps;
@@ -118,7 +118,7 @@ describe("steps older than a second", () => {
     },
   );
 
-  test("that fail under the next leader are tried again, as often as they may be", async () => {
+  test("that fail under the next leader are retried up to their limit", async () => {
     const retry = { maximumAttempts: 2, initialInterval: 10 };
     const steps = await longRunning(2000, { ...OTHERS, retry });
     steps.work = ({ attempt }) => {
@@ -163,7 +163,7 @@ describe("steps older than a second that the leader runs itself", () => {
     { name: "at least once", options: OWN },
     { name: "at most once", options: { ...OWN, semantics: "atMostOnce" } },
     { name: "with heartbeats", options: { ...OWN, heartbeatTimeout: 20_000 } },
-  ])("go on when another node leads, whoever that is: $name", async ({ options }) => {
+  ])("continue whichever node takes over leadership: $name", async ({ options }) => {
     const steps = await longRunning(6000, options);
     const { cluster, leader: first, others } = steps;
     for (const next of [...others, first]) {
@@ -176,7 +176,7 @@ describe("steps older than a second that the leader runs itself", () => {
     expect(steps.aborted).toEqual([]);
   });
 
-  test("go on when their node is stopped until another one leads", async () => {
+  test("continue when their node is paused until another one leads", async () => {
     const steps = await longRunning(4000, OWN);
     const { cluster, leader: first } = steps;
     cluster.pause(first);
@@ -188,7 +188,7 @@ describe("steps older than a second that the leader runs itself", () => {
     expect(steps.calls).toHaveLength(8);
   });
 
-  test("go on when their node was cut off until another one leads", async () => {
+  test("continue when their node is partitioned until another one leads", async () => {
     const steps = await longRunning(4000, OWN);
     const { cluster, leader: first } = steps;
     cluster.network.isolate(first);
@@ -201,7 +201,7 @@ describe("steps older than a second that the leader runs itself", () => {
     expect(steps.calls).toHaveLength(8);
   });
 
-  test("run again when their node is cut off for long, and are aborted there when it gives up leading", async () => {
+  test("run again when their node is partitioned for long, and are aborted there when it steps down", async () => {
     const steps = await longRunning(60_000, OWN);
     const { cluster, leader: first } = steps;
     const from = cluster.scheduler.now();
@@ -215,7 +215,7 @@ describe("steps older than a second that the leader runs itself", () => {
     expect(steps.calls).toHaveLength(16);
   });
 
-  test("run again when their node dies, soon", async () => {
+  test("run again soon when their node dies", async () => {
     const steps = await longRunning(3000, OWN);
     const { cluster } = steps;
     const from = cluster.scheduler.now();
@@ -225,7 +225,7 @@ describe("steps older than a second that the leader runs itself", () => {
     expect(attemptsOf(await endOf(steps))).toEqual(times(8, 2));
   });
 
-  test("are given back when their node closes, and run again", async () => {
+  test("are released when their node closes, and run again", async () => {
     const steps = await longRunning(3000, OWN);
     const { cluster, leader: first } = steps;
     await cluster.stop(first);
@@ -234,7 +234,7 @@ describe("steps older than a second that the leader runs itself", () => {
     expect(steps.calls).toHaveLength(16);
   });
 
-  test("that fail under the next leader are tried again there", async () => {
+  test("that fail under the next leader are retried there", async () => {
     const retry = { maximumAttempts: 2, initialInterval: 10 };
     const steps = await longRunning(2000, { ...OWN, retry });
     const { cluster, leader: first, others } = steps;

@@ -1,5 +1,5 @@
-// Goal: three whole nodes are one cluster that survives. Method: real runtimes over the network in memory, disks that forget
-// what was not synced, virtual time; steps count their effects outside.
+// Goal: three whole nodes form one cluster that survives failures. Method: real runtimes on virtual time, over the in-memory network, with
+// disks that lose unsynced writes; side effects of steps are counted externally.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { TestCluster } from "../support/cluster.ts";
@@ -62,7 +62,7 @@ describe.each(some([1, 2, 3], 1))("three nodes (SEED=%d)", (seed) => {
     expect([...effects.values()]).toEqual(Array.from({ length: 15 }, () => 1));
   });
 
-  test("a dead leader is replaced, its runs go on where they stood, no committed step runs again", async () => {
+  test("a dead leader is replaced, its runs resume, and no committed step runs again", async () => {
     const world = await open(seed);
     const first = await world.waitForLeader();
     const run = await world.wait(world.node(first).startWorkflow(steps, 20, { workflowId: "w" }));

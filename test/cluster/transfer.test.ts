@@ -26,7 +26,7 @@ async function open(): Promise<TestCluster> {
   return cluster;
 }
 
-test("the node that is named leads, whoever is asked", async () => {
+test("the target becomes leader, whichever node gets the request", async () => {
   const at = await open();
   for (const [asked, to] of [
     ["amber", "cedar"],
@@ -39,7 +39,7 @@ test("the node that is named leads, whoever is asked", async () => {
   }
 });
 
-test("without a name another node than the leader leads", async () => {
+test("without a target, some other node becomes leader", async () => {
   const at = await open();
   const before = await at.waitForLeader();
   const after = await at.wait(at.node(before).cluster.transfer());
@@ -57,7 +57,7 @@ test("a healthy node is not refused because a new leader has not heard from it y
   }
 });
 
-test("a step under way on the leader ends before", async () => {
+test("a step in flight on the leader finishes first", async () => {
   const at = await open();
   const run = await at.wait(at.node("amber").startWorkflow("slow", undefined));
   await at.advance(50);
@@ -66,7 +66,7 @@ test("a step under way on the leader ends before", async () => {
   await at.until(() => at.leader === leader);
 });
 
-test("a node that cannot lead is refused with the reason, and one that nobody knows", async () => {
+test("an ineligible target is refused with the reason, and so is an unknown one", async () => {
   const at = await open();
   await at.leadBy("amber");
   at.kill("cedar");

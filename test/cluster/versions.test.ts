@@ -69,7 +69,7 @@ function said(
 }
 
 describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
-  test("a leader that lacks the version of a run hands over to the node that has it", async () => {
+  test("a leader that is missing a run's version transfers leadership to the node that has it", async () => {
     const at = await open(seed, { n1: [V2], n2: [V2], n3: [V1, V2] });
     const run = await at.wait(at.node("n3").startWorkflow(V1, undefined, { workflowId: "one" }));
     await at.wait(run.signal("go"));
@@ -82,7 +82,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
   });
 
   slowTest(
-    "when nobody has it the run waits with a warning, and goes on when somebody registers it",
+    "if no node has the version, the run waits with a warning and resumes when a node registers it",
     async () => {
       const at = await open(seed, { n1: [V1], n2: [V1], n3: [V1] });
       const run = await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
@@ -103,24 +103,27 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     },
   );
 
-  slowTest("two nodes that each lack something of the other leave things as they are", async () => {
-    const at = await open(seed, { n1: [V1], n2: [V1], n3: [OTHER] });
-    await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
-    await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
-    const before = leaders(at, "n2").length;
-    await at.advance(180_000);
-    expect(leaders(at, "n2")).toHaveLength(before);
-    expect(at.leader).toBe("n1");
-    expect(warnings(at, "n1")).toBe(1);
-    // When the run that kept it is over, leadership goes to where the other one can run.
-    await at.wait(at.node("n2").getRun("one").signal("go"));
-    await at.wait(at.node("n3").getRun("two").signal("go"));
-    await at.wait(at.node("n2").getRun("one").waitForCompletion());
-    expect(await at.wait(at.node("n2").getRun("two").waitForCompletion())).toBe("other 1");
-    expect(at.leader).toBe("n3");
-  });
+  slowTest(
+    "leadership stays when two nodes are each missing a definition that the other has",
+    async () => {
+      const at = await open(seed, { n1: [V1], n2: [V1], n3: [OTHER] });
+      await at.wait(at.node("n1").startWorkflow(V1, undefined, { workflowId: "one" }));
+      await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
+      const before = leaders(at, "n2").length;
+      await at.advance(180_000);
+      expect(leaders(at, "n2")).toHaveLength(before);
+      expect(at.leader).toBe("n1");
+      expect(warnings(at, "n1")).toBe(1);
+      // When the run that kept it is over, leadership goes to where the other one can run.
+      await at.wait(at.node("n2").getRun("one").signal("go"));
+      await at.wait(at.node("n3").getRun("two").signal("go"));
+      await at.wait(at.node("n2").getRun("one").waitForCompletion());
+      expect(await at.wait(at.node("n2").getRun("two").waitForCompletion())).toBe("other 1");
+      expect(at.leader).toBe("n3");
+    },
+  );
 
-  test("of several nodes the one leads that has most of what is in use", async () => {
+  test("leadership goes to the node that has the most definitions in use", async () => {
     const at = await open(seed, { n1: [], n2: [V1], n3: [V1, OTHER] });
     await at.wait(at.node("n3").startWorkflow(OTHER, undefined, { workflowId: "two" }));
     for (const id of ["a", "b"]) {
@@ -132,7 +135,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
   });
 
   slowTest(
-    "leadership moves for the sake of definitions once a minute at most, also over its leaders",
+    "leadership moves because of definitions at most once a minute, even across leaders",
     async () => {
       const at = await open(seed, { n1: [], n2: [V1], n3: [OTHER] });
       const first = await at.wait(
@@ -170,7 +173,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     expect(two.workflowId).toBe("two");
   });
 
-  test("a step in flight ends before leadership goes: it runs once", async () => {
+  test("a step in flight finishes before leadership moves, and runs once", async () => {
     const starts: string[] = [];
     const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx): Promise<string> => {
       return ctx.step("work", async ({ attempt }) => {
@@ -191,7 +194,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     expect(starts).toEqual(["attempt 1"]);
   });
 
-  test("what nodes have published is the same on all, and goes with those who leave", async () => {
+  test("published definitions are the same on all nodes, and are removed when their node leaves", async () => {
     const at = await open(seed, { n1: [V1], n2: [V2, V1], n3: [] });
     const published = (id: string, of: string): unknown =>
       at.core(id).group.published(of)?.workflows.filter(isOfUser);
@@ -203,7 +206,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     await at.until(() => published("n3", "n2") === undefined);
   });
 
-  test("a node publishes for itself alone: who names another one is refused", async () => {
+  test("a node publishes only its own definitions; a request that names another node is refused", async () => {
     const at = await open(seed, { n1: [V1], n2: [V1], n3: [V1] });
     const published = (of: string): unknown =>
       at.core("n1").group.published(of)?.workflows.filter(isOfUser);
@@ -253,7 +256,7 @@ function isOfUser({ name }: { readonly name: string }): boolean {
   return name !== "raftwork:schedule" && name !== "raftwork:command";
 }
 
-test("more workflows than can be published are refused, by name", async () => {
+test("more workflows than can be published are refused with an error that names the limit", async () => {
   const at = await open(1, {});
   const many = Math.ceil(PUBLISHED_BYTES_MAX / 250);
   let refused: unknown = null;

@@ -59,7 +59,7 @@ async function look(choice: Partial<DnsDiscoveryChoice>): Promise<() => string[]
   return () => (discovery?.peers() ?? []).map(({ address }) => address);
 }
 
-test("SRV records name hosts and ports", async () => {
+test("SRV records give hosts and ports", async () => {
   const name = "_raft._tcp.raftwork.shop.svc.cluster.local";
   records[name] = [
     { type: "SRV", data: { port: 7400, target: "raftwork-0.raftwork.shop.svc.cluster.local" } },
@@ -94,7 +94,7 @@ test.each([
   expect([...new Set(queried)]).toEqual(one.order.map((suffix) => `_raft._tcp.raftwork${suffix}`));
 });
 
-test("A and AAAA records name hosts, and the option the port; changes are heard of", async () => {
+test("A and AAAA records give the hosts and the option gives the port; changes are detected", async () => {
   records["nodes.test"] = [
     { type: "A", data: "10.0.0.1" },
     { type: "AAAA", data: "fd00::2" },
@@ -111,7 +111,7 @@ test("A and AAAA records name hosts, and the option the port; changes are heard 
   unsubscribe?.();
 });
 
-test("a name that is gone is one warning, and the last list stays", async () => {
+test("a name that no longer resolves causes one warning, and the last list is kept", async () => {
   records["nodes.test"] = [{ type: "A", data: "10.0.0.1" }];
   const peers = await look({ name: "nodes.test", port: 7400 });
   records = {};
@@ -121,7 +121,7 @@ test("a name that is gone is one warning, and the last list stays", async () => 
   expect(peers()).toEqual(["10.0.0.1:7400"]);
 });
 
-test("a host name without a port is refused by name", async () => {
+test("a host name without a port is refused with an error that names the option", async () => {
   await expect(look({ name: "nodes.test" })).rejects.toThrow(
     "Expected cluster.discovery.port to be the port of the nodes",
   );

@@ -123,7 +123,7 @@ test("of several ports the named one is used", async () => {
 });
 
 test.each([{ ports: "raft" }, { ports, endpoints: [{ addresses: [7] }] }])(
-  "a malformed slice is ignored with a warning, and the others count: %j",
+  "a malformed slice is ignored with a warning, and the others are used: %j",
   async (slice) => {
     api.setFields("b", slice);
     await start();
@@ -151,7 +151,7 @@ test.each([
   '{"type":"ADDED","object":null}',
   '{"type":"MODIFIED","object":{}}',
   '{"type":"ERROR","object":{"code":500}}',
-])("a bad watch event is a warning, and discovery continues: %s", async (line) => {
+])("a bad watch event causes a warning, and discovery continues: %s", async (line) => {
   await start();
   await until(isWatching);
   api.write(`${line}\n`);
@@ -164,7 +164,7 @@ test.each([
 test.each([
   { name: "no Role", verbs: [] },
   { name: "a Role without watch", verbs: ["list"] },
-])("$name is one warning that names the permission", async ({ verbs }) => {
+])("$name causes one warning that names the permission", async ({ verbs }) => {
   api.verbs = verbs;
   await start();
   for (let round = 0; round < 3; round++) await nextRound();
@@ -185,7 +185,7 @@ test.each([
   { name: "500 with a varying text", status: 500, body: (count: number) => `request ${count}` },
   { name: "a page of a proxy", status: 200, body: (count: number) => `<html>${count}` },
   { name: "a list without items and version", status: 200, body: () => "{}" },
-])("$name is one warning for each outage, and the last list stays", async ({ status, body }) => {
+])("$name causes one warning per outage, and the last list is kept", async ({ status, body }) => {
   await start();
   for (const outage of [1, 2]) {
     await until(isWatching);
@@ -202,7 +202,7 @@ test.each([
   }
 });
 
-test("a token that cannot be read when a watch ends is a warning, and is read again", async () => {
+test("a token that cannot be read when a watch ends causes a warning, and is read again", async () => {
   await start();
   await until(isWatching);
   readToken = () => {
@@ -221,7 +221,7 @@ test("a token that cannot be read when a watch ends is a warning, and is read ag
 test.each([
   { name: "a misspelt service", service: "raftwrok", hint: "service and namespace" },
   { name: "a service without endpoints", service: "raftwork", hint: "selector" },
-])("$name is one warning with its name and namespace", async ({ service, hint }) => {
+])("$name causes one warning with its name and namespace", async ({ service, hint }) => {
   api.set({ ...amber, endpoints: [] });
   await start(service);
   await until(isWatching);

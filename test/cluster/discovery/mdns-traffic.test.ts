@@ -202,7 +202,7 @@ test("browsers get answers for the list of services, and for each record of the 
   }
 });
 
-test("a port that cannot be bound is one warning, and is tried again", async () => {
+test("a port that cannot be bound causes one warning, and binding is retried", async () => {
   bindError = new Error("bind EADDRINUSE");
   const amber = start("amber", "10.0.0.1:7400");
   await advance(MINUTE_MS);

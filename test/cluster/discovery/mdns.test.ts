@@ -42,7 +42,7 @@ function names(discovery: Discovery): string {
     .join();
 }
 
-test("nodes of one cluster find each other, and forget who says goodbye", async () => {
+test("nodes of one cluster find each other, and forget a node that sends a goodbye packet", async () => {
   const port = await freePort();
   const amber = await begin("amber", "shop", port);
   const birch = await begin("birch", "shop", port);
@@ -59,7 +59,7 @@ test("nodes of one cluster find each other, and forget who says goodbye", async 
   }, EVENTUALLY);
 });
 
-test("a name is needed, so that two clusters in one network stay apart", () => {
+test("a cluster name is required, so that two clusters in one network stay separate", () => {
   const place = { clusterName: undefined, environment: {} };
   expect(() => checkDiscovery({ type: "mdns" }, place)).toThrow("cluster.discovery.cluster");
 });
