@@ -1,6 +1,6 @@
 /**
- * Goal: check-quorum and pre-vote keep a good leader and let a cut-off one go, alone and together.
- * Method: small networks; time is the test's own count of ticks.
+ * Goal: check-quorum and pre-vote keep a healthy leader and depose a partitioned one, separately and together. Method: small networks; the
+ * test drives the ticks.
  */
 import { describe, expect, test } from "vitest";
 import { Network } from "./support/network.ts";
@@ -22,7 +22,7 @@ function expireLease(network: Network, id: number): void {
 }
 
 describe("check-quorum", () => {
-  test("a leader that hears a quorum stays, one that does not steps down", () => {
+  test("a leader that reaches a quorum stays, and one that does not steps down", () => {
     const { peer } = makeLeader({ voters: [1, 2, 3], checkQuorum: true });
     for (let round = 0; round < 3; round += 1) {
       feed(peer, { type: "heartbeatResponse", from: 2, term: 1 });
@@ -33,13 +33,13 @@ describe("check-quorum", () => {
     expect(peer).toMatchObject({ role: "follower", term: 1, leader: 0 });
   });
 
-  test("without the option a leader stays for ever", () => {
+  test("without the option a leader never steps down", () => {
     const { peer } = makeLeader();
     ticks(peer, 100);
     expect(peer.role).toBe("leader");
   });
 
-  test("who hears a leader ignores requests for votes, until its election timeout has passed", () => {
+  test("a follower with an active leader ignores vote requests until its election timeout has passed", () => {
     const network = Network.of(3, { checkQuorum: true });
     expireLease(network, 2);
     network.campaign(1);
@@ -55,18 +55,21 @@ describe("check-quorum", () => {
   test.each([
     { name: "check-quorum", init: { checkQuorum: true } },
     { name: "pre-vote", init: { preVote: true } },
-  ])("with $name a peer stuck in a later term makes the leader follow it up", ({ init }) => {
-    const { peer } = makePeer({ id: 3, term: 4, ...init });
-    feed(peer, { type: "heartbeat", from: 1, term: 3 });
-    feed(peer, { type: "append", from: 1, term: 3 });
-    expect(takeMessages(peer)).toMatchObject([
-      { type: "appendResponse", to: 1, term: 4 },
-      { type: "appendResponse", to: 1, term: 4 },
-    ]);
-    const leader = makeLeader().peer;
-    feed(leader, { type: "appendResponse", from: 3, term: 4 });
-    expect(leader).toMatchObject({ role: "follower", term: 4, leader: 0 });
-  });
+  ])(
+    "with $name a peer stuck in a later term makes the leader advance to that term",
+    ({ init }) => {
+      const { peer } = makePeer({ id: 3, term: 4, ...init });
+      feed(peer, { type: "heartbeat", from: 1, term: 3 });
+      feed(peer, { type: "append", from: 1, term: 3 });
+      expect(takeMessages(peer)).toMatchObject([
+        { type: "appendResponse", to: 1, term: 4 },
+        { type: "appendResponse", to: 1, term: 4 },
+      ]);
+      const leader = makeLeader().peer;
+      feed(leader, { type: "appendResponse", from: 3, term: 4 });
+      expect(leader).toMatchObject({ role: "follower", term: 4, leader: 0 });
+    },
+  );
 
   test("a stuck candidate is freed: the leader's heartbeat brings it back", () => {
     const network = Network.of(3, { checkQuorum: true });
@@ -86,7 +89,7 @@ describe("check-quorum", () => {
     expect(network.peer(3).role).toBe("leader");
   });
 
-  test("a peer that may not be elected votes all the same", () => {
+  test("a peer that cannot be elected still votes", () => {
     const network = new Network([
       { checkQuorum: true, voters: [1, 2] },
       { checkQuorum: true, voters: [1] },
@@ -107,7 +110,7 @@ describe("check-quorum", () => {
 });
 
 describe("pre-vote", () => {
-  test("a peer that comes back raises no term and disturbs nobody", () => {
+  test("a returning peer does not raise the term or disrupt the group", () => {
     const network = Network.of(3, BOTH);
     network.campaign(1);
     network.isolate(3);
@@ -123,7 +126,7 @@ describe("pre-vote", () => {
     expect(termsOf(network.peer(3))).toEqual(termsOf(network.peer(1)));
   });
 
-  test("bug 19: a refused pre-vote teaches the term, so that later ones can succeed", () => {
+  test("bug 19: a rejected pre-vote carries the term, so that later ones can succeed", () => {
     const network = new Network([
       { terms: [1, 1], term: 1, preVote: true },
       { terms: [1], term: 3, preVote: true },
@@ -135,7 +138,7 @@ describe("pre-vote", () => {
     expect(network.peer(1)).toMatchObject({ role: "leader", term: 4 });
   });
 
-  test("bug 19: peers without the option come along when it is switched on one by one", () => {
+  test("bug 19: the option can be enabled one peer at a time", () => {
     // 3 was cut off without pre-vote and raised its term; the others have changed over since.
     const network = new Network([
       { preVote: true, checkQuorum: true },
@@ -159,7 +162,7 @@ describe("pre-vote", () => {
     expect(termsOf(network.peer(3))).toEqual(termsOf(network.peer(1)));
   });
 
-  test("bug 20: who has stepped down is given pre-votes at once by who has forgotten it", () => {
+  test("bug 20: a leader that stepped down gets pre-votes at once from peers that have forgotten it", () => {
     const network = Network.of(3, BOTH);
     network.campaign(1);
     network.isolate(3);
@@ -170,7 +173,7 @@ describe("pre-vote", () => {
     expect(network.peer(1).role).toBe("leader");
   });
 
-  test("a pre-vote does not reset the timer of who gives it", () => {
+  test("granting a pre-vote does not reset the election timer", () => {
     const { peer } = makePeer({ preVote: true });
     peer.electionElapsed = 5;
     feed(peer, { type: "preVote", from: 2, term: 1 });
@@ -181,7 +184,7 @@ describe("pre-vote", () => {
 });
 
 describe("bug 21: partial connectivity", () => {
-  test("a chain of three keeps its leader at one end while the middle hears it", () => {
+  test("a chain of three keeps its leader at one end while the middle peer reaches it", () => {
     const network = Network.of(3, BOTH);
     network.campaign(1);
     network.cut(1, 3);
@@ -196,7 +199,7 @@ describe("bug 21: partial connectivity", () => {
     expect(network.peer(1).log.committed).toBe(11);
   });
 
-  test("five with one peer that all can reach elect it when the leader loses its quorum", () => {
+  test("five peers elect the only one that all can reach when the leader loses its quorum", () => {
     const network = Network.of(5, BOTH);
     network.campaign(1);
     // Only 3 can talk to everybody; 1 reaches 3 alone.

@@ -1,6 +1,6 @@
 /**
- * Goal: configuration changes lead where they should, whichever way they are made, and their bytes
- * are read safely. Method: random changes made one by one against the same changes made at once.
+ * Goal: configuration changes give the right result whichever way they are made, and are decoded safely. Method: random changes made one
+ * by one are compared with the same changes made at once.
  */
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -61,7 +61,7 @@ function membersOf({ configuration, progress }: Members): object {
 }
 
 describe("configuration changes", () => {
-  test(`changes one by one lead where a joint change leads, 1000 cases (SEED=${SEED})`, () => {
+  test(`single changes give the same result as a joint change, 1000 cases (SEED=${SEED})`, () => {
     let cases = 0;
     fc.assert(
       fc.property(others, others, fc.boolean(), (setup, changes, autoLeave) => {
@@ -109,7 +109,7 @@ describe("configuration changes", () => {
     );
   });
 
-  test("what cannot be done is refused and changes nothing", () => {
+  test("an invalid change is refused and has no effect", () => {
     const refused = (outcome: ChangeOutcome): string | null =>
       "refused" in outcome ? outcome.refused : null;
     const addTwo: readonly ConfChangeSingle[] = [
@@ -150,7 +150,7 @@ describe("configuration changes", () => {
   });
 });
 
-describe("the bytes of configuration changes", () => {
+describe("encoded configuration changes", () => {
   const change = fc.record({
     transition: fc.constantFrom(...TRANSITIONS),
     changes: fc.array(
@@ -163,7 +163,7 @@ describe("the bytes of configuration changes", () => {
     context: fc.uint8Array({ maxLength: 20 }),
   });
 
-  test(`are read as they were written (SEED=${SEED})`, () => {
+  test(`round-trip (SEED=${SEED})`, () => {
     fc.assert(
       fc.property(change, (change) => {
         const decoded = decodeConfChange(encodeConfChange(change));
@@ -173,7 +173,7 @@ describe("the bytes of configuration changes", () => {
     );
   });
 
-  test(`of any kind never throw (SEED=${SEED})`, () => {
+  test(`are decoded without throwing, whatever the bytes (SEED=${SEED})`, () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 60 }), (data) => {
         const decoded = decodeConfChange(data);
@@ -184,13 +184,13 @@ describe("the bytes of configuration changes", () => {
     );
   });
 
-  test("of a change that leaves a joint configuration are none", () => {
+  test("are empty for leaving a joint configuration", () => {
     const leave = { transition: "auto", changes: [], context: NO_BYTES } as const;
     expect(encodeConfChange(leave)).toHaveLength(0);
     expect(decodeConfChange(NO_BYTES)).toEqual(leave);
   });
 
-  test("that name a thread or more than a safe integer are no change", () => {
+  test("are invalid if they name a local thread or an id above the safe integers", () => {
     const toThread = { type: "addVoter", peerId: APPEND_THREAD } as const;
     const bytes = encodeConfChange({ transition: "auto", changes: [toThread], context: NO_BYTES });
     expect(decodeConfChange(bytes)).toBeNull();

@@ -92,7 +92,7 @@ function lastType(peer: Peer): string {
 }
 
 describe("proposing a change", () => {
-  test("appends it when everything before is applied", () => {
+  test("appends it when all earlier entries are applied", () => {
     const peer = readyLeader([1, 2]);
     expect(proposeChange(peer, changeOf([add(3)]))).toBe("ok");
     expect(lastType(peer)).toBe(ENTRY_CONF_CHANGE);
@@ -114,14 +114,14 @@ describe("proposing a change", () => {
     expect(lastType(peer)).toBe(ENTRY_CONF_CHANGE);
   });
 
-  test("bug 31: a new leader takes its whole log for one change that is not applied", () => {
+  test("bug 31: a new leader treats its whole log as a possibly pending change", () => {
     const { peer } = makeLeader({ terms: [1, 1], term: 1 });
     expect(peer.pendingConfIndex).toBe(2);
     proposeChange(peer, changeOf([add(4)]));
     expect(lastType(peer)).toBe(ENTRY_NORMAL);
   });
 
-  test("bug 42: one that was in flight through a storm of elections ends, and the next is taken", () => {
+  test("bug 42: one that was in flight during an election storm completes, and the next is accepted", () => {
     const peer = readyLeader([1, 2]);
     proposeChange(peer, changeOf([add(3)]));
     for (let round = 0; round < 5; round += 1) {
@@ -146,7 +146,7 @@ describe("proposing a change", () => {
     expect(lastType(peer)).toBe(ENTRY_NORMAL);
   });
 
-  test("inside a joint configuration only leaving it is taken", () => {
+  test("in a joint configuration only leaving it is accepted", () => {
     const peer = readyLeader([1, 2]);
     proposeChange(peer, changeOf([add(3)], "jointExplicit"));
     acknowledgeAll(peer);
@@ -160,7 +160,7 @@ describe("proposing a change", () => {
     expect(peer.tracker.confState()).toMatchObject({ voters: [1, 2, 3], votersOutgoing: [] });
   });
 
-  test("bytes that are no change are refused and touch nothing", () => {
+  test("bytes that do not encode a change are refused and have no effect", () => {
     const peer = readyLeader([1, 2]);
     const last = peer.log.lastIndex();
     const entry = makeEntry({ type: ENTRY_CONF_CHANGE, data: Uint8Array.of(255, 255) });
@@ -214,7 +214,7 @@ describe("applying a change", () => {
     expect(peer.role).toBe("follower");
   });
 
-  test("in a joint configuration both halves must have what is committed", () => {
+  test("in a joint configuration a commit needs a majority of both halves", () => {
     const peer = readyLeader([1, 2, 3]);
     proposeChange(peer, changeOf([add(4), add(5), remove(2), remove(3)], "jointExplicit"));
     acknowledgeAll(peer);
@@ -228,14 +228,14 @@ describe("applying a change", () => {
     expect(peer.log.committed).toBe(index);
   });
 
-  test("a committed change that cannot be applied is a broken invariant", () => {
+  test("a committed change that cannot be applied violates an invariant", () => {
     const peer = readyLeader([1, 2]);
     expect(() => applyConfChange(peer, LEAVE)).toThrow("can't leave a non-joint config");
   });
 });
 
 describe("bug 37: a leader that is removed", () => {
-  test("goes on without counting itself, takes nothing new, and follows its successor", () => {
+  test("continues without counting itself, accepts no proposals, and follows its successor", () => {
     const peer = readyLeader([1, 2, 3]);
     proposeChange(peer, changeOf([remove(1)]));
     acknowledgeAll(peer);
@@ -249,7 +249,7 @@ describe("bug 37: a leader that is removed", () => {
   });
 
   test.each([{ change: remove(1) }, { change: { type: "addLearner", peerId: 1 } as const }])(
-    "steps down when it is told to: $change.type",
+    "steps down if configured to: $change.type",
     ({ change }) => {
       const peer = readyLeader([1, 2, 3], { stepDownOnRemoval: true });
       applyConfChange(peer, changeOf([change]));
@@ -258,7 +258,7 @@ describe("bug 37: a leader that is removed", () => {
   );
 });
 
-describe("bugs 34 and 35: leaving a joint configuration by itself", () => {
+describe("bugs 34 and 35: leaving a joint configuration automatically", () => {
   function joint(): Peer {
     const peer = readyLeader([1, 2]);
     proposeChange(peer, changeOf([add(3), add(4)]));
@@ -278,7 +278,7 @@ describe("bugs 34 and 35: leaving a joint configuration by itself", () => {
     expect(peer.log.lastIndex()).toBe(last + 1);
   });
 
-  test("is proposed again by the next applied entry when a transfer was in the way", () => {
+  test("is proposed again at the next applied entry if a leadership transfer blocked it", () => {
     const peer = joint();
     peer.leadTransferee = 2;
     acknowledgeAll(peer);
@@ -298,7 +298,7 @@ describe("bugs 34 and 35: leaving a joint configuration by itself", () => {
       giveUp: (peer: Peer) => feed(peer, { type: "transferLeader", from: peer.id }),
     },
   ])(
-    "is proposed, though nothing else is, when a transfer that was in the way $end",
+    "is proposed without any other proposal when a transfer that blocked it $end",
     ({ giveUp }) => {
       const peer = joint();
       feed(peer, { type: "transferLeader", from: 2 });
@@ -333,7 +333,7 @@ describe("bugs 34 and 35: leaving a joint configuration by itself", () => {
 
 describe("bug 32: campaigns and changes", () => {
   test.each([{ kind: "hup" as const }, { kind: "timeoutNow" as const }])(
-    "nobody campaigns ($kind) with a committed change that is not applied",
+    "no peer campaigns ($kind) with a committed change that is not applied",
     ({ kind }) => {
       const network = Network.of(3);
       network.campaign(1);
@@ -351,7 +351,7 @@ describe("bug 32: campaigns and changes", () => {
     },
   );
 
-  test("what is committed but cannot be read now keeps a peer from campaigning", () => {
+  test("a peer does not campaign while committed entries cannot be read", () => {
     const { peer, storage } = makePeer({ terms: [1, 1], term: 1, commit: 2 });
     storage.entries = () => "unavailable";
     feed(peer, { type: "hup" });
@@ -359,7 +359,7 @@ describe("bug 32: campaigns and changes", () => {
   });
 });
 
-describe("bug 33: refusals of votes tell what is committed, when that is switched on", () => {
+describe("bug 33: with the option on, vote rejections carry the commit index", () => {
   /** Has the change that makes it the only voter, but does not know that it is committed. */
   function candidate(): Peer {
     const peer = readyLeader([1, 2], { commitInVotes: true });
@@ -383,7 +383,7 @@ describe("bug 33: refusals of votes tell what is committed, when that is switche
     expect(peer).toMatchObject({ role: "leader", term: 4 });
   });
 
-  test("a candidate believes nothing about entries that it does not have", () => {
+  test("a candidate ignores a commit index for entries that it does not have", () => {
     const peer = candidate();
     const { committed } = peer.log;
     const commit = peer.log.lastIndex();
@@ -394,7 +394,7 @@ describe("bug 33: refusals of votes tell what is committed, when that is switche
   test.each([
     { commitInVotes: true, told: { commit: 2, logTerm: 2 } },
     { commitInVotes: false, told: { commit: 0, logTerm: 0 } },
-  ])("a refusal with commitInVotes $commitInVotes tells $told", ({ commitInVotes, told }) => {
+  ])("a rejection with commitInVotes $commitInVotes carries $told", ({ commitInVotes, told }) => {
     const { peer } = makePeer({ terms: [1, 2], term: 2, commit: 2, commitInVotes });
     feed(peer, { type: "vote", from: 2, term: 3, index: 1, logTerm: 1 });
     expect(takeMessages(peer)).toMatchObject([{ reject: true, ...told }]);

@@ -25,7 +25,7 @@ function makeNode(voters: readonly number[]): { node: RawNode; storage: TestStor
   return { node, storage };
 }
 
-describe("the door", () => {
+describe("input validation", () => {
   const good: MessageInit = { type: "append", to: 1, from: 2, term: 1 };
   test.each<{ name: string; message: MessageInit; result: string }>([
     { name: "a good one", message: good, result: "ok" },
@@ -76,7 +76,7 @@ describe("the door", () => {
       message: { ...good, type: "appendResponse", from: 9 },
       result: "unknownPeer",
     },
-  ])("gives a message $name: $result", ({ message, result }) => {
+  ])("a message $name gives $result", ({ message, result }) => {
     const { node } = makeNode([1, 2, 3]);
     const before = node.status();
     expect(node.step(makeMessage(message))).toBe(result);
@@ -86,7 +86,7 @@ describe("the door", () => {
     }
   });
 
-  test("wire numbers of message and entry types stay what they are", () => {
+  test("wire numbers of message and entry types are stable", () => {
     expect(MESSAGE_TYPES.indexOf("append")).toBe(3);
     expect(MESSAGE_TYPES.indexOf("preVoteResponse")).toBe(18);
     expect(MESSAGE_TYPES.indexOf("forgetLeader")).toBe(23);
@@ -94,7 +94,7 @@ describe("the door", () => {
     expect(ENTRY_TYPES).toEqual(["normal", "confChangeSingle", "confChange"]);
   });
 
-  test("a change is applied by its entry, and an entry without one is a broken invariant", () => {
+  test("a change is applied from its entry, and an entry without one violates an invariant", () => {
     const { node } = makeNode([1, 2]);
     const changes = [{ type: "addLearner", peerId: 3 }] as const;
     const data = encodeConfChange({ transition: "auto", changes, context: NO_BYTES });
@@ -103,14 +103,14 @@ describe("the door", () => {
     expect(() => node.applyConfChangeEntry(makeEntry({}))).toThrow("carries no change");
   });
 
-  test("after a broken invariant every further call fails", () => {
+  test("after an invariant violation every further call fails", () => {
     const { node } = makeNode([1, 2]);
     const beyond = makeMessage({ type: "heartbeat", to: 1, from: 2, term: 1, commit: 5 });
     expect(() => node.step(beyond)).toThrow("commit 5 beyond the last entry 0");
     expect(() => node.tick()).toThrow("from within a call");
   });
 
-  test("status tells of all members on a leader, and of none elsewhere", () => {
+  test("status lists all members on a leader, and none on other peers", () => {
     const { node, storage } = makeNode([1]);
     expect(node.status().progress).toEqual([]);
     node.campaign();
@@ -133,7 +133,7 @@ describe("the door", () => {
 });
 
 describe("starting", () => {
-  test("takes term, vote, commit and configuration from the storage", () => {
+  test("loads term, vote, commit and configuration from the storage", () => {
     const { peer } = makePeer({ voters: [1, 2], learners: [3], terms: [1, 2], commit: 1, vote: 2 });
     expect(peer).toMatchObject({ term: 2, vote: 2, role: "follower", leader: 0 });
     expect(peer.log.committed).toBe(1);

@@ -1,5 +1,5 @@
 /**
- * Goal: silences of live peers raise the election timeout, those of dead ones do not, and a leader can rely on the timeout promised to it.
+ * Goal: delays of live peers raise the election timeout, those of dead peers do not, and a leader can rely on the timeout promised to it.
  * Method: one peer fed by hand; the ticks until it campaigns are counted.
  */
 import { describe, expect, test } from "vitest";
@@ -34,7 +34,7 @@ function follower(): Peer {
 }
 
 describe("a follower", () => {
-  test("waits for a leader three times as long as that was silent and alive, and refuses votes as long", () => {
+  test("waits three times the longest silence of a live leader, and refuses votes for as long", () => {
     const peer = follower();
     hear(peer);
     ticks(peer, 14);
@@ -54,7 +54,7 @@ describe("a follower", () => {
     expect(patienceOf(peer)).toBe(81);
   });
 
-  test("waits no longer than the largest timeout, and learns nothing of a silence that was longer", () => {
+  test("waits at most the maximum timeout, and does not adapt to a longer silence", () => {
     const peer = follower();
     hear(peer, { waitTicks: 100 });
     expect(patienceOf(peer)).toBe(128);
@@ -63,7 +63,7 @@ describe("a follower", () => {
     expect(patienceOf(other)).toBe(8);
   });
 
-  test("learns nothing of a leader that does not come back, or whose connection broke", () => {
+  test("does not adapt to a leader that never returns, or whose connection broke", () => {
     const peer = follower();
     hear(peer);
     ticks(peer, 7);
@@ -77,7 +77,7 @@ describe("a follower", () => {
     expect(patienceOf(other)).toBe(8);
   });
 
-  test("says how long it waits, stands by that when it forgets, and has forgotten after two windows", () => {
+  test("reports its timeout, honours it while it decays, and is back to the configured one after two windows", () => {
     const peer = follower();
     hear(peer);
     ticks(peer, 10);
@@ -98,7 +98,7 @@ describe("a follower", () => {
 });
 
 describe("a candidate", () => {
-  test("whose voters answer late waits for them the next time", () => {
+  test("whose voters respond late waits longer the next time", () => {
     const { peer } = makePeer({ ...options, term: 1 });
     peer.randomizedElectionTicks = 8;
     ticks(peer, 8);
@@ -120,7 +120,7 @@ describe("a candidate", () => {
 });
 
 describe("a leader", () => {
-  test("steps down when no quorum was heard of for electionTicksMax", () => {
+  test("steps down when no quorum has responded for electionTicksMax", () => {
     const { peer } = makeLeader({ ...options });
     ticks(peer, 127);
     expect(peer.role).toBe("leader");
@@ -128,7 +128,7 @@ describe("a leader", () => {
     expect(peer.role).toBe("follower");
   });
 
-  test("stays when a quorum was heard of in between", () => {
+  test("stays when a quorum has responded meanwhile", () => {
     const { peer } = makeLeader({ ...options });
     ticks(peer, 100);
     feed(peer, { type: "heartbeatResponse", from: 3, term: 1 });
@@ -136,7 +136,7 @@ describe("a leader", () => {
     expect(peer.role).toBe("leader");
   });
 
-  test("that others replace while it is alive is more patient with the next one, unless it wanted that", () => {
+  test("that is replaced while alive raises its election timeout, unless it transferred leadership", () => {
     const { peer } = makeLeader({ ...options });
     hear(peer, { from: 2, term: 5 });
     expect(patienceOf(peer)).toBe(24);
@@ -150,7 +150,7 @@ describe("a leader", () => {
     { what: "as long as the majority has said", said: [40, 30], promisedTicks: 40 },
     { what: "an election timeout where nodes do not say", said: [0, 0], promisedTicks: 8 },
     { what: "no more than the largest timeout", said: [100_000, 0], promisedTicks: 128 },
-  ])("may count on $what", ({ said, promisedTicks }) => {
+  ])("may rely on $what", ({ said, promisedTicks }) => {
     const { peer } = makeLeader({ ...options });
     takeMessages(peer);
     feed(peer, { type: "appendResponse", from: 2, term: 1, index: 1 });

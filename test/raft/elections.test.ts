@@ -1,6 +1,6 @@
 /**
- * Goal: elections end with one leader that has all that is committed, with and without pre-vote.
- * Method: small networks of peers; links are cut and mended by hand.
+ * Goal: elections end with one leader that has all committed entries, with and without pre-vote. Method: small networks of peers; the test
+ * cuts and restores links.
  */
 import { describe, expect, test } from "vitest";
 import type { MessageType } from "../../src/raft/types.ts";
@@ -29,7 +29,7 @@ describe.each(KINDS)("elections with $kind", ({ preVote }) => {
       term: preVote ? 0 : 1,
     },
     { down: [4, 5], size: 5, role: "leader", term: 1 },
-  ])("of $size with $down away make a $role", ({ down, size, role, term }) => {
+  ])("of $size with $down down make a $role", ({ down, size, role, term }) => {
     const network = Network.of(size, { preVote });
     for (const id of down) network.isolate(id);
     network.campaign(1);
@@ -76,7 +76,7 @@ describe.each(KINDS)("elections with $kind", ({ preVote }) => {
     for (const id of [1, 2, 3, 4, 5]) expect(termsOf(network.peer(id))).toEqual([1, 3]);
   });
 
-  test("two candidates that split a network leave one leader when it is whole again", () => {
+  test("two candidates in a partitioned network leave one leader when it heals", () => {
     const network = Network.of(3, { preVote });
     network.cut(1, 3);
     network.campaign(1);
@@ -92,7 +92,7 @@ describe.each(KINDS)("elections with $kind", ({ preVote }) => {
     expect(network.peer(1).term).toBe(preVote ? 1 : 2);
   });
 
-  test("a candidate that comes back to a leader gives up and gets its log", () => {
+  test("a returning candidate steps down and gets the leader's log", () => {
     const network = Network.of(3, { preVote });
     network.isolate(1);
     network.campaign(1);
@@ -118,7 +118,7 @@ describe("votes", () => {
   const roles = ["follower", "preCandidate", "candidate", "leader"] as const;
   const types: readonly MessageType[] = ["vote", "preVote"];
   const table = roles.flatMap((role) => types.map((type) => ({ role, type })));
-  test.each(table)("a $role gives a $type of a later term", ({ role, type }) => {
+  test.each(table)("a $role grants a $type of a later term", ({ role, type }) => {
     const { peer } = makePeer({ term: 1 });
     if (role === "follower") peer.becomeFollower(1, 3);
     if (role === "preCandidate") peer.becomePreCandidate();
@@ -151,7 +151,7 @@ describe("votes", () => {
     ]);
   });
 
-  test("the own vote does not count before it is delivered, nor in a lost election", () => {
+  test("a candidate's own vote does not count before it is delivered, nor in a lost election", () => {
     const { peer } = makePeer();
     feed(peer, { type: "hup" });
     const [own] = peer.messagesAfterAppend;
@@ -175,7 +175,7 @@ describe("votes", () => {
     expect(peer.tracker.tally()).toEqual({ granted: 2, rejected: 0, outcome: "pending" });
   });
 
-  test("a learner's vote does not count, whatever it says", () => {
+  test("a learner's vote does not count, whether granted or rejected", () => {
     const { peer } = makePeer({ voters: [1, 2, 3], learners: [4] });
     feed(peer, { type: "hup" });
     takeMessages(peer);
@@ -208,7 +208,7 @@ describe("votes", () => {
     expect(peer.role).toBe("follower");
   });
 
-  test("bug 36: a learner votes when it is asked: it may have been promoted", () => {
+  test("bug 36: a learner votes on request, because it may have been promoted", () => {
     const { peer } = makePeer({ id: 4, learners: [4] });
     feed(peer, { type: "vote", from: 2, term: 2, logTerm: 11, index: 11 });
     expect(takeMessages(peer)).toMatchObject([{ type: "voteResponse", to: 2, reject: false }]);
@@ -223,7 +223,7 @@ describe("votes", () => {
     expect(peer.leader).toBe(0);
   });
 
-  test("bug 1: an entry bears the term in which its leader was elected", () => {
+  test("bug 1: an entry carries the term in which its leader was elected", () => {
     const network = Network.of(3);
     network.campaign(1);
     network.propose(1, "one");

@@ -1,6 +1,6 @@
 /**
- * Goal: a peer gets as much as limits and losses allow, and never less than what frees it again.
- * Method: single leaders whose messages are answered by hand.
+ * Goal: a peer gets as many entries as limits and losses allow, and always enough messages to unblock it. Method: single leaders whose
+ * messages are answered by hand.
  */
 import { describe, expect, test } from "vitest";
 import type { Peer } from "../../src/raft/peer.ts";
@@ -38,7 +38,7 @@ function appends(peer: Peer): readonly Message[] {
 }
 
 describe("flow control", () => {
-  test("a probed peer gets one message until it is heard of", () => {
+  test("a probed peer gets one message until it responds", () => {
     const peer = leaderOfTwo({}, "probe");
     for (let round = 0; round < 3; round += 1) {
       propose(peer, "some data");
@@ -51,7 +51,7 @@ describe("flow control", () => {
     expect(view(peer, 2).isPaused()).toBe(true);
   });
 
-  test("bug 14: a probed peer that has everything goes on by a heartbeat's answer", () => {
+  test("bug 14: a probed peer that is up to date resumes replication after a heartbeat response", () => {
     const peer = leaderOfTwo();
     const { term } = peer;
     feed(peer, { type: "appendResponse", from: 2, term, index: 1 });
@@ -107,7 +107,7 @@ describe("flow control", () => {
     expect(view(peer, 2).inflights.isFull()).toBe(true);
   });
 
-  test("bug 15: a heartbeat's answer lets one empty message through a full window", () => {
+  test("bug 15: a heartbeat response lets one empty message through a full window", () => {
     const peer = leaderOfTwo({ maxInflightMessages: 2 });
     for (let round = 0; round < 4; round += 1) propose(peer, "some data");
     takeMessages(peer);
@@ -129,7 +129,7 @@ describe("flow control", () => {
     expect(appends(peer).map(({ entries }) => entries.length)).toEqual([5]);
   });
 
-  test("bug 9, 17: late refusals are ignored and next stays behind match", () => {
+  test("bug 9, 17: stale rejections are ignored and next stays above match", () => {
     const peer = leaderOfTwo();
     propose(peer, "some data");
     feed(peer, { type: "appendResponse", from: 2, term: 1, index: 2 });
@@ -144,7 +144,7 @@ describe("flow control", () => {
     expect(view(peer, 2)).toMatchObject({ match: 2, next: 3 });
   });
 
-  test("an entry that the storage cannot give yet is sent when the peer is next heard of", () => {
+  test("an entry that is temporarily unavailable in storage is sent at the peer's next response", () => {
     const { peer, storage } = makeLeader({ voters: [1, 2], terms: [1, 1, 1] });
     takeMessages(peer);
     view(peer, 2).becomeProbe();
@@ -157,7 +157,7 @@ describe("flow control", () => {
     expect(appends(peer)).toHaveLength(1);
   });
 
-  test("the limit on uncommitted data holds, is given back, and spares empty entries", () => {
+  test("the limit on uncommitted data is enforced, is released, and exempts empty entries", () => {
     const peer = leaderOfTwo({ maxUncommittedEntriesSize: 20 });
     expect(propose(peer, "x".repeat(15))).toBe("ok");
     expect(propose(peer, "x".repeat(6))).toBe("dropped");

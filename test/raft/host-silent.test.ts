@@ -35,7 +35,7 @@ function known(peer: Peer): Record<PeerId, ProgressStatus["hostSilent"]> {
 }
 
 describe("a peer", () => {
-  test("says in each heartbeat response whether its host is silent now", () => {
+  test("reports in each heartbeat response whether its host is unresponsive", () => {
     const { peer } = makePeer({ term: 1 });
     expect(answer(peer)).toMatchObject({ type: "heartbeatResponse", hostSilent: false });
     peer.hostSilent = true;
@@ -45,7 +45,7 @@ describe("a peer", () => {
     expect(answer(peer)).toMatchObject({ hostSilent: false });
   });
 
-  test("keeps its host's word through terms and roles", () => {
+  test("keeps its host's state across terms and roles", () => {
     const { peer } = makePeer({ voters: [1, 2, 3], term: 1 });
     peer.hostSilent = true;
     peer.becomeCandidate();
@@ -55,7 +55,7 @@ describe("a peer", () => {
     expect(takeMessages(peer).at(-1)).toMatchObject({ hostSilent: true });
   });
 
-  test("is told by its host without having anything to do then, and forgets it with its process", () => {
+  test("has no work to do when its host's state changes, and forgets the state on restart", () => {
     const make = (): RawNode => {
       const storage = new TestStorage([1, 2]);
       const random = new SeededRandom(1);
@@ -84,7 +84,7 @@ describe("a leader", () => {
     expect(known(peer)).toEqual({ 1: false, 2: false, 3: true });
   });
 
-  test("goes by each peer's newest word, also when nothing is heard of it for long", () => {
+  test("uses each peer's latest report, even if the peer then sends nothing for long", () => {
     const { peer } = makeLeader({ checkQuorum: true });
     says(peer, 2, true);
     says(peer, 2, false);
@@ -103,14 +103,14 @@ describe("a leader", () => {
     ]);
   });
 
-  test("takes the word of heartbeat responses only", () => {
+  test("reads the flag only from heartbeat responses", () => {
     const { peer } = makeLeader();
     says(peer, 2, true);
     feed(peer, { type: "appendResponse", from: 2, term: 1, index: 1 });
     expect(known(peer)).toMatchObject({ 2: true });
   });
 
-  test("begins a term without what was said in an earlier one", () => {
+  test("starts a term without the reports of earlier terms", () => {
     const { peer } = makeLeader();
     says(peer, 2, true);
     says(peer, 3, false);
@@ -124,7 +124,7 @@ describe("a leader", () => {
     expect(known(peer)).toEqual({ 1: false, 2: null, 3: null });
   });
 
-  test("shows for itself what its own host says", () => {
+  test("shows its own host's state for itself", () => {
     const { peer } = makeLeader();
     peer.hostSilent = true;
     expect(known(peer)).toMatchObject({ 1: true });
@@ -157,7 +157,7 @@ function story(hostSilent: boolean): { messages: Message[]; ends: object[] } {
   return { messages, ends };
 }
 
-test("no rule goes by it: a group of silent hosts does what one of living hosts does", () => {
+test("no Raft rule depends on the flag: groups with unresponsive and responsive hosts behave alike", () => {
   const [living, silent] = [story(false), story(true)];
   const types = new Set(living.messages.map(({ type }) => type));
   expect([...types]).toEqual(expect.arrayContaining(["heartbeatResponse", "timeoutNow", "vote"]));

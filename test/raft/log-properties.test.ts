@@ -154,7 +154,7 @@ const operation = fc.oneof(
   fc.record({ type: fc.constant("restore" as const), ahead: fc.integer({ min: 1, max: 5 }) }),
 );
 
-test(`the log is an array under random histories (SEED=${SEED})`, () => {
+test(`the log behaves like an array under random operations (SEED=${SEED})`, () => {
   fc.assert(
     fc.property(
       fc.array(operation, { maxLength: 40 }),
@@ -189,7 +189,7 @@ test(`the log is an array under random histories (SEED=${SEED})`, () => {
   );
 });
 
-test(`the window of messages in flight is a list of (index, bytes) (SEED=${SEED})`, () => {
+test(`the in-flight window behaves like a list of (index, bytes) (SEED=${SEED})`, () => {
   const step = fc.oneof(
     fc.record({ type: fc.constant("add" as const), by: fc.nat(3), bytes: fc.nat(50) }),
     fc.record({ type: fc.constant("free" as const), back: fc.nat(12) }),

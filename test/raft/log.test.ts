@@ -1,6 +1,4 @@
-/**
- * Goal: the rules of the log, of its unstable end and of the storage in memory, case by case.
- */
+/** Goal: the rules of the log, its unstable tail and the in-memory storage, case by case. */
 import { describe, expect, test } from "vitest";
 import { ENTRY_OVERHEAD_BYTES, limitEntries, payloadBytes } from "../../src/raft/entry-size.ts";
 import { MemoryLogStorage } from "../../src/raft/log-storage.ts";
@@ -51,7 +49,7 @@ describe("comparing logs", () => {
     { index: 2, term: 1, at: 1 },
     { index: 1, term: 0, at: 0 },
     { index: 0, term: 9, at: 0 },
-  ])("the last place at or before $index with a term up to $term is $at", ({ index, term, at }) => {
+  ])("the last index at or before $index with a term up to $term is $at", ({ index, term, at }) => {
     const log = logOf([1, 2, 3, 3, 4]);
     // Past its end a log cannot tell: the place itself is the answer, with an unknown term.
     const found = log.findConflictByTerm(index, term);
@@ -113,7 +111,7 @@ describe("appending", () => {
     expect(terms(log.slice(1, log.lastIndex() + 1, Infinity))).toEqual(row.log);
   });
 
-  test("a conflict with a committed entry is a broken invariant", () => {
+  test("a conflict with a committed entry violates an invariant", () => {
     const log = logOf([1, 2, 3]);
     log.commitTo(2);
     const slice = { previous: { index: 1, term: 1 }, entries: entriesOf([4], 2) };
@@ -131,12 +129,12 @@ describe("appending", () => {
     expect(log.committed).toBe(committed);
   });
 
-  test("bug 46: a commit index beyond the log is a broken invariant, never clamped", () => {
+  test("bug 46: a commit index beyond the log violates an invariant, and is never clamped", () => {
     expect(() => logOf([1]).commitTo(2)).toThrow("commit 2 beyond the last entry 1");
     expect(() => logOf([1]).loadCommitted(2)).toThrow("stored commit 2 beyond");
   });
 
-  test("bug 4: only an entry of the given term is committed by counting", () => {
+  test("bug 4: only an entry of the given term is committed by counting replicas", () => {
     const log = logOf([1, 2]);
     expect(log.maybeCommit({ index: 1, term: 2 })).toBe(false);
     expect(log.maybeCommit({ index: 2, term: 0 })).toBe(false);
@@ -185,7 +183,7 @@ describe("reading", () => {
     expect(halfStable().term(index)).toBe(term);
   });
 
-  test("reading past the end is a broken invariant", () => {
+  test("reading past the end violates an invariant", () => {
     expect(() => halfStable().slice(105, 109, Infinity)).toThrow("beyond 107");
   });
 
@@ -199,7 +197,7 @@ describe("reading", () => {
   });
 });
 
-describe("handing out to apply", () => {
+describe("returning entries to apply", () => {
   const size = ENTRY_OVERHEAD_BYTES;
   test.each([
     { committed: 0, allowUnstable: true, found: [] },
@@ -219,7 +217,7 @@ describe("handing out to apply", () => {
     expect(log.hasNextCommittedEntries(row.allowUnstable)).toBe(row.found.length > 0);
   });
 
-  test("nothing more is handed out while the limit is reached, and again when it is not", () => {
+  test("no entries are returned while the limit is reached, and more are once it is not", () => {
     const log = logOf([1, 1, 1, 1], 2 * size);
     log.commitTo(4);
     expect(log.nextCommittedEntries(true)).toHaveLength(2);
@@ -229,7 +227,7 @@ describe("handing out to apply", () => {
     expect(log.nextCommittedEntries(true).map((entry) => entry.index)).toEqual([3]);
   });
 
-  test("nothing more is handed out when the next entry would cross the limit", () => {
+  test("no more entries are returned when the next one would exceed the limit", () => {
     const log = logOf([1, 1, 1], 3 * size - 1);
     log.commitTo(3);
     expect(log.nextCommittedEntries(true)).toHaveLength(2);
@@ -240,7 +238,7 @@ describe("handing out to apply", () => {
     expect(log.nextCommittedEntries(true).map((entry) => entry.index)).toEqual([3]);
   });
 
-  test("bug 54: nothing is handed out while a snapshot is not installed", () => {
+  test("bug 54: no entries are returned while a snapshot is pending", () => {
     const log = logOf([1]);
     log.restore(snapshotAt(5, 2));
     log.append(entriesOf([2], 6));
@@ -256,7 +254,7 @@ describe("handing out to apply", () => {
   test.each([
     { index: 3, message: "beyond committed" },
     { index: 0, message: "before" },
-  ])("applied $index with committed 2 and applied 1 is a broken invariant", (row) => {
+  ])("applied $index with committed 2 and applied 1 violates an invariant", (row) => {
     const log = logOf([1, 1, 1]);
     log.commitTo(2);
     log.appliedTo(1, 0);
@@ -264,7 +262,7 @@ describe("handing out to apply", () => {
   });
 });
 
-describe("the unstable end", () => {
+describe("the unstable tail", () => {
   function unstableOf(offset: number, list: readonly number[]): UnstableLog {
     const unstable = new UnstableLog(offset);
     unstable.truncateAndAppend(entriesOf(list, offset));
@@ -311,7 +309,7 @@ describe("the unstable end", () => {
     );
   });
 
-  test("what was handed out does not change afterwards", () => {
+  test("returned entries do not change afterwards", () => {
     const unstable = unstableOf(5, [1, 1]);
     const taken = unstable.nextEntries();
     unstable.acceptInProgress();
@@ -320,7 +318,7 @@ describe("the unstable end", () => {
     expect(taken.map((entry) => entry.term)).toEqual([1, 1]);
   });
 
-  test("a snapshot gives first, last and term, is handed out once, and goes when installed", () => {
+  test("a snapshot defines first index, last index and term, is returned once, and is dropped when installed", () => {
     const unstable = unstableOf(5, [1, 1]);
     unstable.restore(snapshotAt(9, 3));
     expect([unstable.firstIndex(), unstable.lastIndex(), unstable.term(9)]).toEqual([10, 9, 3]);
@@ -338,12 +336,12 @@ describe("the unstable end", () => {
     ]);
   });
 
-  test("a gap is a broken invariant", () => {
+  test("a gap violates an invariant", () => {
     expect(() => unstableOf(5, [1]).truncateAndAppend(entriesOf([1], 7))).toThrow("a gap after 5");
   });
 });
 
-describe("the storage in memory", () => {
+describe("the in-memory storage", () => {
   function storageOf(): MemoryLogStorage {
     const storage = new MemoryLogStorage();
     storage.applySnapshot(snapshotAt(3, 3));
@@ -365,7 +363,7 @@ describe("the storage in memory", () => {
     expect(storage.allEntries().map((entry) => entry.term)).toEqual(all);
   });
 
-  test("compaction keeps the term before the first entry; old and future indexes say so", () => {
+  test("compaction keeps the term before the first entry; compacted and future indexes are reported as such", () => {
     const storage = storageOf();
     storage.compact(4);
     expect([storage.firstIndex(), storage.lastIndex(), storage.term(4)]).toEqual([5, 5, 4]);

@@ -78,7 +78,7 @@ describe("5.2 leader election", () => {
     },
   );
 
-  test("a candidate whose own vote was slow to become durable waits as long for the others, and an election timeout", () => {
+  test("a candidate whose own vote was slow to become durable waits that long plus an election timeout for the others", () => {
     const { peer } = makePeer({ electionTicks: 10 });
     peer.becomeCandidate();
     ticks(peer, 25);
@@ -134,7 +134,7 @@ describe("5.2 leader election", () => {
   });
 
   test.each([{ term: 1 }, { term: 2 }])(
-    "a candidate of term 1 that hears a leader of term $term follows it",
+    "a candidate of term 1 follows a leader of term $term",
     ({ term }) => {
       const { peer } = makePeer();
       feed(peer, { type: "hup" });
@@ -145,7 +145,7 @@ describe("5.2 leader election", () => {
   );
 
   test.each([{ role: "follower" }, { role: "candidate" }])(
-    "the election timeout of a $role is drawn from [T, 2T - 1], each value of it",
+    "the election timeout of a $role is drawn from [T, 2T - 1], and every value occurs",
     ({ role }) => {
       const seen = new Set<number>();
       const { peer } = makePeer({ electionTicks: 10, seed: 7 });

@@ -53,7 +53,7 @@ describe("5.3 log replication", () => {
     expect(peer.log.unstable.nextEntries()).toEqual([entry]);
   });
 
-  test("a leader commits what a majority has, and tells everybody", () => {
+  test("a leader commits what a majority has, and notifies all followers", () => {
     const leader = makeLeader();
     commitFirst(leader);
     const { peer } = leader;
@@ -109,17 +109,20 @@ describe("5.3 log replication", () => {
     { data: ["a", "b"], commit: 2 },
     { data: ["b", "a"], commit: 2 },
     { data: ["a", "b"], commit: 1 },
-  ])("a follower commits as far as the leader says: $data up to $commit", ({ data, commit }) => {
-    const { peer } = makePeer();
-    peer.becomeFollower(1, 2);
-    const entries = entriesOf(data.map(() => 1)).map((entry, at) => ({
-      ...entry,
-      data: bytes(data[at] ?? ""),
-    }));
-    feed(peer, { type: "append", from: 2, term: 1, entries, commit });
-    expect(peer.log.committed).toBe(commit);
-    expect(committedData(peer)).toEqual(data.slice(0, commit));
-  });
+  ])(
+    "a follower commits up to the leader's commit index: $data up to $commit",
+    ({ data, commit }) => {
+      const { peer } = makePeer();
+      peer.becomeFollower(1, 2);
+      const entries = entriesOf(data.map(() => 1)).map((entry, at) => ({
+        ...entry,
+        data: bytes(data[at] ?? ""),
+      }));
+      feed(peer, { type: "append", from: 2, term: 1, entries, commit });
+      expect(peer.log.committed).toBe(commit);
+      expect(committedData(peer)).toEqual(data.slice(0, commit));
+    },
+  );
 
   test.each([
     { logTerm: 0, index: 0, answer: { index: 1, reject: false } },
@@ -127,7 +130,7 @@ describe("5.3 log replication", () => {
     { logTerm: 2, index: 2, answer: { index: 2, reject: false } },
     { logTerm: 1, index: 2, answer: { index: 2, reject: true, rejectHint: 1, logTerm: 1 } },
     { logTerm: 3, index: 3, answer: { index: 3, reject: true, rejectHint: 2, logTerm: 2 } },
-  ])("a follower checks the entry before: $index of term $logTerm", (row) => {
+  ])("a follower checks the previous entry: $index of term $logTerm", (row) => {
     const { peer } = makePeer({ terms: [1, 2], commit: 1 });
     peer.becomeFollower(2, 2);
     const { logTerm, index } = row;

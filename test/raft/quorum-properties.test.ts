@@ -76,7 +76,7 @@ test.each([1, 2, 3, 4, 5, 6, 7, 8, 9])(
   },
 );
 
-test(`a read is confirmed exactly when a quorum has answered a later heartbeat, for as long as that quorum has said (SEED=${SEED})`, () => {
+test(`a read is confirmed exactly when a quorum has answered a later heartbeat, for the time that quorum promised (SEED=${SEED})`, () => {
   const answer = { from: fc.integer({ min: 2, max: 5 }), waitTicks: fc.nat(100) };
   const action = fc.oneof(
     fc.constant({ type: "read" as const }),

@@ -91,7 +91,7 @@ describe("Ready", () => {
     expect(host.node.hasReady()).toBe(false);
   });
 
-  test("is taken once at a time without asyncStorageWrites", () => {
+  test("is outstanding at most once without asyncStorageWrites", () => {
     const { node } = makeHost([1]);
     node.campaign();
     node.ready();
@@ -100,7 +100,7 @@ describe("Ready", () => {
     expect(() => makeHost([1], { asyncStorageWrites: true }).node.advance()).toThrow("advance");
   });
 
-  test("puts the votes and entries of several proposals in one, side by side", () => {
+  test("batches the votes and entries of several proposals", () => {
     const host = makeHost([1]);
     host.node.campaign();
     drain(host);
@@ -109,7 +109,7 @@ describe("Ready", () => {
     expect(host.node.ready().entries.map((entry) => text(entry.data))).toEqual(["a", "b", "c"]);
   });
 
-  test("a batch of proposals is taken whole or not at all", () => {
+  test("a batch of proposals is accepted whole or not at all", () => {
     const host = makeHost([1], { maxUncommittedEntriesSize: 3 });
     host.node.campaign();
     drain(host);
@@ -170,7 +170,7 @@ describe("Ready", () => {
     expect(applied.map(({ index }) => index)).toEqual([1, 2, 3, 4, 5]);
   });
 
-  test("a restart gives out what is committed and not applied, and nothing else", () => {
+  test("after a restart exactly the committed, unapplied entries are returned", () => {
     const storage = new TestStorage([1, 2]);
     storage.append(entriesOf([1, 1, 1]));
     storage.setHardState({ term: 1, vote: 0, commit: 2 });
@@ -180,7 +180,7 @@ describe("Ready", () => {
     expect(ready.committedEntries.map(({ index }) => index)).toEqual([2]);
   });
 
-  test("a cut-off leader's log does not grow beyond its limit", () => {
+  test("a partitioned leader's log does not grow beyond its limit", () => {
     const host = makeHost([1, 2, 3], { maxUncommittedEntriesSize: 1000, id: 1 });
     const { node } = host;
     node.campaign();
@@ -197,7 +197,7 @@ describe("Ready", () => {
 });
 
 describe("asynchronous storage writes", () => {
-  test("answers that promise something leave with the write they depend on, not before", () => {
+  test("responses that depend on a write are sent with its completion, not before", () => {
     const { node } = makeHost([1, 2, 3], { asyncStorageWrites: true });
     node.step(
       makeMessage({ type: "append", to: 1, from: 2, term: 1, entries: entriesOf([1]), commit: 0 }),
@@ -212,7 +212,7 @@ describe("asynchronous storage writes", () => {
     ]);
   });
 
-  test("bug 2: a new term, its vote and its entries are one piece of work", () => {
+  test("bug 2: a new term, its vote and its entries are one write", () => {
     const { node } = makeHost([1, 2, 3], { asyncStorageWrites: true });
     node.step(makeMessage({ type: "append", to: 1, from: 2, term: 1, entries: entriesOf([1]) }));
     node.step(makeMessage({ type: "vote", to: 1, from: 3, term: 2, index: 1, logTerm: 1 }));
@@ -226,7 +226,7 @@ describe("asynchronous storage writes", () => {
     ]);
   });
 
-  test("what was handed out does not fill up afterwards", () => {
+  test("work that was returned does not grow afterwards", () => {
     const { node, storage } = makeHost([1, 2, 3], { asyncStorageWrites: true });
     const append = (index: number, commit: number): void => {
       const entries = entriesOf([1], index + 1);
@@ -251,7 +251,7 @@ describe("asynchronous storage writes", () => {
     expect([first, second].map(({ messages }) => messages)).toEqual(copies);
   });
 
-  test("bug 11: a write that was overtaken makes nothing stable", () => {
+  test("bug 11: a superseded write makes nothing stable", () => {
     const { node, storage } = makeHost([1, 2, 3], { asyncStorageWrites: true });
     const append = (from: number, term: number): Message | undefined => {
       const entries = entriesOf([term]);
@@ -272,7 +272,7 @@ describe("asynchronous storage writes", () => {
   });
 
   test.each([{ durableCampaigns: true }, { durableCampaigns: false }])(
-    "bug 22: votes are asked for after the own one is durable: $durableCampaigns",
+    "bug 22: votes are requested after the candidate's own vote is durable: $durableCampaigns",
     ({ durableCampaigns }) => {
       const { node } = makeHost([1, 2, 3], { asyncStorageWrites: true, durableCampaigns });
       node.campaign();

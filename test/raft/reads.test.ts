@@ -1,6 +1,6 @@
 /**
- * Goal: a read sees everything that was committed when it was asked for, or is not answered. Method:
- * leaders whose heartbeats are answered by hand, late, twice, or by the wrong peer.
+ * Goal: a read sees everything that was committed when it was requested, or is not answered. Method: leaders whose heartbeats are answered
+ * by hand, late, twice, or by the wrong peer.
  */
 import { describe, expect, test } from "vitest";
 import { applyConfChange } from "../../src/raft/membership.ts";
@@ -143,7 +143,7 @@ describe("reads by quorum", () => {
     expect(answered(peer)).toEqual([{ index: 1, context: "late" }]);
   });
 
-  test("a learner's word does not count", () => {
+  test("a learner's acknowledgement does not count", () => {
     const peer = readyLeader({ voters: [1, 2], learners: [3] });
     read(peer, "r1");
     const sent = heartbeats(peer);
@@ -171,7 +171,7 @@ describe("reads by quorum", () => {
     expect(answered(peer)).toHaveLength(1);
   });
 
-  test("that wait are answered when the configuration becomes one that has confirmed", () => {
+  test("that are pending are answered when a new configuration's quorum has already confirmed them", () => {
     const peer = readyLeader({ voters: [1, 2] });
     read(peer, "r1");
     takeMessages(peer);
@@ -192,7 +192,7 @@ describe("reads by quorum", () => {
     expect(read(makePeer().peer, "nobody leads")).toBe("dropped");
   });
 
-  test("that are lost on the way are confirmed by the next regular heartbeat", () => {
+  test("whose heartbeat is lost are confirmed by the next regular heartbeat", () => {
     const peer = readyLeader();
     read(peer, "r1");
     heartbeats(peer);
@@ -223,7 +223,7 @@ describe("reads at followers", () => {
     expect(answered(network.peer(1))).toEqual([]);
   });
 
-  test("sent to a deposed leader are sent on to the new one", () => {
+  test("sent to a deposed leader are forwarded to the new one", () => {
     const network = Network.of(3);
     network.campaign(1);
     network.campaign(2);
@@ -233,7 +233,7 @@ describe("reads at followers", () => {
 });
 
 describe("lease-based reads", () => {
-  test("are answered without asking, after the first commit of the term", () => {
+  test("are answered without a heartbeat round, after the first commit of the term", () => {
     const init: PeerInit = { checkQuorum: true, readOnly: "leaseBased" };
     const early = makeLeader(init).peer;
     takeMessages(early);

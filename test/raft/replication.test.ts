@@ -79,7 +79,7 @@ describe("replication", () => {
     expect(network.peer(1).log.committed).toBe(2);
   });
 
-  test("entries of an old leader are ignored by those who have a newer one", () => {
+  test("entries of an old leader are ignored by peers that have a newer one", () => {
     const network = Network.of(3);
     network.campaign(1);
     network.campaign(2);
@@ -96,7 +96,7 @@ describe("replication", () => {
     { size: 3, down: [2, 3], works: false },
     { size: 4, down: [2, 3], works: false },
     { size: 5, down: [2, 3], works: true },
-  ])("a proposal in a group of $size with $down away is committed: $works", (row) => {
+  ])("a proposal in a group of $size with $down down is committed: $works", (row) => {
     const network = Network.of(row.size);
     for (const id of row.down) network.isolate(id);
     network.campaign(1);
@@ -173,7 +173,7 @@ describe("replication", () => {
     expect(takeMessages(peer)).toMatchObject([{ type: "heartbeatResponse", to: 2, context }]);
   });
 
-  test("bug 8: a heartbeat says no more than what the follower has, and its answer moves nothing", () => {
+  test("bug 8: a heartbeat commits no more than the follower has, and its response advances nothing", () => {
     const leader = makeLeader({ voters: [1, 2, 3] });
     persist(leader);
     const { peer } = leader;
@@ -189,7 +189,7 @@ describe("replication", () => {
     expect(view(peer, 3).match).toBe(0);
   });
 
-  test("an acknowledgement beyond the leader's log is a broken invariant", () => {
+  test("an acknowledgement beyond the leader's log violates an invariant", () => {
     const peer = leaderOfTwo();
     expect(() => feed(peer, { type: "appendResponse", from: 2, term: 1, index: 9 })).toThrow(
       "2 acknowledged 9, the log ends at 1",

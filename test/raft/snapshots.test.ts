@@ -62,7 +62,7 @@ function leaderThatSent(): TestPeer {
   return leader;
 }
 
-describe("taking a snapshot", () => {
+describe("restoring a snapshot", () => {
   test("replaces log and configuration, and is acknowledged by its index", () => {
     const { peer } = makePeer({ terms: [1, 1], term: 1 });
     const snapshot = snapshotOf({ voters: [1, 2, 3], learners: [4] });
@@ -102,7 +102,7 @@ describe("taking a snapshot", () => {
     expect(takeMessages(peer)).toMatchObject([{ type: "appendResponse", index: 0 }]);
   });
 
-  test("whose entry is there already only moves the commit index", () => {
+  test("whose entry is already in the log only advances the commit index", () => {
     const { peer } = makePeer({ terms: [1, 1, 1], term: 1, commit: 1 });
     const snapshot = snapshotOf({ voters: [1, 2, 3] }, { index: 2, term: 1 });
     feed(peer, { type: "snapshot", from: 2, term: 1, snapshot });
@@ -119,7 +119,7 @@ describe("taking a snapshot", () => {
     expect([...peer.tracker.progress.keys()]).toEqual([1, 2, 5]);
   });
 
-  test("keeps its peer from elections until it is installed", () => {
+  test("keeps the peer from campaigning until it is installed", () => {
     const { peer } = makePeer();
     feed(peer, { type: "snapshot", from: 2, term: 11, snapshot: snapshotOf({ voters: [1, 2] }) });
     takeMessages(peer);
@@ -160,7 +160,7 @@ describe("sending a snapshot", () => {
     expect(takeMessages(peer)).toEqual([]);
   });
 
-  test("waits for somebody to be there, and for the host to have one", () => {
+  test("waits until the peer is active and the host has a snapshot", () => {
     const leader = leaderBehindSnapshot();
     const { peer } = leader;
     const refuse = (): void => {
@@ -181,7 +181,7 @@ describe("sending a snapshot", () => {
     expect(takeMessages(peer)).toMatchObject([{ type: "snapshot", to: 2 }]);
   });
 
-  test("that failed is sent again after the next sign of life", () => {
+  test("that failed is retried after the peer's next response", () => {
     const { peer } = leaderThatSent();
     feed(peer, { type: "snapshotStatus", from: 2, reject: true });
     expect(view(peer, 2)).toMatchObject({ state: "probe", pendingSnapshot: 0, next: 1 });
@@ -190,7 +190,7 @@ describe("sending a snapshot", () => {
     expect(takeMessages(peer)).toMatchObject([{ type: "snapshot", to: 2 }]);
   });
 
-  test("that arrived is followed by what comes after it", () => {
+  test("that arrived is followed by the entries after it", () => {
     const { peer } = leaderThatSent();
     feed(peer, { type: "snapshotStatus", from: 2 });
     expect(view(peer, 2)).toMatchObject({ state: "probe", next: 12 });
@@ -252,7 +252,7 @@ describe("sending a snapshot", () => {
     expect(network.peer(3).log.committed).toBe(committed + 1);
   });
 
-  test("a learner gets one like everybody", () => {
+  test("works for a learner too", () => {
     const { peer } = makeLeader({ voters: [1], learners: [2] });
     expect(view(peer, 2).isLearner).toBe(true);
     const learner = makePeer({ id: 2, voters: [1], learners: [2] }).peer;

@@ -1,7 +1,6 @@
 /**
- * Goal: the core speaks the protocol. Method: data-driven transcripts. Our own are in testdata/
- * (UPDATE=1 rewrites their output: read the diff); those of the protocol's reference implementation
- * are run when their folder is there, named by RAFT_TESTDATA or beside the project.
+ * Goal: the core conforms to the protocol. Method: data-driven transcripts. Our own are in testdata/ (UPDATE=1 rewrites their output: read
+ * the diff). Those of the reference implementation run if their folder exists, at RAFT_TESTDATA or next to the project.
  */
 
 import { basename, dirname, join } from "node:path";
@@ -76,7 +75,7 @@ describe("the transcript format", () => {
     expect(() => parseTranscript("file", "campaign 1\n")).toThrow("file:1");
   });
 
-  test("log lines do not count, and nothing is ok", () => {
+  test("log lines are ignored, and empty output counts as ok", () => {
     expect(withoutLogLines("INFO 1 became leader\n  DEBUG x\n")).toBe("ok");
     expect(withoutLogLines("WARNING stays\n")).toBe("WARNING stays");
   });

@@ -29,7 +29,7 @@ describe("leadership transfer", () => {
     { name: "pre-vote", init: { preVote: true } },
     { name: "check-quorum", init: { checkQuorum: true } },
     { name: "both", init: { preVote: true, checkQuorum: true } },
-  ])("to a peer that has everything is done at once ($name)", ({ init }) => {
+  ])("to an up-to-date peer completes at once ($name)", ({ init }) => {
     const network = networkWithLeader(init);
     transfer(network, 2);
     expect(leaders(network)).toEqual([2]);
@@ -38,7 +38,7 @@ describe("leadership transfer", () => {
     expect(leaders(network)).toEqual([1]);
   });
 
-  test("can be asked of a follower, who tells the leader", () => {
+  test("can be requested on a follower, which forwards it to the leader", () => {
     const network = networkWithLeader();
     transfer(network, 2, 3);
     expect(leaders(network)).toEqual([2]);
@@ -75,7 +75,7 @@ describe("leadership transfer", () => {
     expect(peer.leadTransferee).toBe(0);
   });
 
-  test("bug 23: proposals are dropped while it goes on, and taken again afterwards", () => {
+  test("bug 23: proposals are dropped while it is in progress, and accepted again afterwards", () => {
     const network = networkWithLeader();
     network.isolate(3);
     transfer(network, 3);
@@ -88,7 +88,7 @@ describe("leadership transfer", () => {
     expect(propose(peer, "now")).toBe("ok");
   });
 
-  test("a second one to the same peer goes on, one to another replaces it", () => {
+  test("a second one to the same peer continues it, and one to another peer replaces it", () => {
     const network = networkWithLeader();
     network.isolate(3);
     transfer(network, 3);
@@ -100,7 +100,7 @@ describe("leadership transfer", () => {
     expect(leaders(network)).toEqual([2]);
   });
 
-  test("one to the leader itself gives a former one up", () => {
+  test("one to the leader itself aborts a pending one", () => {
     const network = networkWithLeader();
     network.isolate(3);
     transfer(network, 3);
@@ -108,7 +108,7 @@ describe("leadership transfer", () => {
     expect(network.peer(1).leadTransferee).toBe(0);
   });
 
-  test("is forgotten with the leadership", () => {
+  test("is cleared when the leader steps down", () => {
     const network = networkWithLeader();
     network.isolate(3);
     transfer(network, 3);
@@ -116,7 +116,7 @@ describe("leadership transfer", () => {
     expect(network.peer(1)).toMatchObject({ role: "follower", leadTransferee: 0 });
   });
 
-  test("bug 23: is given up when its peer is removed or demoted", () => {
+  test("bug 23: is aborted when its target is removed or demoted", () => {
     for (const type of ["remove", "addLearner"] as const) {
       const network = networkWithLeader();
       network.isolate(3);
@@ -139,7 +139,7 @@ describe("leadership transfer", () => {
     expect(leaders(network)).toEqual([3]);
   });
 
-  test("its votes are given although the leader is alive, others are not", () => {
+  test("its votes are granted although the leader is alive; other votes are not", () => {
     const network = networkWithLeader({ checkQuorum: true });
     const { peer } = network.member(3);
     feed(peer, { type: "vote", from: 2, term: 2, index: 99, logTerm: 9 });
@@ -149,7 +149,7 @@ describe("leadership transfer", () => {
     expect(network.peer(3)).toMatchObject({ leader: 2, vote: 2 });
   });
 
-  test("an order to campaign reaches no candidate", () => {
+  test("a candidate ignores an order to campaign", () => {
     const network = networkWithLeader();
     network.isolate(2);
     network.campaign(2);

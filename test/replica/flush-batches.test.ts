@@ -38,8 +38,8 @@ class Machine {
   }
 }
 
-describe("where processors are free", () => {
-  test("half of the commands in circulation begin a flush, 16 at least, one when there are hardly any", () => {
+describe("when processors are free", () => {
+  test("a flush starts at half of the circulating commands, at least 16, or at one if there are very few", () => {
     const { flushBatches } = new Machine();
     for (const [commands, early] of [
       [1, 1],
@@ -57,7 +57,7 @@ describe("where processors are free", () => {
     }
   });
 
-  test("few that wait are held back until about as many others are there", () => {
+  test("a small batch is held until about as many other commands have arrived", () => {
     const { flushBatches } = new Machine();
     flushBatches.flushed(60);
     expect(flushBatches.holdsBack(0)).toBe(false);
@@ -67,7 +67,7 @@ describe("where processors are free", () => {
     expect(flushBatches.holdsBack(32)).toBe(false);
   });
 
-  test("a little waiting changes nothing, nor does a system that does not tell", () => {
+  test("slight contention changes nothing, nor does a system that does not report it", () => {
     const busy = new Machine();
     busy.flush(64, { forMs: 500, waitedShare: 0.19 });
     expect(busy.flushBatches.isEnough(32)).toBe(true);
@@ -78,8 +78,8 @@ describe("where processors are free", () => {
   });
 });
 
-describe("where threads wait for processors", () => {
-  test("the crowd is one: no flush begins early, and who is left over waits for the others", () => {
+describe("when threads wait for processors", () => {
+  test("there is one batch: no flush starts early, and leftover commands wait for the others", () => {
     const machine = new Machine();
     machine.flush(64, { forMs: 200, waitedShare: 0.25 });
     const { flushBatches } = machine;
@@ -90,14 +90,14 @@ describe("where threads wait for processors", () => {
     expect(flushBatches.isEnough(1000)).toBe(false);
   });
 
-  test("one that is alone still waits for nobody", () => {
+  test("a single command still does not wait", () => {
     const machine = new Machine();
     machine.flush(64, { forMs: 200, waitedShare: 0.5 });
     machine.flushBatches.flushed(1);
     expect(machine.flushBatches.isEnough(1)).toBe(true);
   });
 
-  test("they are two again when it is over", () => {
+  test("there are two batches again when contention ends", () => {
     const machine = new Machine();
     machine.flush(64, { forMs: 200, waitedShare: 0.5 });
     machine.flush(64, { forMs: 200, waitedShare: 0.01 });
@@ -105,7 +105,7 @@ describe("where threads wait for processors", () => {
   });
 });
 
-test("contention is looked at once there are crowds, and no more after the end", () => {
+test("contention is checked only once there are batches, and not after the stop", () => {
   const machine = new Machine();
   machine.flush(2, { forMs: 200 });
   expect(machine.opened).toBe(0);

@@ -85,7 +85,7 @@ class Stalling {
   }
 }
 
-test(`a leader that stood still hears who has answered it before it counts them (SEED=${SEED})`, async () => {
+test(`a stalled leader processes pending responses before it checks its quorum (SEED=${SEED})`, async () => {
   const stalling = new Stalling();
   const { virtual } = stalling;
   const node = await stalling.open();
@@ -109,7 +109,7 @@ test(`a leader that stood still hears who has answered it before it counts them 
   await finish(virtual, node.host.close());
 });
 
-test(`a follower that stood still hears its leader before it campaigns (SEED=${SEED})`, async () => {
+test(`a stalled follower processes its leader's pending messages before it campaigns (SEED=${SEED})`, async () => {
   const stalling = new Stalling();
   stalling.isAnswered = false;
   const { virtual, sent } = stalling;

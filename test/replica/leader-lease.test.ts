@@ -8,11 +8,11 @@ function make(): { contact: LeaderLease; clock: { ms: number } } {
   return { contact, clock };
 }
 
-test("there is none before anybody has answered", () => {
+test("there is no lease before any peer has responded", () => {
   expect(make().contact.leftMs).toBe(-Infinity);
 });
 
-test("it lasts an election timeout from when the question was asked, or as long as was said", () => {
+test("the lease lasts an election timeout from when the heartbeat was sent, or as long as peers promised", () => {
   const { contact, clock } = make();
   contact.answered(900, 0);
   expect(contact.leftMs).toBe(20);
@@ -21,20 +21,20 @@ test("it lasts an election timeout from when the question was asked, or as long 
   expect(contact.leftMs).toBe(950 + 80 * 15 - 1100);
 });
 
-test("what was said is not shortened by an answer that says less", () => {
+test("a response that promises less does not shorten the lease", () => {
   const { contact } = make();
   contact.answered(900, 80);
   contact.answered(950, 8);
   expect(contact.leftMs).toBe(900 + 80 * 15 - 1000);
 });
 
-test("once elected it lasts an election timeout", () => {
+test("after an election the lease lasts an election timeout", () => {
   const { contact } = make();
   contact.elected();
   expect(contact.leftMs).toBe(120);
 });
 
-test("in doubt it lasts an election timeout, until a question is answered that was asked since", () => {
+test("when promises are in doubt the lease lasts an election timeout, until a later heartbeat is answered", () => {
   const { contact, clock } = make();
   contact.answered(980, 80);
   contact.doubt();
@@ -47,7 +47,7 @@ test("in doubt it lasts an election timeout, until a question is answered that w
   expect(contact.leftMs).toBe(1001 + 80 * 15 - 1200);
 });
 
-test("while it hands over, and for the longest patience after that, it lasts an election timeout", () => {
+test("during a transfer, and for the maximum election timeout after it, the lease lasts an election timeout", () => {
   const { contact, clock } = make();
   contact.answered(980, 80);
   contact.handingOver();
@@ -59,7 +59,7 @@ test("while it hands over, and for the longest patience after that, it lasts an 
   expect(contact.leftMs).toBe(1 + 80 * 15);
 });
 
-test("once elected again it counts on what is said", () => {
+test("after a re-election the lease relies on promises again", () => {
   const { contact } = make();
   contact.handingOver();
   contact.elected();

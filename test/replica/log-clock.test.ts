@@ -17,7 +17,7 @@ describe("the log clock", () => {
     expect(new LogClock({ scheduler }, 9000).now()).toBe(9000);
   });
 
-  test("goes on by the monotonic clock while the wall clock is set back", async () => {
+  test("advances by the monotonic clock while the wall clock is set back", async () => {
     const scheduler = new VirtualScheduler({ wallStartMs: 5000 });
     const clock = new LogClock({ scheduler }, 0);
     scheduler.shiftWall(-3000);
@@ -37,7 +37,7 @@ describe("the log clock", () => {
     expect(clock.now()).toBe(5000 + 100_000 + 50);
   });
 
-  test("follows a wall clock that is more than clockSkewMax ahead in one jump, and says so", async () => {
+  test("jumps to a wall clock that is more than clockSkewMax ahead, and reports it", async () => {
     const scheduler = new VirtualScheduler({ wallStartMs: 5000 });
     const jumps: number[] = [];
     const clock = new LogClock({ scheduler, onJump: (jumpMs) => jumps.push(jumpMs) }, 0);
@@ -53,7 +53,7 @@ describe("the log clock", () => {
     expect(clock.now()).toBe(5000);
   });
 
-  test("goes on from a batch of another leader that is ahead, and ignores one that is behind", async () => {
+  test("continues from another leader's batch that is ahead, and ignores one that is behind", async () => {
     const scheduler = new VirtualScheduler({ wallStartMs: 5000 });
     const clock = new LogClock({ scheduler }, 0);
     clock.observe(7000);

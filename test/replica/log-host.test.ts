@@ -1,5 +1,5 @@
-// Goal: one group on one node behaves as the port promises. Method: the real core, host and store on a disk in
-// memory and on virtual time, so that every flush and every crash point is where the test puts it.
+// Goal: one group on one node behaves as the port specifies. Method: the real core, host and store on an in-memory disk and on virtual
+// time, so that the test controls every flush and crash point.
 import { describe, expect, test } from "vitest";
 import { BATCH_OVERHEAD_BYTES } from "../../src/model/batch.ts";
 import { type DiskFaults, MemoryDisk } from "../../src/storage/memory-disk.ts";
@@ -72,7 +72,7 @@ describe("a group of one node", () => {
     expect(node.sink.dropped).toEqual([]);
   });
 
-  test("makes two crowds, about equally large, of those who propose again when they are answered", async () => {
+  test("forms two batches of similar size from callers that propose again after each result", async () => {
     const world = makeWorld({ writeDelayMs: 0.3 });
     const node = await world.lead();
     const { scheduler } = world;
@@ -158,7 +158,7 @@ describe("a group of one node", () => {
     ]);
   });
 
-  test("refuses outside proposals past three quarters of the in-flight bytes, and never the engine's", async () => {
+  test("refuses client proposals past three quarters of the in-flight bytes, and never the engine's", async () => {
     const world = makeWorld();
     const node = await world.lead({ host: { limits: { inFlightBytesMax: 8192 } } });
     const command = "x".repeat(1000);
@@ -174,7 +174,7 @@ describe("a group of one node", () => {
     expect(node.log.hasCapacity("outside")).toBe(true);
   });
 
-  test("a step costs one flush: the commit index rides along with the next entries, state is saved later", async () => {
+  test("a step costs one flush: the commit index is written with the next entries, and state is saved later", async () => {
     const world = makeWorld();
     const node = await world.lead();
     await world.scheduler.run({ until: () => node.sink.savedIndex === node.sink.appliedIndex });
@@ -190,7 +190,7 @@ describe("a group of one node", () => {
     expect(node.sink.savedIndex).toBe(savedIndex);
   });
 
-  test("state is saved as soon as it is given, beside the flushes", async () => {
+  test("state is saved as soon as it is provided, in parallel with flushes", async () => {
     const world = makeWorld();
     const node = await world.lead({ host: { timing: { idleFlushMs: 10_000 } } });
     await world.scheduler.run({ until: () => node.sink.savedIndex === node.sink.appliedIndex });
@@ -209,7 +209,7 @@ describe("a group of one node", () => {
     expect(node.store.group(GROUP).appliedIndex).toBe(node.sink.appliedIndex);
   });
 
-  test("closing asks for the state that was not given", async () => {
+  test("closing requests the state that was not provided yet", async () => {
     const world = makeWorld();
     const node = await world.lead();
     node.sink.isAsked = true;
@@ -220,7 +220,7 @@ describe("a group of one node", () => {
     expect(node.store.group(GROUP).appliedIndex).toBe(node.sink.appliedIndex);
   });
 
-  test("a database that is slower than the journal holds the flushes back, so that what waits is bounded", async () => {
+  test("a database that is slower than the journal delays flushes, so that pending work is bounded", async () => {
     const world = makeWorld();
     const { scheduler } = world;
     const disk = {
@@ -253,7 +253,7 @@ describe("a group of one node", () => {
     expect(node.fatal).toEqual([]);
   });
 
-  test("flushed() writes at once what may otherwise wait", async () => {
+  test("flushed() forces deferred writes at once", async () => {
     const world = makeWorld();
     const node = await world.lead({ host: { timing: { idleFlushMs: 10_000 } } });
     node.sink.isAsked = true;
@@ -266,7 +266,7 @@ describe("a group of one node", () => {
     await node.log.flushed();
   });
 
-  test("goes on after a restart behind the applied index that is on disk", async () => {
+  test("resumes after a restart from the applied index on disk", async () => {
     const world = makeWorld();
     const first = await world.lead();
     for (const text of ["a", "b"]) first.propose(text);
@@ -314,14 +314,14 @@ describe("a group of one node", () => {
     expect(index).toBeGreaterThanOrEqual(node.sink.seen[0]?.index ?? Infinity);
   });
 
-  test("a read asked for before the group leads is answered once it does", async () => {
+  test("a read requested before the group leads is answered once it does", async () => {
     const world = makeWorld();
     const node = await world.open();
     const index = await finish(world.scheduler, node.log.readIndex());
     expect(index).toBeGreaterThanOrEqual(node.sink.firstIndex);
   });
 
-  test("a read waits for the vote of a node that is all there is, however long its disk takes", async () => {
+  test("a read on a single node waits for its vote to be durable, however slow the disk is", async () => {
     const world = makeWorld({ writeDelayMs: 5000 });
     const node = await world.open();
     const index = await finish(world.scheduler, node.log.readIndex());
@@ -329,7 +329,7 @@ describe("a group of one node", () => {
     expect(world.scheduler.now()).toBeGreaterThan(5000);
   });
 
-  test("hands out no more than windowBytes until the host has applied them", async () => {
+  test("delivers no more than windowBytes until the host has applied them", async () => {
     const world = makeWorld();
     const node = await world.lead({
       host: { limits: { windowBytes: 4096, entryBytesMax: 1024 } },
@@ -345,7 +345,7 @@ describe("a group of one node", () => {
     expect(node.sink.seen).toHaveLength(40);
   });
 
-  test("closing writes what was applied, drops what waits, and a second close is the same", async () => {
+  test("closing writes applied state, drops pending work, and is idempotent", async () => {
     const world = makeWorld();
     const node = await world.lead({ host: { timing: { idleFlushMs: 10_000 } } });
     node.propose("a");
@@ -384,7 +384,7 @@ describe("failures", () => {
     },
   );
 
-  test("a host that throws stops the node, and its state stays as it was", async () => {
+  test("a host that throws stops the node, and its state is unchanged", async () => {
     const world = makeWorld();
     const node = await world.lead();
     node.propose("good");
@@ -399,7 +399,7 @@ describe("failures", () => {
     expect(node.store.group(GROUP).appliedIndex).toBe(saved);
   });
 
-  test("a slow disk delays, and nothing is acknowledged before it is durable", async () => {
+  test("a slow disk causes delay, and nothing is acknowledged before it is durable", async () => {
     const world = makeWorld();
     const node = await world.lead();
     world.disk.setFaults({ writeDelayMs: 300 });

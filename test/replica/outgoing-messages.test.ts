@@ -45,7 +45,7 @@ function mailbox(): {
   return { outgoing, sent, flushes: () => count, s };
 }
 
-describe("messages of one stretch of work", () => {
+describe("messages of one pass", () => {
   const refusal = taken(1, 4, true);
   test.each<{ what: string; given: Message[]; left: number[] }>([
     { what: "the last acknowledgement", given: [taken(1, 5), taken(1, 6), taken(1, 6)], left: [2] },
@@ -61,18 +61,18 @@ describe("messages of one stretch of work", () => {
     { what: "heartbeats of two reads", given: [beat(2, 4, [1]), beat(2, 4, [2])], left: [0, 1] },
     { what: "the last word of a host", given: [answer(1, false), answer(1, true)], left: [1] },
     { what: "its word to a read", given: [answer(1, false, [1]), answer(1, true)], left: [0, 1] },
-  ])("leaves $what", ({ given, left }) => {
+  ])("sends $what", ({ given, left }) => {
     expect(worthSending(given).map((message) => given.indexOf(message))).toEqual(left);
   });
 
-  test("an older term is not passed over for a newer one", () => {
+  test("a message of an older term is not superseded by one of a newer term", () => {
     const old = { ...taken(1, 5), term: term - 1 };
     expect(worthSending([old, taken(1, 6)])).toHaveLength(2);
   });
 });
 
-describe("news of a commit", () => {
-  test("ride along with entries that come within a moment", () => {
+describe("commit notifications", () => {
+  test("are carried by entries that follow within a moment", () => {
     const { outgoing, sent, flushes } = mailbox();
     outgoing.add(1, [news(2, 7), news(3, 7)]);
     outgoing.leave();
@@ -86,7 +86,7 @@ describe("news of a commit", () => {
     expect(flushes()).toBe(1);
   });
 
-  test("leave by themselves when none come", async () => {
+  test("are sent alone when no entries follow", async () => {
     const { outgoing, sent, flushes, s } = mailbox();
     outgoing.add(1, [news(2, 7), news(3, 7)]);
     outgoing.leave();
@@ -95,7 +95,7 @@ describe("news of a commit", () => {
     expect(flushes()).toBe(1);
   });
 
-  test("leave with whatever else leaves for anybody", () => {
+  test("are sent along with any other message to any peer", () => {
     const { outgoing, sent } = mailbox();
     outgoing.add(1, [news(2, 7)]);
     outgoing.leave();
@@ -105,7 +105,7 @@ describe("news of a commit", () => {
   });
 });
 
-test("nothing leaves after the stop", async () => {
+test("nothing is sent after the stop", async () => {
   const { outgoing, sent, s } = mailbox();
   outgoing.add(1, [news(2, 7)]);
   outgoing.leave();

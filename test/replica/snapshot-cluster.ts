@@ -1,4 +1,4 @@
-// Log hosts on disks in memory with a network that carries snapshots, for the tests of those.
+// Log hosts on in-memory disks, with a network that carries snapshots, for snapshot tests.
 import { expect } from "vitest";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";

@@ -46,7 +46,7 @@ const loopTurn = (): Promise<void> => new Promise((resolve) => setImmediate(reso
 const TURNS = Array.from({ length: 12 }, (_, turns) => turns);
 
 test.each(TURNS)(
-  "a newer snapshot that comes %i turns behind the last rows of another is refused, or replaces that",
+  "a newer snapshot that arrives %i turns after the last rows of another is refused or replaces it",
   async (turns) => {
     const { receiver } = receiving();
     const older = endOf(receiver.take(announced(10), () => oneChunk(10)));
@@ -63,7 +63,7 @@ test.each(TURNS)(
 );
 
 test.each(TURNS)(
-  "nothing is written of a snapshot that a newer one replaces %i turns behind its chunk",
+  "nothing is written of a snapshot that a newer one replaces %i turns after its chunk",
   async (turns) => {
     const { receiver, ranges } = receiving();
     let give = (): void => {};

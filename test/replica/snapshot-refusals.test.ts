@@ -1,5 +1,5 @@
-// Goal: a replica takes the snapshot that it should when several come, and is harmed by none that it should not. Method:
-// one replica of three on a disk in memory; the test plays the leaders.
+// Goal: a replica accepts the right snapshot when several arrive, and the others do no harm. Method: one replica of three on an in-memory
+// disk; the test plays the leaders.
 import { describe, expect, test } from "vitest";
 import { encodeConfChange } from "../../src/raft/conf-change.ts";
 import { type Entry, type Message, makeMessage } from "../../src/raft/types.ts";
@@ -115,7 +115,7 @@ function batch(index: number, term = 5): Entry {
 }
 
 describe("a follower", () => {
-  test("is told nothing by a snapshot message without its chunks", async () => {
+  test("ignores a snapshot message without its chunks", async () => {
     const follower = await Follower.opened();
     const snapshot = { index: 50, term: 4, confState: CONF, data: new Uint8Array(0) };
     follower.receive({ type: "snapshot", snapshot });
@@ -135,7 +135,7 @@ describe("a follower", () => {
     await follower.close();
   });
 
-  test("answers at once to one that it does not need, and refuses one of an earlier term", async () => {
+  test("responds at once to a snapshot that it does not need, and refuses one of an earlier term", async () => {
     const follower = await Follower.opened();
     await finish(follower.scheduler, follower.offer({ index: 50 }));
     await follower.advance(100);
@@ -151,7 +151,7 @@ describe("a follower", () => {
     await follower.close();
   });
 
-  test("takes one at a time, a newer one before an older one, and that of a new leader before all", async () => {
+  test("receives one snapshot at a time, preferring a newer one, and above all that of a new leader", async () => {
     const follower = await Follower.opened();
     const first = follower.offer({ index: 50, chunks: 9 });
     await follower.advance(3);
@@ -173,7 +173,7 @@ describe("a follower", () => {
     await follower.close();
   });
 
-  test("goes on behind the chunks that it has when a connection broke", async () => {
+  test("resumes after the chunks that it has when a connection broke", async () => {
     const follower = await Follower.opened();
     const broken = follower.offer({ index: 50, chunks: 6, breaksAt: 4 });
     expect(await finish(follower.scheduler, broken)).toBe("broken");
@@ -186,7 +186,7 @@ describe("a follower", () => {
     await follower.close();
   });
 
-  test("gives up what does not move, and removes what it has of it", async () => {
+  test("abandons a stalled transfer, and removes its partial data", async () => {
     const follower = await Follower.opened();
     const hanging = follower.offer({ index: 50, hangsAt: 2 });
     expect(await finish(follower.scheduler, hanging)).toBe("ERR_SNAPSHOT_FAILED");
@@ -200,7 +200,7 @@ describe("a follower", () => {
     await follower.close();
   });
 
-  test("skips what it was given before, and its host's late answers do no harm", async () => {
+  test("skips entries delivered before the snapshot, and its host's late responses do no harm", async () => {
     const follower = await Follower.opened();
     const { sink, log, store } = follower.node;
     sink.isHolding = true;
@@ -241,7 +241,7 @@ describe("a follower", () => {
     await follower.close();
   });
 
-  test("closes while a snapshot is on its way", async () => {
+  test("closes while a snapshot is in flight", async () => {
     const follower = await Follower.opened();
     const hanging = follower.offer({ index: 50, hangsAt: 2 });
     await follower.advance(10);

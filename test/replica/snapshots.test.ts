@@ -20,7 +20,7 @@ async function left(cluster: SnapshotCluster, commands: number, width = 10): Pro
   return away;
 }
 
-describe.each(some([21, 22, 23], 1))("a replica that was away (SEED=%d)", (seed) => {
+describe.each(some([21, 22, 23], 1))("a replica that was down (SEED=%d)", (seed) => {
   test(`for ${MISSED} entries catches up under load, then leads and serves`, async () => {
     const cluster = await SnapshotCluster.started({ seed });
     const away = await left(cluster, MISSED, 1);
@@ -45,7 +45,7 @@ describe.each(some([21, 22, 23], 1))("a replica that was away (SEED=%d)", (seed)
   });
 
   slowTest(
-    "catches up although connections break, chunks change and messages are lost",
+    "catches up although connections break, chunks are corrupted and messages are lost",
     async () => {
       const cluster = await SnapshotCluster.started({ seed });
       const away = await left(cluster, 600);
@@ -64,7 +64,7 @@ describe.each(some([21, 22, 23], 1))("a replica that was away (SEED=%d)", (seed)
     },
   );
 
-  test("catches up when the leader dies while it sends, and again", async () => {
+  test("catches up when leaders repeatedly die while sending", async () => {
     const cluster = await SnapshotCluster.started({ seed });
     const away = await left(cluster, 300);
     cluster.network.faults = { chunkDelayMs: 5 };
@@ -87,7 +87,7 @@ describe.each(some([21, 22, 23], 1))("a replica that was away (SEED=%d)", (seed)
 });
 
 describe("a new replica with an empty disk", () => {
-  test.each(some([31, 32], 1))("learns everything under load (SEED=%d)", async (seed) => {
+  test.each(some([31, 32], 1))("catches up under load (SEED=%d)", async (seed) => {
     const cluster = await SnapshotCluster.started({ seed, learners: [4] });
     await cluster.propose(500);
     const stop = cluster.load();
@@ -103,7 +103,7 @@ describe("a new replica with an empty disk", () => {
     await cluster.close();
   });
 
-  test("that is there before anything was trimmed gets a snapshot too", async () => {
+  test("that joins before the log was trimmed gets a snapshot too", async () => {
     const cluster = await SnapshotCluster.started({
       seed: 33,
       learners: [4],
@@ -118,9 +118,9 @@ describe("a new replica with an empty disk", () => {
   });
 });
 
-describe("a process that dies while it takes a snapshot", () => {
+describe("a process that dies while it receives a snapshot", () => {
   test.each(some([41, 42], 1))(
-    "is whole at every point, and catches up (SEED=%d)",
+    "is consistent at every crash point, and catches up (SEED=%d)",
     async (seed) => {
       const live = async (crashAfter: number | null): Promise<number> => {
         const cluster = await SnapshotCluster.started({ seed });

@@ -1,5 +1,5 @@
-// Goal: the host carries a group of several peers as well as a group of one. Method: three hosts on three disks in
-// memory, their messages handed over by a network that can cut nodes off, all on virtual time.
+// Goal: the host runs a group of several peers as well as a group of one. Method: three hosts on in-memory disks, over a network that can
+// partition nodes, all on virtual time.
 import { describe, expect, test } from "vitest";
 import type { Message } from "../../src/raft/types.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
@@ -107,7 +107,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(all.filter(({ sink }) => sink.term > 0)).toHaveLength(1);
   });
 
-  test("at rest there is a round of heartbeats every two ticks, and nothing else", async () => {
+  test("an idle group sends a round of heartbeats every two ticks, and nothing else", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const leader = await cluster.leader();
@@ -120,7 +120,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(leader.host.replica(GROUP).hasLease()).toBe(true);
   });
 
-  test("a new configuration goes to every disk at once, without waiting for a quiet moment", async () => {
+  test("a new configuration is written to every disk at once, without waiting for an idle moment", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const leader = await cluster.leader();
@@ -143,7 +143,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(cluster.scheduler.now() - before).toBeLessThan(2 * 15 + 10);
   });
 
-  test("a dead leader is replaced, what it had acknowledged is there, and it catches up when it is back", async () => {
+  test("a dead leader is replaced, nothing that it acknowledged is lost, and it catches up after a restart", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const leader = await cluster.leader();
@@ -167,7 +167,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(texts(next).join()).toContain(back === undefined ? "-" : texts(back).join());
   });
 
-  test("a leader that is cut off acknowledges nothing, and drops what nobody took", async () => {
+  test("a partitioned leader acknowledges nothing, and drops entries that no peer accepted", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const old = await cluster.leader();
@@ -199,7 +199,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(hasLeader()).toBe(true);
   });
 
-  test("what a deposed leader had appended does not count against what it takes when it leads again", async () => {
+  test("entries that a deposed leader had appended do not count against its limit when it leads again", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const old = await cluster.leader();
@@ -230,7 +230,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(old.log.inFlightBytes).toBe(0);
   });
 
-  test("a read on a cut-off leader is rejected after two election timeouts", async () => {
+  test("a read on a partitioned leader is rejected after two election timeouts", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const old = await cluster.leader();
@@ -240,7 +240,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     });
   });
 
-  test("a follower's read is answered with an index that holds what was acknowledged", async () => {
+  test("a follower's read index covers everything that was acknowledged", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const leader = await cluster.leader();
@@ -252,7 +252,7 @@ describe.each([11, 12, 13])("three peers (SEED=%d)", (seed) => {
     expect(index).toBeGreaterThanOrEqual(leader.sink.seen[0]?.index ?? Infinity);
   });
 
-  test("a read that a follower asked for before it died does not answer one that it asks for afterwards", async () => {
+  test("the response to a follower's read from before a crash does not answer a read made after it", async () => {
     const cluster = new Cluster(seed);
     for (const id of [1, 2, 3]) await cluster.start(id);
     const leader = await cluster.leader();

@@ -1,4 +1,4 @@
-/** Peers for tests of single rules: made in any state, fed by hand, read by hand. */
+/** Peers for tests of single rules: created in any state, and driven and inspected by the test. */
 import type { RaftConfig } from "../../../src/raft/config.ts";
 import { MemoryLogStorage } from "../../../src/raft/log-storage.ts";
 import type { Peer } from "../../../src/raft/peer.ts";

@@ -1,6 +1,6 @@
 /**
- * `npm run conformance`: runs every transcript below RAFT_TESTDATA and says what differs. Exits with
- * 0 only when there are transcripts and all of them are equal.
+ * `npm run conformance`: runs every transcript under RAFT_TESTDATA and prints the differences. Exits with 0 only if there are transcripts
+ * and all of them match.
  */
 import { findTranscripts, runTranscript } from "./run-transcript.ts";
 

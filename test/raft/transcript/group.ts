@@ -1,7 +1,4 @@
-/**
- * The nodes of a transcript, the messages between them, and what each node's threads have to do.
- * Nothing moves unless a directive moves it.
- */
+/** The nodes of a transcript, the messages between them, and the pending work of each node's threads. Only directives advance them. */
 import { type ConfChange, decodeConfChange } from "../../../src/raft/conf-change.ts";
 import type { RaftConfig } from "../../../src/raft/config.ts";
 import {

@@ -1,6 +1,6 @@
 /**
- * Runs transcripts and compares. Lines of log output are ignored on both sides and an empty rest
- * counts as `ok`: our log texts are our own, all else is the protocol and must be equal.
+ * Runs transcripts and compares their output. Log lines are ignored on both sides, and empty output counts as `ok`: log texts are specific
+ * to this implementation, and everything else is protocol and must match.
  */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
