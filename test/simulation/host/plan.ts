@@ -16,16 +16,16 @@ export const FAULTS = [
   "slowLink",
   "pause",
   "crash",
-  "crashPoint",
+  "crashPoint", // kills a process at any point of a write, which may be torn
   "blackout",
   "slowDisk",
-  "failingDisk",
+  "failingDisk", // fails writes and syncs; the node must stop
   "wipe",
   "restart",
-  "move",
+  "move", // restarts a node at another address
   "membership",
   "transfer",
-  "clock",
+  "clock", // moves wall clocks by up to 3 s, in either direction
 ] as const;
 
 export type Fault = (typeof FAULTS)[number];
