@@ -9,19 +9,22 @@ const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
   await ctx.waitForSignal("end");
 });
 
-test.each(["before", "after"])("a run is asked just %s its node closes", async (when) => {
-  const world = makeWorld();
-  const runtime = await openNode(world, { workflows: [waits] });
-  const run = await within(world, runtime.startWorkflow(waits, undefined, { workflowId: "w" }));
-  expect(await within(world, run.query("place"))).toBe("here");
-  const ask = () => Promise.allSettled([run.query("place"), run.update("move")]);
-  const asked = when === "before" ? ask() : null;
-  const closed = runtime.close();
-  const [place, move] = await within(world, asked ?? ask());
-  await within(world, closed);
-  for (const answer of [place, move]) {
-    if (answer.status === "rejected")
-      expect(answer.reason).toMatchObject({ code: "ERR_RUNTIME_CLOSED" });
-  }
-  if (when === "after") expect([place.status, move.status]).toEqual(["rejected", "rejected"]);
-});
+test.each(["before", "after"])(
+  "a request to a run arrives just %s its node closes",
+  async (when) => {
+    const world = makeWorld();
+    const runtime = await openNode(world, { workflows: [waits] });
+    const run = await within(world, runtime.startWorkflow(waits, undefined, { workflowId: "w" }));
+    expect(await within(world, run.query("place"))).toBe("here");
+    const ask = () => Promise.allSettled([run.query("place"), run.update("move")]);
+    const asked = when === "before" ? ask() : null;
+    const closed = runtime.close();
+    const [place, move] = await within(world, asked ?? ask());
+    await within(world, closed);
+    for (const answer of [place, move]) {
+      if (answer.status === "rejected")
+        expect(answer.reason).toMatchObject({ code: "ERR_RUNTIME_CLOSED" });
+    }
+    if (when === "after") expect([place.status, move.status]).toEqual(["rejected", "rejected"]);
+  },
+);

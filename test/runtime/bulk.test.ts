@@ -24,7 +24,7 @@ async function openWith(runs: number): Promise<TestRuntime> {
   return runtime;
 }
 
-test("what is wrong is refused before anything is done", async () => {
+test("invalid arguments are refused before any run is touched", async () => {
   await using runtime = await openWith(1);
   const end = (run: { terminate(): Promise<void> }): Promise<void> => run.terminate();
   const wrong = [
@@ -39,7 +39,7 @@ test("what is wrong is refused before anything is done", async () => {
   expect((await runtime.listRuns({ status: "running" })).runs).toHaveLength(1);
 });
 
-test("more runs than one page has are taken once each, and no more at a time than asked for", async () => {
+test("runs across several pages are each visited once, within the concurrency limit", async () => {
   await using runtime = await openWith(300);
   const taken: string[] = [];
   let now = 0;
@@ -87,7 +87,7 @@ test("a run that continues as new before its turn is not missed", async () => {
   expect((await runtime.getRun("e").describe()).status).toBe("terminated");
 });
 
-test("an aborted call takes no other run", async () => {
+test("an aborted call visits no further run", async () => {
   await using runtime = await openWith(20);
   const stop = new AbortController();
   const call = runtime.forEachRun({}, (run) => run.terminate(), {

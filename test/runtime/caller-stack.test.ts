@@ -78,7 +78,7 @@ test("an error keeps the stack that it has when nobody awaits the call", async (
   await within(world, runtime.close());
 });
 
-test("whoever calls the constructor is told what to call", () => {
+test("calling the constructor directly throws an error that says what to call instead", () => {
   for (const [Runtime, name] of [
     [WorkflowRuntime, "WorkflowRuntime"],
     [TestRuntime, "TestRuntime"],

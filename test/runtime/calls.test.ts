@@ -47,7 +47,7 @@ function first(history: AsyncIterable<HistoryEvent>): Promise<unknown> {
 }
 
 describe("describe", () => {
-  test("tells where a run stands: status, variables, what it waits for", async () => {
+  test("reports a run's status, its variables and what it waits for", async () => {
     await using runtime = await TestRuntime.open({ workflows: [order] });
     const run = await runtime.startWorkflow(order, "tea", { workflowId: "o" });
     await runtime.sleep("1m");
@@ -101,7 +101,7 @@ describe("describe", () => {
     expect(local.closedAt).toBeGreaterThanOrEqual(local.startedAt);
   });
 
-  test("refuses what it does not know", async () => {
+  test("refuses unknown input", async () => {
     await using runtime = await TestRuntime.open({ workflows: [echo] });
     const run = await runtime.startWorkflow(echo, 1);
     await expect(run.describe({ consistency: "weak" } as never)).rejects.toThrow("consistency");
@@ -113,7 +113,7 @@ describe("describe", () => {
 });
 
 describe("history", () => {
-  test("gives the events with their values, from where it is asked to", async () => {
+  test("returns the events with their values, from the requested position", async () => {
     await using runtime = await TestRuntime.open({ workflows: [order] });
     const run = await runtime.startWorkflow(order, "tea");
     await runtime.sleep("1m");
@@ -138,7 +138,7 @@ describe("history", () => {
     await expect(first(run.history({ from: -1 }))).rejects.toThrow("history.from");
   });
 
-  test("follow: waits for what comes until the run has ended, or its reader leaves", async () => {
+  test("follow: waits for new events until the run has ended or the reader stops", async () => {
     await using runtime = await TestRuntime.open({ workflows: [collector] });
     const run = await runtime.startWorkflow(collector);
     const types: string[] = [];
@@ -217,7 +217,7 @@ describe("history", () => {
     });
   }
 
-  test("a history that is read while it is forgotten is told neither with a gap nor twice", async () => {
+  test("a history that is deleted while it is read yields neither a gap nor duplicates", async () => {
     // Of 10,000 events 4,096 go with one command.
     let firstSeq = 0;
     const handle = handleOver((from) => {
@@ -241,7 +241,7 @@ describe("history", () => {
     expect(seen).toEqual(seen.map((_, at) => 4096 + at));
   });
 
-  test("a history does not go on in a run that has come under a forgotten name", async () => {
+  test("reading a history does not continue into a new run that reuses the deleted run's id", async () => {
     const handle = handleOver((from) => {
       const runId = from < 1000 ? RUN_ID : new Uint8Array(16);
       return { runNumber: 1, runId, events: eventsFrom(from), isLast: from >= 2000 };
@@ -256,7 +256,7 @@ describe("history", () => {
 });
 
 describe("listRuns", () => {
-  test("lists the newest first, by filter and page; runs that start meanwhile move nothing", async () => {
+  test("lists the newest first, by filter and page; runs that start meanwhile do not shift the pages", async () => {
     await using runtime = await TestRuntime.open({ workflows: [echo, collector] });
     for (let at = 0; at < 10; at += 1) {
       await runtime.runWorkflow(echo, at, { workflowId: `e-${at}` });
@@ -386,8 +386,8 @@ function tableOf(shown: unknown): Table {
   return { text, columns, rows };
 }
 
-describe("bounds", () => {
-  test("a signal that would cross the history's limit is refused to its sender", async () => {
+describe("limits", () => {
+  test("a signal that would exceed the history limit is refused", async () => {
     await using runtime = await TestRuntime.open({ workflows: [collector], historyEventsMax: 5 });
     const run = await runtime.startWorkflow(collector);
     for (let at = 0; at < 4; at += 1) await run.signal("x", at);
@@ -411,7 +411,7 @@ describe("bounds", () => {
     await run.waitForCompletion();
   });
 
-  test("abortSignal ends a call and nothing else; callTimeout is bounded by the dedupe window", async () => {
+  test("abortSignal aborts only the call; callTimeout is bounded by the dedupe window", async () => {
     await using runtime = await TestRuntime.open({ workflows: [collector] });
     const run = await runtime.startWorkflow(collector);
     const abortSignal = AbortSignal.abort(new Error("no longer"));
@@ -428,7 +428,7 @@ describe("bounds", () => {
   });
 });
 
-test("events: leaderChanged tells of each life of the node; nodeJoined may be listened for", async () => {
+test("events: leaderChanged fires after each start of the node; nodeJoined accepts listeners", async () => {
   await using runtime = await TestRuntime.open({ workflows: [echo] });
   const changes: (string | null)[] = [];
   runtime.events.on("nodeJoined", () => {});

@@ -86,7 +86,7 @@ test.each(
     Array.from({ length: 60 }, (_, at) => at + 1),
     5,
   ),
-)("runs survive a node that dies again and again (SEED=%d)", async (seed) => {
+)("runs survive repeated crashes of their node (SEED=%d)", async (seed) => {
   given = new Map();
   early = [];
   const random = new SeededRandom(seed);

@@ -13,7 +13,7 @@ const looping = defineWorkflow({ name: "looping", version: 1 }, async (ctx) => {
 });
 
 test.each([1, 2, 5, 20, 100])(
-  "closing while %d runs make checkpoint after checkpoint",
+  "closing while %d runs write checkpoints continuously",
   async (runs) => {
     for (let seed = 1; seed <= cases(5); seed += 1) {
       const world = makeWorld(seed);
@@ -35,7 +35,7 @@ test.each([1, 2, 5, 20, 100])(
   },
 );
 
-test("a close that is refused leaves the node as it is: signals still close it", async () => {
+test("a refused close leaves the node unchanged: signals still close it", async () => {
   const dataDir = await mkdtemp(join(tmpdir(), "raftwork-closing-"));
   const before = process.listenerCount("SIGTERM");
   const runtime = await WorkflowRuntime.open({ dataDir, logLevel: "error", closeOn: ["SIGTERM"] });

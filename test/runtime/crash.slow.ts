@@ -64,53 +64,49 @@ async function life(world: World): Promise<void> {
 const EXPECTED = new Map(IDS.map((id, at) => [id, { sum: at * 100 + 6, last: 4 }]));
 
 describe("crash points of a node's disk", () => {
-  test.each(some([1, 2], 1))(
-    "nothing acknowledged is lost or done again (SEED=%d)",
-    async (seed) => {
+  test.each(some([1, 2], 1))("nothing acknowledged is lost or repeated (SEED=%d)", async (seed) => {
+    effects = newEffects();
+    const whole = makeWorld(seed);
+    await life(whole);
+    expect(effects.results).toEqual(EXPECTED);
+    const points = whole.disk.pointsPassed;
+    expect(points).toBeGreaterThan(60);
+    for (let point = 1; point <= points; point += 1) {
       effects = newEffects();
-      const whole = makeWorld(seed);
-      await life(whole);
-      expect(effects.results).toEqual(EXPECTED);
-      const points = whole.disk.pointsPassed;
-      expect(points).toBeGreaterThan(60);
-      for (let point = 1; point <= points; point += 1) {
-        effects = newEffects();
-        const world = makeWorld(seed);
-        let hasCrashed = false;
-        world.disk.crashAt(point, () => {
-          hasCrashed = true;
-        });
-        const dying = life(world);
-        dying.catch(() => {});
-        await world.scheduler.run({ until: () => hasCrashed });
-        // The process is gone, so its pending requests have no effect.
-        world.scheduler.clear();
-        const { started, results, given } = effects;
-        const callsBefore = new Map(effects.calls);
-        const givenBefore = new Set(given);
+      const world = makeWorld(seed);
+      let hasCrashed = false;
+      world.disk.crashAt(point, () => {
+        hasCrashed = true;
+      });
+      const dying = life(world);
+      dying.catch(() => {});
+      await world.scheduler.run({ until: () => hasCrashed });
+      // The process is gone, so its pending requests have no effect.
+      world.scheduler.clear();
+      const { started, results, given } = effects;
+      const callsBefore = new Map(effects.calls);
+      const givenBefore = new Set(given);
 
-        const runtime = await openNode(world, { workflows: [work] });
-        for (const workflowId of started) {
-          const result = await within(world, runtime.getRun(work, workflowId).waitForCompletion());
-          expect(result).toEqual(EXPECTED.get(workflowId));
-        }
-        for (const [at, workflowId] of IDS.entries()) {
-          const run = await within(world, runtime.startWorkflow(work, at * 100, { workflowId }));
-          expect(await within(world, run.waitForCompletion())).toEqual(EXPECTED.get(workflowId));
-        }
-        for (const [workflowId, result] of results)
-          expect(result).toEqual(EXPECTED.get(workflowId));
-        for (const id of givenBefore) {
-          expect(`${id} x${effects.calls.get(id)} at ${point}`).toBe(
-            `${id} x${callsBefore.get(id)} at ${point}`,
-          );
-        }
-        for (const [id, calls] of effects.calls) {
-          // At most one more call than without the crash: the attempt that was in flight.
-          expect(calls).toBeLessThanOrEqual(id.endsWith("flaky") ? 3 : 2);
-        }
-        await within(world, runtime.close());
+      const runtime = await openNode(world, { workflows: [work] });
+      for (const workflowId of started) {
+        const result = await within(world, runtime.getRun(work, workflowId).waitForCompletion());
+        expect(result).toEqual(EXPECTED.get(workflowId));
       }
-    },
-  );
+      for (const [at, workflowId] of IDS.entries()) {
+        const run = await within(world, runtime.startWorkflow(work, at * 100, { workflowId }));
+        expect(await within(world, run.waitForCompletion())).toEqual(EXPECTED.get(workflowId));
+      }
+      for (const [workflowId, result] of results) expect(result).toEqual(EXPECTED.get(workflowId));
+      for (const id of givenBefore) {
+        expect(`${id} x${effects.calls.get(id)} at ${point}`).toBe(
+          `${id} x${callsBefore.get(id)} at ${point}`,
+        );
+      }
+      for (const [id, calls] of effects.calls) {
+        // At most one more call than without the crash: the attempt that was in flight.
+        expect(calls).toBeLessThanOrEqual(id.endsWith("flaky") ? 3 : 2);
+      }
+      await within(world, runtime.close());
+    }
+  });
 });

@@ -9,7 +9,7 @@ interface Events {
   second: number;
 }
 
-test("events that are held are told when they are released, in order, to those who listen by then", () => {
+test("buffered events are emitted on release, in order, to the listeners registered by then", () => {
   const hub = new EventHub<Events>(["first", "second"], silentLogger);
   const told: string[] = [];
   hub.hold();
@@ -27,14 +27,14 @@ test("events that are held are told when they are released, in order, to those w
   expect(told).toHaveLength(4);
 });
 
-test("no more than 10,000 events are held: then they go to whoever listens already", () => {
+test("at most 10,000 events are buffered; then they go to the current listeners", () => {
   const hub = new EventHub<Events>(["first", "second"], silentLogger);
   hub.hold();
   for (let at = 0; at < 10_000; at += 1) hub.emit("first", at);
   expect(hub.has("first")).toBe(false);
 });
 
-test("what an async listener rejects with is logged, also when its promise is of another realm", async () => {
+test("an async listener's rejection is logged, even if its promise is from another realm", async () => {
   const failed = new Promise((resolve) => {
     const logger: Logger = { ...silentLogger, error: resolve };
     const hub = new EventHub<Events>(["first", "second"], logger);

@@ -67,7 +67,7 @@ function line(process: ChildProcess, wanted: string): Promise<void> {
 }
 
 describe("on disk", () => {
-  test("runs end, and their results are there after a restart", async () => {
+  test("runs end, and their results survive a restart", async () => {
     {
       await using runtime = await WorkflowRuntime.open({ ...QUIET, dataDir, workflows: [sum] });
       expect(runtime.nodeId).toBe("node-1");
@@ -83,7 +83,7 @@ describe("on disk", () => {
     });
   });
 
-  test("a sleeping run goes on after a restart, in a runtime that registers it later", async () => {
+  test("a sleeping run resumes after a restart, in a runtime that registers its workflow later", async () => {
     const nap = defineWorkflow({ name: "nap", version: 1 }, async (ctx) => {
       const before = ctx.now();
       await ctx.sleep(300);
@@ -111,7 +111,7 @@ describe("on disk", () => {
     await again.close();
   });
 
-  test("opening that fails leaves the directory free", async () => {
+  test("a failed open releases the directory", async () => {
     const first = await WorkflowRuntime.open({ ...QUIET, dataDir, nodeId: "one" });
     await first.close();
     await expect(WorkflowRuntime.open({ ...QUIET, dataDir, nodeId: "two" })).rejects.toMatchObject({
@@ -123,7 +123,7 @@ describe("on disk", () => {
 });
 
 describe("the process", () => {
-  slowTest("stays alive until close, and then ends by itself", async () => {
+  slowTest("stays alive until close, and then exits by itself", async () => {
     const ended = output(
       child(`
         const runtime = await WorkflowRuntime.open(options);
@@ -149,7 +149,7 @@ describe("the process", () => {
   });
 
   slowTest(
-    "closes in order when its main program awaits a run; what else goes wrong still ends it",
+    "shuts down cleanly while its main program awaits a run; other errors still end it",
     async () => {
       const awaiting = (behind: string): ChildProcess =>
         child(`
@@ -195,7 +195,7 @@ describe("the process", () => {
   });
 
   slowTest(
-    "an unhandled rejection in a workflow does not end it; the run says so on stderr",
+    "an unhandled rejection in a workflow does not end it, and is logged to stderr",
     async () => {
       const { code, text } = await output(
         child(`

@@ -10,7 +10,7 @@ describe.each<{ name: string; runtime: RuntimeOptions; calls: number }>([
   { name: "a run that left memory", runtime: { idleEviction: "1s" }, calls: 3 },
   { name: "a run that is replayed after every event", runtime: { replay: "always" }, calls: 3 },
 ])("$name", ({ runtime, calls }) => {
-  test("writes every line of its logger once, those that follow from what brought it back too", async () => {
+  test("writes each log line once, including those caused by the event that reloaded it", async () => {
     let called = 0;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       called += 1;

@@ -90,7 +90,7 @@ test.each(QUESTIONS)("a page of $what scans few rows", async ({ filter, found })
   expect(rows).toBeLessThanOrEqual(SCANNED_ROWS_MAX);
 });
 
-test("all are counted, and all pages have each of them once", async () => {
+test("all runs are counted, and paging returns each of them once", async () => {
   expect(await runtime.countRuns()).toBe(RUNS);
   expect(await runtime.countRuns({}, { by: "status" })).toEqual({
     completed: 99_000,

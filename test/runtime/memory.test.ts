@@ -120,8 +120,8 @@ function keysOf({ disk }: World): string[] {
   return [...disk.table.rows({ gte: "", lt: "\u{10ffff}" })].map(({ key }) => key);
 }
 
-describe("leaving memory", () => {
-  test("idleEviction: a run that only waits leaves after it, and a signal brings it back to where it was", async () => {
+describe("eviction", () => {
+  test("idleEviction: an idle run is evicted after it, and a signal restores the run where it was", async () => {
     calls = 0;
     const world = makeWorld();
     const { core, client } = await open(world, { idleEviction: "1m" });
@@ -137,7 +137,7 @@ describe("leaving memory", () => {
     await within(world, core.close({ drainMs: 0 }));
   });
 
-  test("a shorter idleEviction evicts sooner; a step under way, and one whose outcome is on its way, keep their run", async () => {
+  test("a shorter idleEviction evicts sooner; a run with a step or its outcome in flight stays cached", async () => {
     const world = makeWorld();
     const { core, client } = await open(world, { idleEviction: 100 });
     await within(world, client.startWorkflow(waiter));
@@ -150,7 +150,7 @@ describe("leaving memory", () => {
     await within(world, core.close({ drainMs: 0 }));
   });
 
-  test("a timer that fires and a retry that is due bring their runs back", async () => {
+  test("a timer that fires and a retry that is due reload their runs", async () => {
     calls = 0;
     const world = makeWorld();
     const { core, client } = await open(world);
@@ -164,7 +164,7 @@ describe("leaving memory", () => {
     await within(world, core.close({ drainMs: 0 }));
   });
 
-  test("handlers and conditions are what they were when the run comes back", async () => {
+  test("handlers and conditions are restored when the run is reloaded", async () => {
     calls = 0;
     const world = makeWorld();
     const { core, client } = await open(world);
@@ -180,7 +180,7 @@ describe("leaving memory", () => {
   });
 
   slowTest(
-    "maxResidentRuns: above it those that wait longest leave at once, and all of them still end",
+    "maxResidentRuns: above it the longest idle runs are evicted at once, and all still end",
     async () => {
       const world = makeWorld();
       const { core, client } = await open(world, { maxResidentRuns: 100 });
@@ -199,7 +199,7 @@ describe("leaving memory", () => {
   );
 
   slowTest(
-    "a parked run stays out of memory at a start until its next event; others come back at once",
+    "after a restart a suspended run is not loaded until its next event; other runs are loaded at once",
     async () => {
       calls = 0;
       const world = makeWorld();
@@ -232,7 +232,7 @@ describe("leaving memory", () => {
     },
   );
 
-  test("a parked run whose timer fires on a node without its definition goes on when that is registered", async () => {
+  test("a suspended run whose timer fires on a node without its definition resumes when that is registered", async () => {
     const world = makeWorld();
     const first = await open(world);
     await within(world, first.client.startWorkflow(sleeper, 10 * MINUTE, { workflowId: "s" }));
@@ -251,7 +251,7 @@ describe("leaving memory", () => {
     await within(world, core.close({ drainMs: 0 }));
   });
 
-  test("a run that was parked before a retry comes back at a start when that attempt was interrupted", async () => {
+  test("a run that was suspended before a retry is loaded at startup if that attempt was interrupted", async () => {
     const world = makeWorld();
     const first = await open(world);
     await within(world, first.client.startWorkflow(stubborn, undefined, { workflowId: "s" }));
@@ -270,7 +270,7 @@ describe("leaving memory", () => {
     await within(world, third.core.close({ drainMs: 0 }));
   });
 
-  test("describe brings a run back to say what it waits for, and it leaves again", async () => {
+  test("describe loads a run to report what it waits for, and the run is evicted again", async () => {
     const world = makeWorld();
     const { core, client } = await open(world);
     const run = await within(world, client.startWorkflow(waiter));
@@ -284,13 +284,13 @@ describe("leaving memory", () => {
   });
 });
 
-describe("forgetting", () => {
+describe("retention", () => {
   async function ended(world: World, { client }: Node): Promise<string[]> {
     const { runs } = await within(world, client.listRuns());
     return runs.map(({ workflowId }) => workflowId).sort();
   }
 
-  test("retention.age: ended runs are forgotten after it, with their histories; active ones never", async () => {
+  test("retention.age: ended runs are deleted after it, with their histories; active runs never are", async () => {
     const world = makeWorld();
     const node = await open(world, {}, { ageMs: 10 * MINUTE, endedRunsMax: 1000 });
     const { core, client } = node;
@@ -309,7 +309,7 @@ describe("forgetting", () => {
     expect(keysOf(world).filter((key) => key.includes("/run/"))).toHaveLength(2);
   });
 
-  test("retention.runs: above it those that ended first are forgotten", async () => {
+  test("retention.runs: above it the runs that ended first are deleted", async () => {
     const world = makeWorld();
     const node = await open(world, {}, { ageMs: RETENTION.ageMs, endedRunsMax: 3 });
     for (const workflowId of ["a", "b", "c", "d", "e"]) {
@@ -320,7 +320,7 @@ describe("forgetting", () => {
     await within(world, node.core.close({ drainMs: 0 }));
   });
 
-  test('retention: "forever" keeps runs however many there are, over restarts, and they take nobody else\'s place', async () => {
+  test('retention: "forever" keeps any number of runs across restarts, and they displace no other runs', async () => {
     const world = makeWorld();
     const registry = registryOfAll();
     const invoice = defineWorkflow(
@@ -348,7 +348,7 @@ describe("forgetting", () => {
     }
   });
 
-  test("a request is known for five minutes, a signal with an id of its own as long as its run", async () => {
+  test("a request is deduplicated for five minutes, a signal with its own id for as long as its run exists", async () => {
     const world = makeWorld();
     const { core, client } = await open(world);
     const run = await within(world, client.startWorkflow(watcher, undefined, { workflowId: "r" }));
@@ -374,7 +374,7 @@ describe("forgetting", () => {
   });
 });
 
-test("history events that have no value say so", () => {
+test("history events without a value are marked as such", () => {
   const command = {
     type: "TimerFired",
     workflowId: "w",

@@ -32,7 +32,7 @@ async function looks(runtime: TestRuntime): Promise<string[]> {
   });
 }
 
-test("a run that has failed needs a look until it is started again", async () => {
+test("a failed run needs attention until it is started again", async () => {
   await using runtime = await TestRuntime.open({ workflows: [pay] });
   const restore = runtime.mockStep("charge", () => {
     throw new RangeError("card declined");
@@ -63,7 +63,7 @@ test("a run that has failed needs a look until it is started again", async () =>
   ]);
 });
 
-test("a step that has failed three times needs a look while it is tried again", async () => {
+test("a step that has failed three times needs attention while it is retried", async () => {
   await using runtime = await TestRuntime.open({ workflows: [pay] });
   let calls = 0;
   runtime.mockStep("charge", (): number => {
@@ -88,7 +88,7 @@ test("a step that has failed three times needs a look while it is tried again", 
   expect(await runtime.countNeedsLook()).toEqual(NOTHING);
 });
 
-test("runs without a definition, and runs that are blocked, need a look", async () => {
+test("runs without a definition and blocked runs need attention", async () => {
   const definition = (step: string): WorkflowDefinition =>
     defineWorkflow({ name: "wait", version: 1 }, async (ctx) => {
       await ctx.step(step, () => 1);
@@ -122,7 +122,7 @@ test("runs without a definition, and runs that are blocked, need a look", async 
   expect(await runtime.countNeedsLook()).toEqual({ ...NOTHING, all: 2, blocked: 2 });
 });
 
-test("the other conditions of a filter hold for runs that need a look, too", async () => {
+test("the other conditions of a filter also apply to runs that need attention", async () => {
   await using runtime = await TestRuntime.open({ workflows: [pay] });
   runtime.mockStep("charge", () => {
     throw new Error("no answer");

@@ -1,4 +1,4 @@
-/** Goal: every option shows its effect. Those of memory and retention are in memory.test.ts, of histories in calls.test.ts. */
+/** Goal: every option has its effect. Memory and retention options are tested in memory.test.ts, history options in calls.test.ts. */
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { defaultLogger, type LogLevel } from "../../src/runtime/host/logging.ts";
@@ -54,7 +54,7 @@ function captureWarnings(): string[] {
 }
 
 describe("calls", () => {
-  test("callTimeout: a call that gets no answer in time says that its outcome is unknown", async () => {
+  test("callTimeout: a call that times out reports that its outcome is unknown", async () => {
     const world = makeWorld();
     const runtime = await openNode(world, { workflows: ALL, callTimeoutMs: 3000 });
     await within(world, runtime.runWorkflow(echo, 1));
@@ -77,7 +77,7 @@ describe("calls", () => {
     await within(world, runtime.close({ drain: 0 }));
   });
 
-  test("payloadBytesMax: what encodes to more is refused at the call, and fails a step", async () => {
+  test("payloadBytesMax: a larger payload is refused at the call, and fails a step", async () => {
     const large = defineWorkflow({ name: "large", version: 1 }, async (ctx) =>
       ctx.step("large", () => "x".repeat(5000)),
     );
@@ -94,7 +94,7 @@ describe("calls", () => {
   });
 
   slowTest(
-    "inFlightBytesMax: calls past it are refused at once, those before it are not lost",
+    "inFlightBytesMax: calls beyond it are refused at once, and earlier ones are not lost",
     async () => {
       const world = makeWorld();
       const limits = { inFlightBytesMax: 8 * MEBIBYTE };
@@ -171,7 +171,7 @@ describe("execution", () => {
     await within(world, runtime.close());
   });
 
-  test("logger: one that throws costs its lines, and not the node", async () => {
+  test("logger: one that throws loses its lines, but does not stop the node", async () => {
     const throwing = (): never => {
       throw new Error("disk full");
     };
@@ -190,7 +190,7 @@ describe("execution", () => {
     expect(warnings[0]).toContain("disk full");
   });
 
-  test("logger: one that is async and rejects costs its lines, and not the process", async () => {
+  test("logger: an async one that rejects loses its lines, but does not end the process", async () => {
     const rejecting = async (): Promise<void> => {
       throw new Error("no connection");
     };
@@ -227,7 +227,7 @@ describe("execution", () => {
     expect(lines[4]).toContain("outer");
   });
 
-  test("logLevel: says which lines the default logger writes", () => {
+  test("logLevel: selects which lines the default logger writes", () => {
     const written = (level: LogLevel): string[] => {
       const lines: string[] = [];
       const logger = defaultLogger(level, "json", { write: (line) => lines.push(line) });
@@ -240,7 +240,7 @@ describe("execution", () => {
     expect(checkOptions({ dataDir: "/nowhere" }, {}).logLevel).toBe("warn");
   });
 
-  test("what workflows log is shown from info on while a program is written, if nobody says otherwise", () => {
+  test("during development, workflow logs are shown from level info by default", () => {
     const levelOf = (given: object, environment: Record<string, string> = {}): string => {
       const { userLogger } = checkOptions({ dataDir: "/nowhere", ...given }, environment);
       return (userLogger as Logger & { level: string }).level;
@@ -268,7 +268,7 @@ describe("of a definition", () => {
     expect(() => raftHost({}, { RAFTWORK_RAFT_HOST: "no" })).toThrow(/RAFTWORK_RAFT_HOST.*"no"/);
   });
 
-  test("watchdog: 15 s, at least 500 ms, and refused where nobody could notice", () => {
+  test("watchdog: 15 s, at least 500 ms, and refused where nothing could detect a stall", () => {
     const watchdogMs = (given: object): number =>
       checkOptions({ dataDir: "/tmp/x", ...given }, {}).watchdogMs;
     expect([watchdogMs({}), watchdogMs({ watchdog: "2s" })]).toEqual([15_000, 2000]);
@@ -277,7 +277,7 @@ describe("of a definition", () => {
     expect(watchdogMs({ raftHost: "inline" })).toBe(15_000);
   });
 
-  test("variables mean the same as to loadConfig: switches in any spelling, an empty one is not given", () => {
+  test("environment variables are read as by loadConfig: booleans in any spelling, and empty means unset", () => {
     for (const text of ["false", "no", "OFF", "0"]) {
       const environment = { RAFTWORK_DATA_DIR: "/tmp/x", RAFTWORK_BUSY_POLL: text };
       expect(checkOptions({}, environment).busyPoll).toBe(false);
@@ -297,7 +297,7 @@ describe("of a definition", () => {
     expect(() => busyPoll({}, { RAFTWORK_BUSY_POLL: "maybe" })).toThrow(/BUSY_POLL.*"maybe"/);
   });
 
-  test("stepDefaults: what a step's own options leave open", async () => {
+  test("stepDefaults: fill in the options that a step does not set", async () => {
     const attempts: Record<string, number> = { usual: 0, own: 0 };
     const failing = defineWorkflow(
       {
@@ -328,7 +328,7 @@ describe("of a definition", () => {
     await expect(openNode(makeWorld(), { workflows: [wrong] })).rejects.toThrow("maximumAttempts");
   });
 
-  test("retention and runTimeout: of its runs, unless a start says otherwise", async () => {
+  test("retention and runTimeout: apply to its runs, unless a start overrides them", async () => {
     const short = defineWorkflow(
       { name: "short", version: 1, retention: "2m", runTimeout: "1m" },
       async (ctx, sleepMs: number) => {

@@ -11,7 +11,7 @@ const steps = defineWorkflow({ name: "steps", version: 1 }, async (ctx) => {
 
 const EACH_MINUTE = { initialInterval: "1m", backoffCoefficient: 1, jitter: "none" } as const;
 
-test("a paused run stands still, and says since when and why, until it is resumed", async () => {
+test("a paused run makes no progress until it is resumed, and reports since when and why", async () => {
   await using runtime = await TestRuntime.open({ workflows: [steps] });
   const told: string[] = [];
   for (const name of ["workflowPaused", "workflowResumed"] as const) {
@@ -66,7 +66,7 @@ test("a step in flight ends while its run is paused, and its outcome waits", asy
   expect([runtime.executions("slow"), runtime.executions("next")]).toEqual([1, 1]);
 });
 
-test("messages to a paused run wait, and queries are answered from where it stands", async () => {
+test("messages to a paused run wait, and queries are answered from its current state", async () => {
   const mail = defineWorkflow(
     {
       name: "mail",
@@ -95,7 +95,7 @@ test("messages to a paused run wait, and queries are answered from where it stan
   expect(await run.waitForCompletion()).toEqual(["one", "two", "three"]);
 });
 
-test("the time in which a run must end is longer by its pause", async () => {
+test("a pause extends the run's timeout by its duration", async () => {
   await using runtime = await TestRuntime.open({ workflows: [steps] });
   const options = { workflowId: "a", runTimeout: "50s" } as const;
   const run = await runtime.startWorkflow(steps, undefined, options);
@@ -115,7 +115,7 @@ test("the time in which a run must end is longer by its pause", async () => {
   await expect(late.waitForCompletion()).rejects.toMatchObject({ code: "ERR_WORKFLOW_TIMED_OUT" });
 });
 
-test("a cancelled run goes on, and cleans up", async () => {
+test("cancelling a paused run resumes it so that it cleans up", async () => {
   const tidy = defineWorkflow({ name: "tidy", version: 1 }, async (ctx) => {
     try {
       await ctx.sleep("1d");
@@ -133,7 +133,7 @@ test("a cancelled run goes on, and cleans up", async () => {
   await run.resume();
 });
 
-test("retry has steps tried at once that wait for another attempt", async () => {
+test("retry starts the next attempt of steps in backoff at once", async () => {
   const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) =>
     ctx.step("charge", () => 0, { retry: { ...EACH_MINUTE, maximumAttempts: 3 } }),
   );
@@ -157,7 +157,7 @@ test("retry has steps tried at once that wait for another attempt", async () => 
   await run.retry();
 });
 
-test("a step whose attempts are used up pauses its run, if its policy says so", async () => {
+test("a step that exhausts its attempts pauses its run, if its policy says so", async () => {
   const retry = { ...EACH_MINUTE, maximumAttempts: 2, whenExhausted: "pause" } as const;
   const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) =>
     ctx.step("charge", () => 42, { retry }),
@@ -199,7 +199,7 @@ test("a paused run needs no memory", async () => {
   expect([runtime.executions("first"), runtime.executions("second")]).toEqual([1, 1]);
 });
 
-test("who retries a run does not resume what somebody has paused", async () => {
+test("retrying a run does not resume it if an operator paused it", async () => {
   await using runtime = await TestRuntime.open({ workflows: [steps] });
   const run = await runtime.startWorkflow(steps, undefined, { workflowId: "a" });
   await run.pause();
@@ -211,7 +211,7 @@ test("who retries a run does not resume what somebody has paused", async () => {
   });
 });
 
-test("of two updates to a paused run that a validator has to judge, the second is refused", async () => {
+test("of two updates to a paused run that need validation, the second is refused", async () => {
   const bus = defineWorkflow(
     { name: "bus", version: 1, updates: { book: update<(guest: string) => number>() } },
     async (ctx) => {

@@ -1,5 +1,5 @@
-// A process whose node has its Raft host in a thread of its own, in the built package. What it is to show is its first argument, the data
-// directory its second; it tells what it saw as lines of JSON.
+// A process that runs the built package with its Raft host in a separate thread. The first argument is the scenario, the second the data
+// directory. Prints its observations as JSON lines.
 import { syncBuiltinESMExports } from "node:module";
 import { createServer } from "node:net";
 import { join } from "node:path";

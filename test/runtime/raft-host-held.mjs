@@ -1,5 +1,5 @@
-// The thread of a Raft host that can be held: it begins as the package would begin it, by the file that is its argument, and stands still
-// when it is sent a cell of shared memory, by a port of its own, until that cell is 2. The cell is 1 once it does.
+// A Raft host thread that can be stalled. It starts as in the package, from the file in its argument. When it receives a cell of shared
+// memory on its own port, it sets the cell to 1 and blocks until the cell is 2.
 import { workerData } from "node:worker_threads";
 
 await import(process.argv[2] ?? "");

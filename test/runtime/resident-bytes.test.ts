@@ -8,7 +8,7 @@ import { defineWorkflow, InvalidArgumentError } from "../../src/index.ts";
 import { checkOptions } from "../../src/runtime/options.ts";
 import { TestRuntime } from "../../src/testing/index.ts";
 
-test("above maxResidentBytes large runs that wait leave memory, small ones stay, and all of them end", async () => {
+test("above maxResidentBytes large idle runs are evicted, small ones stay, and all of them end", async () => {
   const calls = new Map<string, number>();
   const keeper = defineWorkflow({ name: "keeper", version: 1 }, async (ctx, bytes: number) => {
     calls.set(ctx.workflowId, (calls.get(ctx.workflowId) ?? 0) + 1);
@@ -30,7 +30,7 @@ test("above maxResidentBytes large runs that wait leave memory, small ones stay,
 });
 
 test.each([0, -1, 1.5, Number.NaN, "64 MiB"])(
-  "maxResidentBytes %s is refused by its name",
+  "maxResidentBytes %s is refused with an error that names the option",
   (given) => {
     const options = { dataDir: "data", maxResidentBytes: given as number };
     expect(() => checkOptions(options, {})).toThrow(InvalidArgumentError);
@@ -38,7 +38,7 @@ test.each([0, -1, 1.5, Number.NaN, "64 MiB"])(
   },
 );
 
-test("a quarter of what the heap may take is the default", () => {
+test("the default is a quarter of the heap limit", () => {
   const { maxResidentBytes } = checkOptions({ dataDir: "data" }, {}).execution;
   expect(maxResidentBytes).toBe(Math.floor(getHeapStatistics().heap_size_limit / 4));
 });

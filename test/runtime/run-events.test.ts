@@ -42,7 +42,7 @@ async function open() {
   return { world, runtime, seen };
 }
 
-test("each way to end is an event of its own, with how long the run took", async () => {
+test("each way to end has its own event, with the run's duration", async () => {
   const { world, runtime, seen } = await open();
   const start = (workflowId: string, options = {}) =>
     within(world, runtime.startWorkflow(sleeper, 1000, { workflowId, ...options }));
@@ -77,7 +77,7 @@ test("each way to end is an event of its own, with how long the run took", async
   await within(world, runtime.close());
 });
 
-test("each failed attempt is told, and whether another one follows", async () => {
+test("each failed attempt emits an event that says whether a retry follows", async () => {
   const { world, runtime, seen } = await open();
   const run = await within(world, runtime.startWorkflow(charge, undefined, { workflowId: "c" }));
   await within(
@@ -140,7 +140,7 @@ describe.each([{ isRestarted: false }, { isRestarted: true }])(
       expect(await timesOf((one) => one.startWorkflow(sleeper, 60_000, options))).toEqual([times]);
     });
 
-    test("time in a queue is wait", async () => {
+    test("time in a queue counts as wait time", async () => {
       const times = await timesOf(async (runtime) => {
         for (const ms of [10_000, 60_000, 5000]) await runtime.startWorkflow(queued, ms);
       });
@@ -168,7 +168,7 @@ describe.each([{ isRestarted: false }, { isRestarted: true }])(
       expect(times).toEqual([[0, 60]]);
     });
 
-    test("the time of a fork in a queue is wait", async () => {
+    test("a fork's time in a queue counts as wait time", async () => {
       const times = await timesOf(async (runtime) => {
         const source = await runtime.startWorkflow(queued, 60_000);
         for await (const { index } of source.history({ follow: true })) if (index === 1) break;

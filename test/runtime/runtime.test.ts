@@ -39,7 +39,7 @@ async function codeOf(world: World, promise: Promise<unknown>): Promise<string> 
 }
 
 describe("starting", () => {
-  test("without an id each start is a run of its own; with one it is found again", async () => {
+  test("without an id each start creates a run; with an id the existing run is found", async () => {
     const { world, runtime } = await open();
     const one = await within(world, runtime.startWorkflow(echo, 1));
     const two = await within(world, runtime.startWorkflow(echo, 2));
@@ -54,7 +54,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  test("scenario 4: of ten racing starts that must fail when one runs, one starts", async () => {
+  test("scenario 4: of ten racing starts that must fail if the run exists, one succeeds", async () => {
     const { world, runtime } = await open();
     const calls = Array.from({ length: 10 }, () =>
       runtime.startWorkflow(sleeper, 1000, { workflowId: "race", ifRunning: "fail" }),
@@ -84,7 +84,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  test("scenario 7: after the end the policy decides", async () => {
+  test("scenario 7: after the run has ended, the policy decides whether its id is reused", async () => {
     const { world, runtime } = await open();
     const start = (
       workflow: AnyWorkflow,
@@ -166,7 +166,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  test("by name: the highest version, or the one asked for; a name nobody has is refused (scenario 11)", async () => {
+  test("by name: the highest version, or the requested one; an unknown name is refused (scenario 11)", async () => {
     const { world, runtime } = await open();
     expect(await within(world, runtime.runWorkflow("echo", 5))).toEqual(["second", 5]);
     expect(await within(world, runtime.runWorkflow("echo", 5, { version: 1 }))).toBe(5);
@@ -179,7 +179,7 @@ describe("starting", () => {
     await within(world, runtime.close());
   });
 
-  test("bad calls are refused with the field, and leave nothing behind", async () => {
+  test("invalid calls are refused with the field's name, and have no effect", async () => {
     const { world, runtime } = await open();
     const start = runtime.startWorkflow.bind(runtime) as (
       workflow: unknown,
@@ -240,7 +240,7 @@ describe("waiting", () => {
     await within(world, runtime.close());
   });
 
-  test("many wait for one run, before and after its end", async () => {
+  test("many callers wait for one run, before and after its end", async () => {
     const { world, runtime } = await open();
     const run = await within(world, runtime.startWorkflow(sleeper, 100, { workflowId: "m" }));
     const waiting = Array.from({ length: 20 }, () => run.waitForCompletion());
@@ -249,7 +249,7 @@ describe("waiting", () => {
     await within(world, runtime.close());
   });
 
-  test("what is abandoned by its caller leaves no timer and no waiter behind", async () => {
+  test("a wait that its caller abandons leaks no timer and no waiter", async () => {
     const { world, runtime } = await open();
     const run = await within(world, runtime.startWorkflow(sleeper, 1000, { workflowId: "l" }));
     await world.scheduler.run({ untilMs: world.scheduler.now() + 200 });
@@ -282,7 +282,7 @@ describe("registering", () => {
 });
 
 describe("events", () => {
-  test("tell of starts, checkpoints and ends in order; a listener that throws stops nobody", async () => {
+  test("report starts, checkpoints and ends in order; a listener that throws stops nothing", async () => {
     const { world, runtime } = await open();
     const seen: string[] = [];
     runtime.events.on("workflowStarted", () => {
@@ -320,7 +320,7 @@ describe("events", () => {
 });
 
 describe("closing", () => {
-  test("waits for steps in flight and their checkpoints, starts no others, and runs go on at the next start", async () => {
+  test("waits for steps in flight and their checkpoints, starts no others, and runs resume after a restart", async () => {
     const world = makeWorld();
     const calls: string[] = [];
     const release: (() => void)[] = [];
@@ -356,7 +356,7 @@ describe("closing", () => {
     await within(world, again.close());
   });
 
-  test("takes calls as long as steps are under way, which may make them, and fails no run by it", async () => {
+  test("accepts calls while steps are in flight, since steps may make them, and fails no run", async () => {
     const world = makeWorld();
     const dispatch = defineWorkflow(
       { name: "dispatch", version: 1 },
@@ -400,7 +400,7 @@ describe("closing", () => {
     await within(world, again.close());
   });
 
-  test("refuses calls at once when no step is under way", async () => {
+  test("refuses calls at once when no step is in flight", async () => {
     const { world, runtime } = await open();
     const closing = runtime.close();
     const call = codeOf(world, runtime.startWorkflow(echo, 1));
@@ -438,7 +438,7 @@ describe("closing", () => {
   });
 });
 
-test("closing waits for steps, not for runs that go on and on without one", async () => {
+test("closing waits for steps, not for runs that loop without one", async () => {
   const world = makeWorld();
   const endless = defineWorkflow({ name: "endless", version: 1 }, async (ctx) => {
     const count = await ctx.replicatedVar("count", 0);
@@ -472,7 +472,7 @@ describe("failing", () => {
     await within(world, again.close());
   });
 
-  test("whoever waits when a node fails is told why, as everybody who comes later", async () => {
+  test("when a node fails, pending and later calls reject with the cause", async () => {
     const { world, runtime } = await open();
     let onStep: (signal: AbortSignal) => void = () => {};
     const inStep = new Promise<AbortSignal>((resolve) => {
@@ -522,7 +522,7 @@ describe("failing", () => {
     await within(world, runtime.close());
   });
 
-  test("data of another node are refused", async () => {
+  test("another node's data is refused", async () => {
     const { world, runtime } = await open();
     await within(world, runtime.close());
     await expect(openNode(world, { workflows: [], nodeId: "node-2" })).rejects.toMatchObject({
@@ -536,7 +536,7 @@ describe("failing", () => {
 describe("options", () => {
   const dataDir = "/nowhere";
 
-  test("unknown ones, later ones and wrong ones are refused with their field", () => {
+  test("unknown, not yet supported and invalid options are refused with the field's name", () => {
     const wrong: [object, string][] = [
       [{ dataDir, dataDirectory: "x" }, "dataDirectory"],
       [{ dataDir, replay: "never" }, "replay"],
@@ -570,7 +570,7 @@ describe("options", () => {
     }
   });
 
-  test("defaults, and what the environment decides", () => {
+  test("defaults, and overrides from the environment", () => {
     expect(checkOptions({ dataDir }, {})).toMatchObject({
       nodeId: "node-1",
       execution: {

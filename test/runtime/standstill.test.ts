@@ -41,7 +41,7 @@ async function told(
   return { blockedBy, waiting };
 }
 
-test("a run that is well has nothing to tell", async () => {
+test("a healthy run reports no problem", async () => {
   const world = await sleeping();
   const runtime = await openNode(world, { workflows: [ship] });
   const { blockedBy, waiting } = await told(world, runtime);
@@ -51,7 +51,7 @@ test("a run that is well has nothing to tell", async () => {
   await within(world, runtime.close());
 });
 
-test("a run that is blocked says by what, and a wait for it too", async () => {
+test("a blocked run reports the cause, and so does a wait for it", async () => {
   const world = await sleeping();
   const runtime = await openNode(world, { workflows: [changed] });
   const { blockedBy, waiting } = await told(world, runtime);
@@ -61,7 +61,7 @@ test("a run that is blocked says by what, and a wait for it too", async () => {
   await within(world, runtime.close());
 });
 
-test("a run whose workflow is gone says which, and a start of the node tells of all of them", async () => {
+test("a run whose workflow is missing names it, and the node logs all such runs at startup", async () => {
   const world = await sleeping();
   const lines: LogLine[] = [];
   const runtime = await openNode(world, { workflows: [], logger: recordingLogger(lines) });
@@ -78,7 +78,7 @@ test("a run whose workflow is gone says which, and a start of the node tells of 
   await within(world, runtime.close());
 });
 
-test("a new data directory is told once, with its path", async () => {
+test("a new data directory is logged once, with its path", async () => {
   const world = makeWorld();
   const lines: LogLine[] = [];
   for (let lives = 0; lives < 2; lives += 1) {

@@ -130,7 +130,7 @@ test("with logFormat text, the thread reports an endless loop in a readable line
 });
 
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
-  test("scenario 125: an endless loop is told within turnTimeout; from the next start its run is blocked, and others go on", async () => {
+  test("scenario 125: an endless loop is reported within turnTimeout; after a restart its run is blocked, and others continue", async () => {
     const life = new Life({ turnTimeout: 300, replay }, SPINS);
     const told: unknown = JSON.parse(await life.line("does not return"));
     expect(told).toMatchObject({
@@ -180,7 +180,7 @@ test.each(["inline", "thread"] as const)(
   },
 );
 
-test("onStuckTurn exit: the process is ended although nobody reads its stderr any more", async () => {
+test("onStuckTurn exit: the process is ended even if its stderr is no longer read", async () => {
   const script = `
     const spinner = defineWorkflow({ name: "spinner", version: 1 }, async (ctx) => {
       await ctx.waitForSignal("go");
@@ -198,7 +198,7 @@ test("onStuckTurn exit: the process is ended although nobody reads its stderr an
   expect((await life.ended).signal).toBe("SIGKILL");
 });
 
-test("turnTimeout: a turn that returns late is told, and nothing is held against its run; a step may take its time", async () => {
+test("turnTimeout: a turn that returns late is reported, but its run is not blocked; a step may take longer", async () => {
   const lines: string[] = [];
   const write = (fields: object, message: string): void => {
     if (message !== "new data directory") lines.push(`${message} ${JSON.stringify(fields)}`);
@@ -230,7 +230,7 @@ test("turnTimeout: a turn that returns late is told, and nothing is held against
 });
 
 slowTest(
-  "a run that ends the process each time it comes back is found in the end, and others go on",
+  "a run that kills the process whenever it is loaded is eventually identified, and others continue",
   async () => {
     const script = `
     const waiter = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) => ctx.waitForSignal("go"));
@@ -257,7 +257,7 @@ slowTest(
   },
 );
 
-test("a run that spins in its first turn, before anything of it is saved, is blocked from the next start", async () => {
+test("a run that spins in its first turn, before anything of it is saved, is blocked after a restart", async () => {
   const script = `
     const spinner = defineWorkflow({ name: "spinner", version: 1 }, async () => { for (;;); });
     const runtime = await WorkflowRuntime.open({ ...options, workflows: [spinner] });
@@ -275,7 +275,7 @@ test("a run that spins in its first turn, before anything of it is saved, is blo
 });
 
 slowTest(
-  "a run that ends the process in its first turn is found in the end, and others go on",
+  "a run that kills the process in its first turn is eventually identified, and others continue",
   async () => {
     const script = (start: string): string => `
     const killer = defineWorkflow({ name: "spinner", version: 1 }, async () => {
@@ -318,7 +318,7 @@ function watchTurns(suspectsPath: string, logger: Logger = silentLogger): TurnWa
   });
 }
 
-test("where the thread cannot start a warning says what it needs", async () => {
+test("if the thread cannot start, a warning says what it needs", async () => {
   const lines: LogLine[] = [];
   // A function cannot be sent to a thread.
   const watch = watchTurns((() => {}) as never, recordingLogger(lines));
@@ -328,7 +328,7 @@ test("where the thread cannot start a warning says what it needs", async () => {
   ]);
 });
 
-test("a run is found although the line before its own was cut", async () => {
+test("a run is identified although the line before its own was truncated", async () => {
   const suspectsPath = join(dataDir, "SUSPECTS");
   const cut = '{"workflowId":"oth';
   await writeFile(suspectsPath, cut);
@@ -343,7 +343,7 @@ test("a run is found although the line before its own was cut", async () => {
   book.close();
 });
 
-test("the run is told by its own name, however many others have had turns", async () => {
+test("the report names the right run, however many others have had turns", async () => {
   const suspectsPath = join(dataDir, "SUSPECTS");
   const watch = watchTurns(suspectsPath);
   const turns = Array.from({ length: 3000 }, (_, at) => ({
@@ -366,10 +366,10 @@ test("the run is told by its own name, however many others have had turns", asyn
   });
 });
 
-describe("what cannot be written down costs no node", () => {
+describe("unwritable guard files do not stop the node", () => {
   const suspect = { workflowId: "suspect", runNumber: 1, why: "stuckTurn" };
 
-  test("a turn returns late, and SUSPECTS cannot be written: the node goes on, and says so", async () => {
+  test("a turn returns late, and SUSPECTS cannot be written: the node continues and logs it", async () => {
     const lines: string[] = [];
     const write = (_fields: object, message: string): void => {
       lines.push(message);
@@ -419,7 +419,7 @@ describe("what cannot be written down costs no node", () => {
     expect(fatal).toEqual([]);
   });
 
-  test("a life book that cannot be opened or read is no reason not to start", async () => {
+  test("the node starts although the crash-loop guard's file cannot be opened or read", async () => {
     for (const file of ["LIFE", "SUSPECTS"])
       await mkdir(join(dataDir, file, "x"), { recursive: true });
     await using runtime = await open();
@@ -427,11 +427,11 @@ describe("what cannot be written down costs no node", () => {
   });
 });
 
-describe("the book of lives", () => {
+describe("the crash-loop guard", () => {
   const MINUTE = 60_000;
   const run = { workflowId: 'a "quoted" id', runNumber: 3 };
 
-  test("is careful after two unclean ends within a minute, and not after clean ones", () => {
+  test("becomes active after two unclean exits within a minute, and not after clean ones", () => {
     const lives = (...starts: { at: number; clean: boolean }[]): boolean => {
       let isRecovering = false;
       for (const { at, clean } of starts) {
@@ -456,7 +456,7 @@ describe("the book of lives", () => {
     ).toBe(false);
   });
 
-  test("takes the run for a suspect that was coming back at two unclean ends in a row, until it is acquitted", () => {
+  test("suspects the run that was being loaded at two consecutive unclean exits, until it is cleared", () => {
     const other = { workflowId: "other", runNumber: 1 };
     const chance = new BootRecords(dataDir, 0);
     chance.hydrating(other);
@@ -490,7 +490,7 @@ describe("the book of lives", () => {
     fourth.close();
   });
 
-  test("reads what a process that died left half written", async () => {
+  test("reads a file that a crashed process left half written", async () => {
     await writeFile(join(dataDir, "LIFE"), '{"startedAt": 1');
     await writeFile(
       join(dataDir, "SUSPECTS"),

@@ -71,14 +71,14 @@ test.each([
     '--require "/a b/.pnp.cjs" --experimental-loader file:///a/.pnp.loader.mjs --import agent',
     '--require "/a b/.pnp.cjs" --experimental-loader file:///a/.pnp.loader.mjs',
   ],
-])("of NODE_OPTIONS the thread keeps what finds packages: %j", (given, kept) => {
+])("the thread keeps the NODE_OPTIONS that resolve packages: %j", (given, kept) => {
   expect(threadEnvironment({ A: "b", NODE_OPTIONS: given })).toEqual({
     A: "b",
     ...(kept === undefined ? {} : { NODE_OPTIONS: kept }),
   });
 });
 
-describe("a stderr that nobody reads", () => {
+describe("a stderr that is not read", () => {
   const LINES = 4000;
 
   /** Reads until the report of dropped lines. Returns the numbers of dropped and received lines. */
@@ -103,7 +103,7 @@ describe("a stderr that nobody reads", () => {
     expect(await once(child, "close")).toEqual([0, null]);
   }
 
-  test("does not hold the node up when it is a pipe; lines are dropped and counted", async () => {
+  test("does not block the node when it is a pipe; lines are dropped and counted", async () => {
     const pipe = join(directory, "pipe");
     execFileSync("mkfifo", [pipe]);
     const held = openSync(pipe, constants.O_RDWR);
@@ -113,12 +113,12 @@ describe("a stderr that nobody reads", () => {
     await expectCounted(start("writes", `${LINES}`, held), () => createReadStream(pipe));
   });
 
-  test("nor when it is a socket", async () => {
+  test("does not block the node when it is a socket", async () => {
     const child = start("writes", `${LINES}`, "pipe");
     await expectCounted(child, () => child.stderr as Readable);
   });
 
-  test("gets what it did not take when it takes it, in order and whole", async () => {
+  test("gets the buffered lines, whole and in order, once it is read", async () => {
     const taken: string[] = [];
     let room = 0;
     const lines = new BufferedLines((bytes) => {
@@ -147,14 +147,14 @@ describe("a stderr that nobody reads", () => {
   });
 });
 
-describe("SIGTERM with closeOn beside a web server", () => {
+describe("SIGTERM with closeOn next to a web server", () => {
   test("ends the process once the runtime is closed", async () => {
     const child = start("serves");
     expect(await said(child)).toEqual([["exit", 0]]);
     expect([child.exitCode, child.signalCode]).toEqual([0, null]);
   });
 
-  test("leaves the end to a handler of the program, if there is one", async () => {
+  test("leaves exiting to the program's own handler, if there is one", async () => {
     expect(await said(start("serves", "handles"))).toEqual(["handled", ["exit", 0]]);
   });
 });

@@ -29,7 +29,7 @@ const listening = defineWorkflow(
 );
 
 test.each([bare, checked])(
-  "starts take their input and options when they are called: $name",
+  "starts capture their input and options when they are called: $name",
   async (workflow) => {
     await using runtime = await TestRuntime.open({ workflows: [bare, checked] });
     const input: Item = { n: 0 };
@@ -49,7 +49,7 @@ test.each([bare, checked])(
   },
 );
 
-test("signals take their payload when they are called", async () => {
+test("signals capture their payload when they are called", async () => {
   await using runtime = await TestRuntime.open({ workflows: [listening] });
   const run = await runtime.startWorkflow(listening);
   const payload: Item = { n: 0 };

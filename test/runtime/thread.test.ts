@@ -37,7 +37,7 @@ import { makeWorld, within } from "./virtual-node.ts";
 const bytes = fc.uint8Array({ maxLength: 40 });
 const whole = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 
-describe("what is packed", () => {
+describe("packed messages", () => {
   test("proposals arrive in order with term, ticket and source", () => {
     const proposal = fc.record<Proposal>({
       command: bytes,
@@ -52,7 +52,7 @@ describe("what is packed", () => {
     );
   });
 
-  test("state changes arrive with their values, empty ones and removals apart", () => {
+  test("state changes arrive with their values, and empty values differ from removals", () => {
     const row = fc.tuple(fc.string({ unit: "grapheme" }), fc.option(bytes));
     fc.assert(
       fc.property(fc.array(row), whole, (rows, appliedIndex) => {
@@ -63,7 +63,7 @@ describe("what is packed", () => {
     );
   });
 
-  test("events arrive with the bytes of their batches, copied from what was around them", () => {
+  test("events arrive with the bytes of their batches, copied out of the surrounding buffer", () => {
     const view = bytes.map((some) => new Uint8Array([9, ...some, 9]).subarray(1, some.length + 1));
     const committed = fc
       .tuple(whole, whole, view, fc.option(fc.array(whole)))
@@ -85,7 +85,7 @@ describe("what is packed", () => {
   });
 });
 
-describe("the cells", () => {
+describe("shared memory cells", () => {
   function cells(): { advance: (ms: number) => void; host: ThreadCells; main: ThreadCells } {
     let time = 1e9;
     const now = (): number => time;
@@ -96,7 +96,7 @@ describe("the cells", () => {
     return { advance, host, main: new ThreadCells(now, host.buffer) };
   }
 
-  test("the log clock goes on between two readings of the host, and never back", () => {
+  test("the log clock advances between two updates by the host, and never goes back", () => {
     const { advance, host, main } = cells();
     host.notifyMain({ machineTime: 5000, contactLeftMs: 0 });
     advance(20);
@@ -107,7 +107,7 @@ describe("the cells", () => {
     expect(main.machineTimeNow()).toBe(5025);
   });
 
-  test("contact ends when its time is over, without another word of the host", () => {
+  test("the leader lease expires on time, without another update from the host", () => {
     const { advance, host, main } = cells();
     expect(main.hasLease()).toBe(false);
     host.notifyMain({ machineTime: 1, contactLeftMs: 100 });
@@ -121,7 +121,7 @@ describe("the cells", () => {
     expect(main.hasLease()).toBe(false);
   });
 
-  test("a sign of life is seen by the other side", () => {
+  test("a heartbeat is visible to the other thread", () => {
     const { advance, host, main } = cells();
     main.alive();
     advance(10);
@@ -131,7 +131,7 @@ describe("the cells", () => {
   });
 });
 
-describe("the line", () => {
+describe("the channel", () => {
   interface Asked {
     readonly posts: { readonly note: string };
     readonly calls: {
@@ -178,14 +178,14 @@ describe("the line", () => {
     return { near, far, notes, aborted };
   }
 
-  test("calls are answered, and what was posted before is there first", async () => {
+  test("calls are answered, and earlier posts arrive first", async () => {
     const { near, notes } = line();
     near.post("note", "one");
     expect(await Promise.all([near.call("double", 4), near.call("double", 5)])).toEqual([8, 10]);
     expect(notes).toEqual(["one"]);
   });
 
-  test("an error comes back as what it was, with its cause", async () => {
+  test("an error keeps its type and its cause", async () => {
     const { near } = line();
     const error = await near.call("double", -1).catch((thrown: unknown) => thrown);
     expect(error).toBeInstanceOf(RuntimeClosedError);
@@ -193,7 +193,7 @@ describe("the line", () => {
     expect((error as Error).cause).toBeInstanceOf(TypeError);
   });
 
-  test("a call that is given up rejects with the reason, and the other side is told", async () => {
+  test("an aborted call rejects with the reason, and the other side is notified", async () => {
     const { near, aborted } = line();
     const giving = new AbortController();
     const call = near.call("wait", null, giving.signal);
@@ -205,7 +205,7 @@ describe("the line", () => {
     );
   });
 
-  test("at the end of the line calls reject, those that wait and those that come", async () => {
+  test("when the channel closes, pending and later calls reject", async () => {
     const { near, notes } = line();
     const call = near.call("wait", null);
     near.end(new RuntimeClosedError());
@@ -217,7 +217,7 @@ describe("the line", () => {
 });
 
 describe("the logger of the thread", () => {
-  test("lines arrive with the fields of all loggers above, and their error", () => {
+  test("lines arrive with their error and the fields of all parent loggers", () => {
     const lines: LogLine[] = [];
     const logger = recordingLogger(lines);
     const threaded = new ThreadLogger({ level: null, post: (one) => writeLine(logger, one) });
@@ -229,7 +229,7 @@ describe("the logger of the thread", () => {
     expect(lines[0]?.fields["err"]).toBeInstanceOf(NoQuorumError);
   });
 
-  test("what the level leaves out is not even handed over", () => {
+  test("lines below the log level are not sent at all", () => {
     const posted: string[] = [];
     const post = ({ message }: { message: string }): number => posted.push(message);
     const threaded = new ThreadLogger({ level: "warn", post }).child({ group: 1 });
@@ -318,7 +318,7 @@ describe("the log, seen from the main thread", () => {
     return packEvents([{ type: "committed", index, term: 1, bytes: bytesOf, tickets }]);
   }
 
-  test("what is proposed next by the only one goes over before the answer that it follows from", async () => {
+  test("a lone proposer's next proposal is sent before the acknowledgement that it follows from", async () => {
     const { log: main, posted, turn } = await openLog();
     propose(main, 1);
     await Promise.resolve();
@@ -328,7 +328,7 @@ describe("the log, seen from the main thread", () => {
     expect(posted()).toEqual(["propose", "propose", "applied 1"]);
   });
 
-  test("the answer goes over at the end of the turn when nothing follows from it", async () => {
+  test("the acknowledgement is sent at the end of the turn when no proposal follows", async () => {
     const { log: main, posted, turn } = await openLog();
     propose(main, 1);
     main.take(committed(1, [1]));
@@ -337,7 +337,7 @@ describe("the log, seen from the main thread", () => {
     expect(posted().filter((one) => one !== "propose")).toEqual(["applied 1"]);
   });
 
-  test("the answer goes over at once while more is under way, and on a node that only follows", async () => {
+  test("the acknowledgement is sent at once while more is in flight, and on a follower", async () => {
     const { log: main, posted } = await openLog();
     main.take(committed(1, null));
     expect(posted()).toEqual(["applied 1"]);
@@ -347,7 +347,7 @@ describe("the log, seen from the main thread", () => {
     expect(posted()).toEqual(["applied 1", "applied 2"]);
   });
 
-  test("state goes over at the end of the turn, behind the answer", async () => {
+  test("state is sent at the end of the turn, after the acknowledgement", async () => {
     const { log: main, posted, turn } = await openLog();
     main.take(committed(9, null));
     expect(posted()).toEqual(["applied 9"]);
@@ -355,7 +355,7 @@ describe("the log, seen from the main thread", () => {
     expect(posted()).toEqual(["applied 9", "save 9"]);
   });
 
-  test("what was under way in a term that is over takes no room any more", async () => {
+  test("proposals in flight from an ended term no longer use capacity", async () => {
     const { log: main } = await openLog();
     propose(main, 1);
     propose(main, 2);
@@ -366,18 +366,21 @@ describe("the log, seen from the main thread", () => {
     expect(main.inFlightBytes).toBe(0);
   });
 
-  test.each(["flushed", "close"] as const)("%s hands answers and state over first", async (end) => {
-    const { log: main, ports, posted } = await openLog();
-    propose(main, 1);
-    main.take(committed(9, [1]));
-    await ports.settle(Promise.resolve(main[end]()));
-    const first = ["applied 9", "save 9"];
-    expect(posted().slice(0, 3)).toEqual(end === "close" ? first : [...first, "flushed"]);
-  });
+  test.each(["flushed", "close"] as const)(
+    "%s sends acknowledgements and state first",
+    async (end) => {
+      const { log: main, ports, posted } = await openLog();
+      propose(main, 1);
+      main.take(committed(9, [1]));
+      await ports.settle(Promise.resolve(main[end]()));
+      const first = ["applied 9", "save 9"];
+      expect(posted().slice(0, 3)).toEqual(end === "close" ? first : [...first, "flushed"]);
+    },
+  );
 });
 
 describe("the host, served to the main thread", () => {
-  test("the node of a replica that leads is named before the event that tells of it", async () => {
+  test("the leader's node id is sent before the event that announces the leader", async () => {
     const ports = new PumpedPorts();
     const arrived: Arrived[] = [];
     notingMain(ports.main, arrived);
@@ -418,7 +421,7 @@ describe("the host, served to the main thread", () => {
     await within(world, host.end());
   });
 
-  test("members that it is still told of when it has stopped are nobody's failure", async () => {
+  test("member updates that arrive after the host has stopped cause no failure", async () => {
     const ports = new PumpedPorts();
     notingMain(ports.main, []);
     const group = new ThreadGroup(notingHost(ports.host, []), () => 5);

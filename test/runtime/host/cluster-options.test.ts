@@ -13,13 +13,13 @@ const initialNodes = [
   { nodeId: "b", address: "[fe80::1]:7400" },
 ];
 
-describe("options of a cluster", () => {
-  test("are none for a node that is alone", () => {
+describe("cluster options", () => {
+  test("are absent for a standalone node", () => {
     expect(checkCluster({})).toBeNull();
     expect(checkCluster({ nodeId: "a" })).toBeNull();
   });
 
-  test("a node that listens and lists nobody is a cluster of one, which others may join", () => {
+  test("a node that listens and lists no peers is a cluster of one, which others may join", () => {
     expect(checkCluster({ nodeId: "a", listen })?.options).toEqual({
       listen: { host: "127.0.0.1", port: 7400 },
       advertise: undefined,
@@ -29,7 +29,7 @@ describe("options of a cluster", () => {
     });
   });
 
-  test("name the nodes that form it, or addresses to join", () => {
+  test("list the initial nodes, or addresses to join", () => {
     const cluster: NodeClusterOptions = { initialNodes, policy: "restricted" };
     const formed = checkCluster({ nodeId: "a", listen: { ...listen, host: "::" }, cluster });
     expect(formed?.options).toMatchObject({
@@ -54,7 +54,7 @@ describe("options of a cluster", () => {
     { host: "localhost", told: "10.0.0.1:7400" },
     // What it says itself is newer than a list.
     { host: "10.0.0.9", told: undefined },
-  ])("a node that listens at $host tells others $told", ({ host, told }) => {
+  ])("a node that listens on $host advertises $told", ({ host, told }) => {
     const listening = { ...listen, host };
     const cluster = { initialNodes };
     expect(checkCluster({ nodeId: "a", listen: listening, cluster })?.options.advertise).toBe(told);
@@ -64,7 +64,7 @@ describe("options of a cluster", () => {
     );
   });
 
-  test("a node whose certificate is for its name tells that, not the address at which it listens", () => {
+  test("a node whose certificate is for its name advertises that name, not its listen address", () => {
     const tls = { ca: "ca", cert: "cert", key: "key" };
     const toldWith = (address: string, more: object = {}): string | undefined => {
       const cluster = { initialNodes: [{ nodeId: "a", address }], tls: { ...tls, ...more } };
@@ -78,12 +78,12 @@ describe("options of a cluster", () => {
     expect(toldWith("a.test:7401")).toBeUndefined();
   });
 
-  test("nodes of one machine tell where they listen, also when the list says something else", () => {
+  test("nodes on one machine advertise their listen address, even if the list differs", () => {
     const cluster = { initialNodes: [{ nodeId: "a", address: "localhost:7401" }] };
     expect(checkCluster({ nodeId: "a", listen, cluster })?.options.advertise).toBeUndefined();
   });
 
-  test("a node that listens everywhere tells others the machine's address when there is only one", () => {
+  test("a node that listens on all interfaces advertises the machine's address if there is only one", () => {
     const addresses = Object.values(networkInterfaces()).flatMap((all) => all ?? []);
     const outer = addresses.filter(({ family, internal }) => family === "IPv4" && !internal);
     const open = () => checkCluster({ nodeId: "a", listen: { port: 7400, host: "0.0.0.0" } });
@@ -197,7 +197,7 @@ describe("options of a cluster", () => {
     expect(() => checkCluster(options as never)).toThrow(field);
   });
 
-  test("a number of nodes that start together needs discovery, and no other way to begin", () => {
+  test("bootstrapExpect needs discovery, and excludes other ways to bootstrap", () => {
     const discovery = { type: "mdns", cluster: "shop" } as const;
     const open = (cluster: object) => checkCluster({ nodeId: "a", listen, cluster })?.options;
     const found = open({ discovery, bootstrapExpect: 3 });

@@ -35,7 +35,7 @@ test.each([
   expect(checkOptions({ dataDir: "x", ...given }, variables).logFormat).toBe(format);
 });
 
-test("an unknown format, and one beside a logger, is refused", () => {
+test("an unknown format is refused, and so is a format together with a logger", () => {
   const variables = { RAFTWORK_LOG_FORMAT: "pretty" };
   expect(() => checkOptions({ dataDir: "x" }, variables)).toThrow(/RAFTWORK_LOG_FORMAT.*pretty/);
   const both = { dataDir: "x", logger: silentLogger, logFormat: "text" } as const;

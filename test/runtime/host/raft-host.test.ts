@@ -63,19 +63,22 @@ async function shown(show: string, stderr?: number): Promise<unknown[]> {
   return said.slice(0, -1);
 }
 
-slowTest("runs complete, and are there again whether the host is in a thread or not", async () => {
-  const seen = await shown("again");
-  const expected = [0, 1, 2].map((at) => ({
-    runs: Array.from({ length: 20 }, (_, run) => run + at + 1),
-    earlier: 8,
-    listed: 20 * (at + 1),
-    members: 1,
-    leaderNodeId: "node-1",
-  }));
-  expect(seen).toEqual(expected);
-});
+slowTest(
+  "runs complete and survive a restart, whether the host is in a thread or not",
+  async () => {
+    const seen = await shown("again");
+    const expected = [0, 1, 2].map((at) => ({
+      runs: Array.from({ length: 20 }, (_, run) => run + at + 1),
+      earlier: 8,
+      listed: 20 * (at + 1),
+      members: 1,
+      leaderNodeId: "node-1",
+    }));
+    expect(seen).toEqual(expected);
+  },
+);
 
-test("a node that closes in order leaves nothing to be applied again", async () => {
+test("a clean shutdown leaves nothing to be applied again", async () => {
   expect(await shown("closes")).toEqual([200]);
   const node = await NodeStore.open(await LevelBackend.open({ dataDir }));
   onTestFinished(() => node.close());
@@ -83,22 +86,19 @@ test("a node that closes in order leaves nothing to be applied again", async () 
   expect(appliedIndex).toBe(toldIndex);
 });
 
-slowTest(
-  "refusals come out of the thread as the errors that they are, and leave nothing behind",
-  async () => {
-    expect(await shown("refusals")).toEqual([
-      "ERR_DATA_DIR_LOCKED",
-      "ERR_MEMBER_NOT_FOUND",
-      "ERR_LAST_MEMBER",
-      "ERR_INVALID_ARGUMENT cluster.remove: nodeId",
-      "ERR_INVALID_ARGUMENT cluster.leave.drain",
-      "ERR_INVALID_ARGUMENT startWorkflow.workflowIdd",
-      "ERR_DATA_DIR_MISMATCH",
-      "ERR_RUNTIME_CLOSED",
-      3,
-    ]);
-  },
-);
+slowTest("errors from the thread keep their types, and leak nothing", async () => {
+  expect(await shown("refusals")).toEqual([
+    "ERR_DATA_DIR_LOCKED",
+    "ERR_MEMBER_NOT_FOUND",
+    "ERR_LAST_MEMBER",
+    "ERR_INVALID_ARGUMENT cluster.remove: nodeId",
+    "ERR_INVALID_ARGUMENT cluster.leave.drain",
+    "ERR_INVALID_ARGUMENT startWorkflow.workflowIdd",
+    "ERR_DATA_DIR_MISMATCH",
+    "ERR_RUNTIME_CLOSED",
+    3,
+  ]);
+});
 
 slowTest(
   "a thread that dies closes the node with an event, and the directory can be opened again",
@@ -108,24 +108,27 @@ slowTest(
 );
 
 slowTest(
-  "a thread that stands still does not make the main thread stand still: info tells what is known",
+  "a stalled thread does not stall the main thread: info returns the last known state",
   async () => {
     expect(await shown("held")).toEqual([3, [1, 1, true, "node-1", true], 7, "ERR_RUNTIME_CLOSED"]);
   },
 );
 
-slowTest("a node whose lines cannot be written, as on a disk that is full, goes on", async () => {
-  // Open for reading only: nothing can be written there.
-  const stderr = await open(CHILD, "r");
-  try {
-    expect(await shown("mute", stderr.fd)).toEqual([1, 2, 3]);
-  } finally {
-    await stderr.close();
-  }
-});
+slowTest(
+  "a node keeps running when its log lines cannot be written, as on a full disk",
+  async () => {
+    // Open for reading only: nothing can be written there.
+    const stderr = await open(CHILD, "r");
+    try {
+      expect(await shown("mute", stderr.fd)).toEqual([1, 2, 3]);
+    } finally {
+      await stderr.close();
+    }
+  },
+);
 
 slowTest(
-  "two nodes with threads are a cluster: calls, definitions elsewhere, mutual TLS, a leader that leaves",
+  "two nodes with threads form a cluster: calls, remote definitions, mutual TLS, a leader that leaves",
   async () => {
     expect(await shown("cluster")).toEqual([
       [3, 7],
@@ -152,7 +155,7 @@ test("another process is refused while the directory is open in a thread", async
   await runtime.close();
 });
 
-test("where there is no file to start a thread from, that is said", async () => {
+test("a missing thread entry file is reported", async () => {
   // As in a bundle: the sources have none either.
   await expect(
     WorkflowRuntime.open({ dataDir, raftHost: "thread", logLevel: "silent" }),
@@ -161,7 +164,7 @@ test("where there is no file to start a thread from, that is said", async () => 
   await runtime.close();
 });
 
-test("where no thread can be started the directory is given back", async () => {
+test("the directory is released if no thread can be started", async () => {
   const directory = await DataDir.take({ dataDir, lockTimeoutMs: 0 });
   let hasReleased = false;
   const options = {
@@ -180,7 +183,7 @@ test("where no thread can be started the directory is given back", async () => {
 });
 
 slowTest(
-  "without the files of its threads, as in a bundle, a node opens inline, and with a thread says what is missing",
+  "without its thread files, as in a bundle, a node opens inline, and reports what is missing if a thread is requested",
   async () => {
     const child = await copiedPackage();
     for (const file of ["entry.js", "turn-watch-worker.mjs"])
@@ -195,7 +198,7 @@ slowTest(
 );
 
 slowTest(
-  "a package that is not whole is not taken for a bundled one: what is missing is named",
+  "an incomplete package is not mistaken for a bundle: the error names what is missing",
   async () => {
     const child = await copiedPackage();
     await writeFile(join(dataDir, "package/lib/entry.js"), 'require("./gone.js");\n');
@@ -208,7 +211,7 @@ slowTest(
   },
 );
 
-test("what one thread writes is read by the one that had opened the database first, and closes last", async () => {
+test("one thread's writes are visible to the thread that opened the database first and closes it last", async () => {
   const directory = await DataDir.take({ dataDir });
   const database = await openShared(directory);
   const writer = await LevelBackend.openBeside(directory.path);

@@ -48,7 +48,7 @@ function leaderOf({ leaderNodeId, term }: ClusterInfo): unknown {
 }
 
 describe("members", () => {
-  test("are those of the state here, with what the host has shown of them", () => {
+  test("come from the local state, with the details of the host's view", () => {
     const copy = copyOf();
     copy.membersChanged(members(member(1), member(2)));
     copy.take(view({ members: [seen(member(1)), seen(member(2)), seen(member(3))] }));
@@ -58,7 +58,7 @@ describe("members", () => {
     ]);
   });
 
-  test("who has just joined is joining until the host has seen it; who came back empty, too", () => {
+  test("a new member, or one that rejoined empty, is joining until the host has seen it", () => {
     const copy = copyOf();
     copy.take(view({ members: [seen(member(1)), seen(member(2), { isConnected: false })] }));
     copy.membersChanged(members(member(1), { ...member(2), replicaId: 5 }, member(3)));
@@ -70,7 +70,7 @@ describe("members", () => {
     expect(copy.info().members.map(({ isConnected }) => isConnected)).toEqual([true, false, false]);
   });
 
-  test("a newer address that the host knows is told, until the state names another one", () => {
+  test("a newer address from the host is reported until the state has another one", () => {
     const copy = copyOf();
     const known = seen(member(2), { address: "moved:2" });
     copy.membersChanged(members(member(2)));
@@ -83,7 +83,7 @@ describe("members", () => {
     expect(copy.info().members[0]?.address).toBe("moved:3");
   });
 
-  test("of a node that is alone are what its host shows", () => {
+  test("of a standalone node come from the host's view", () => {
     const copy = copyOf();
     const self = seen(member(1), { address: "", replicaId: 0, statedAddress: "" });
     copy.take(view({ members: [self], leaderReplicaId: 1, term: 4 }));
@@ -97,13 +97,13 @@ describe("members", () => {
     });
   });
 
-  test("cannot be told before the host has shown anything", () => {
+  test("are unavailable before the host's first view", () => {
     expect(() => copyOf().info()).toThrow(RuntimeClosedError);
   });
 });
 
 describe("the leader", () => {
-  test("is the one that is being told of, also when the host is ahead; then the newer one again", () => {
+  test("is the one in the event being emitted, even if the host is ahead; afterwards the newer one", () => {
     const copy = copyOf();
     copy.take(view({ leaderReplicaId: 3, term: 7 }));
     const during: unknown[] = [];
@@ -112,7 +112,7 @@ describe("the leader", () => {
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: "n3", term: 7 });
   });
 
-  test("that is lost is not brought back by a view from before", () => {
+  test("that is lost is not restored by an older view", () => {
     const copy = copyOf();
     copy.leaderChanged({ leaderReplicaId: 2, term: 5 }, () => {});
     copy.leaderChanged({ leaderReplicaId: 0, term: 5 }, () => {});
@@ -123,7 +123,7 @@ describe("the leader", () => {
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: null, term: 8 });
   });
 
-  test("a listener that throws does not hold what was told", () => {
+  test("is not left pinned to an event whose listener throws", () => {
     const copy = copyOf();
     copy.take(view({ leaderReplicaId: 3, term: 7 }));
     const tell = (): never => {
@@ -133,7 +133,7 @@ describe("the leader", () => {
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: "n3", term: 7 });
   });
 
-  test(`is told by each event as info tells it, however far the host is ahead (SEED=${SEED})`, () => {
+  test(`is the same in each event as in info, however far the host is ahead (SEED=${SEED})`, () => {
     // What has happened at the host, in order; events come later than views do, or at once.
     const step = fc.record({ leads: fc.nat({ max: 2 }), termAfter: fc.nat({ max: 2 }) });
     const property = fc.property(

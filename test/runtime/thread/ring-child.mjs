@@ -1,5 +1,5 @@
-// Two threads of the built package that echo each other by ports with rings. What is sent is small or large, one or many, and either loop
-// turns for a while or sleeps, as the dice fall (their seed is the argument). The first thread tells what came back.
+// Two threads of the built package that echo each other over ports with rings. Message sizes and counts are random, and so is whether each
+// loop polls or sleeps (the seed is the argument). The first thread reports what came back.
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
 
 const dist = new URL("../../../dist/", import.meta.url);

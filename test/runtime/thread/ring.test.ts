@@ -35,7 +35,7 @@ function record(order: number, size: number, numbers: number = size % 7): RingRe
 }
 
 describe("a ring", () => {
-  slowTest("gives what was written, whole and in order, however often its end is passed", () => {
+  slowTest("returns the written records, whole and in order, however often it wraps around", () => {
     // Twice its size of records that are up to a sixth of it.
     const sizes = fc.array(fc.oneof(fc.nat(300), fc.nat(20_000)), { minLength: 1, maxLength: 60 });
     fc.assert(
@@ -64,7 +64,7 @@ describe("a ring", () => {
     );
   });
 
-  test("takes no record of more than a quarter of it, and none that has no room until one was read", () => {
+  test("refuses a record of more than a quarter of its size, and one that does not fit until another is read", () => {
     const writer = new ThreadRing();
     const reader = new ThreadRing(writer.buffer);
     expect(writer.tryWrite(record(1, 40_000))).toBe(false);
@@ -78,7 +78,7 @@ describe("a ring", () => {
     expect(reader.nextOrder()).toBeNull();
   });
 
-  test("keeps what it gave apart from what is written later", () => {
+  test("does not overwrite a returned record with later writes", () => {
     const ring = new ThreadRing();
     const reader = new ThreadRing(ring.buffer);
     ring.tryWrite(record(1, 100));
@@ -90,7 +90,7 @@ describe("a ring", () => {
     expect(first).toEqual(record(1, 100));
   });
 
-  test("has a reader woken once for each time it stopped to look", () => {
+  test("wakes a reader once for each time it stopped polling", () => {
     const ring = new ThreadRing();
     const reader = new ThreadRing(ring.buffer);
     expect([ring.mustWake(), ring.mustWake()]).toEqual([true, false]);
@@ -149,7 +149,7 @@ describe("a port with rings", () => {
     fc.constantFrom("deliver", "iterate", "began", "turned", "ended").map((type) => ({ type })),
   );
 
-  test("takes all that is sent, in order, whoever wakes whom, and sleeps at the end", () => {
+  test("receives all messages in order, whichever thread wakes the other, and sleeps at the end", () => {
     fc.assert(
       fc.property(fc.array(act, { maxLength: 200 }), (acts) => {
         const { near, far, ports, loop, taken } = way();
@@ -183,7 +183,7 @@ describe("a port with rings", () => {
     );
   });
 
-  test("a thread that turns is not woken, and takes one record a turn", () => {
+  test("a polling thread is not woken, and reads one record per turn", () => {
     const { near, far, ports, taken } = way();
     far.watch.began();
     for (let id = 0; id < 3; id += 1) near.postMessage({ id, size: 10 }, []);
@@ -195,7 +195,7 @@ describe("a port with rings", () => {
     expect(taken.map(({ id }) => id)).toEqual([0, 1, 2]);
   });
 
-  test("a record that comes while its reader goes to sleep is taken", () => {
+  test("a record that arrives while its reader goes to sleep is received", () => {
     const { near, far, ports, loop, taken } = way();
     far.watch.began();
     near.postMessage({ id: 0, size: 10 }, []);
@@ -205,7 +205,7 @@ describe("a port with rings", () => {
     expect(taken).toHaveLength(1);
   });
 
-  test("what a listener throws at is not given twice", () => {
+  test("a message whose listener throws is not delivered twice", () => {
     const { near, far, ports, loop } = way();
     const seen: number[] = [];
     far.on("message", (message) => {
@@ -221,7 +221,7 @@ describe("a port with rings", () => {
     expect(seen).toEqual([0, 1, 2]);
   });
 
-  test("goes on after a message that cannot be sent", () => {
+  test("continues after a message that cannot be sent", () => {
     const { near, ports, loop, taken } = way();
     const wrong = { id: 0, size: -1, call: () => {} };
     expect(() => near.postMessage(wrong, [])).toThrow("could not be cloned");
@@ -238,7 +238,7 @@ describe("a port with rings", () => {
     { name: "one of many records", sizes: [1, 1, 1] },
     { name: "a message of the port", sizes: [-1, 1] },
     { name: "a record that is taken for the sake of a message", sizes: [1, 1, -1, 1, -1, 1] },
-  ])("goes on after a listener threw at $name", ({ sizes }) => {
+  ])("continues after a listener threw at $name", ({ sizes }) => {
     const { near, far, ports, loop } = way();
     const sent: Sent[] = sizes.map((bytes, id) => ({ id, size: bytes }));
     const seen: number[] = [];
@@ -256,7 +256,7 @@ describe("a port with rings", () => {
     expect(thrown).toBe(seen.length);
   });
 
-  test("goes on after a listener threw while the loop turned", () => {
+  test("continues after a listener threw during polling", () => {
     const { near, far, ports, loop, taken } = way();
     const runQueue = { waitedMs: () => 0, close: () => {} };
     const poll = new BusyPoll({ scheduler: loop, runQueue, watch: far.watch });
@@ -296,11 +296,11 @@ function settle(ports: PumpedPorts, loop: LoopScheduler): number {
   return thrown;
 }
 
-describe("what goes by rings", () => {
+describe("messages sent by ring", () => {
   const bytes = fc.uint8Array({ maxLength: 40 });
   const whole = fc.nat({ max: Number.MAX_SAFE_INTEGER });
 
-  test("proposals and answers to the host arrive as they were", () => {
+  test("proposals and acknowledgements reach the host unchanged", () => {
     const command = fc.record({ command: bytes, term: whole, ticket: whole });
     fc.assert(
       fc.property(fc.array(command), whole, whole, (commands, appliedIndex, generation) => {
@@ -317,7 +317,7 @@ describe("what goes by rings", () => {
     );
   });
 
-  test("what was committed and saved arrives as it was at the main thread", () => {
+  test("commit and save events reach the main thread unchanged", () => {
     const committed = fc.record({
       type: fc.constant("committed" as const),
       index: whole,
@@ -367,7 +367,7 @@ describe("what goes by rings", () => {
 });
 
 slowTest(
-  "two threads that send, sleep and stay awake by the dice take all of it in order",
+  "two threads that send, sleep and poll at random receive everything in order",
   async () => {
     const child = fileURLToPath(new URL("./ring-child.mjs", import.meta.url));
     const { stdout } = await promisify(execFile)(process.execPath, [child, "7"]);
