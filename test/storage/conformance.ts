@@ -10,7 +10,7 @@ export interface Place {
 
 export function conformance(name: string, makePlace: () => Place): void {
   describe(`${name}: conformance`, () => {
-    test("reads back what was written, also after it was opened again", async () => {
+    test("reads back what was written, also after reopening", async () => {
       const place = makePlace();
       const first = await place.open();
       await first.keyValue.write({ keys: ["a", "b"], values: [bytesOf("1"), bytesOf("")] });
@@ -23,7 +23,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       await second.close();
     });
 
-    test("a batch removes with null, and the last of a key wins", async () => {
+    test("null in a batch removes a key, and the last write of a key wins", async () => {
       await using backend = await opened(makePlace());
       await backend.keyValue.write({ keys: ["a", "b"], values: [bytesOf("1"), bytesOf("2")] });
       await backend.keyValue.write({
@@ -75,7 +75,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       expect(await keysOf({ gte: "a", lt: "a" })).toEqual([]);
     });
 
-    test("a scan shows the moment it was asked for, over many pages", async () => {
+    test("a scan shows the state at the time of the call, across many pages", async () => {
       await using backend = await opened(makePlace());
       const keys = Array.from({ length: 2500 }, (_, at) => `k${String(at).padStart(5, "0")}`);
       await backend.keyValue.write({ keys, values: keys.map((key) => bytesOf(key)) });
@@ -88,7 +88,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       expect((await rowsOf(backend.keyValue.scan({ gte: "k", lt: "l" }))).length).toBe(501);
     });
 
-    test("a snapshot shows the moment it was made", async () => {
+    test("a snapshot shows the state at its creation", async () => {
       await using backend = await opened(makePlace());
       await backend.keyValue.write({ keys: ["a", "b"], values: [bytesOf("1"), bytesOf("2")] });
       const snapshot = backend.keyValue.snapshot();
@@ -100,7 +100,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       expect(await rowsOf(backend.keyValue.scan({ gte: "", lt: "z" }))).toEqual(["b=3"]);
     });
 
-    test("bytes given to a write may be used again when it is done", async () => {
+    test("the buffers of a write may be reused once it has completed", async () => {
       await using backend = await opened(makePlace());
       const value = bytesOf("before");
       await backend.keyValue.write({ keys: ["a"], values: [value] });
@@ -133,20 +133,23 @@ export function conformance(name: string, makePlace: () => Place): void {
       { first: 4000, ascii: 4063, tail: "€" },
       { first: 1, ascii: 4158, tail: "€" },
       { first: 1, ascii: 4159, tail: "é" },
-    ])("a key of $ascii letters and '$tail' is not taken for the letters alone", async (shape) => {
-      const place = makePlace();
-      const writer = await place.open();
-      const letters = "k".repeat(shape.ascii);
-      await writer.keyValue.write({ keys: [letters], values: [bytesOf("another key's")] });
-      await writer.close();
-      // classic-level allocates its key buffer on the first read, 64 bytes larger than that key.
-      const reader = await place.open();
-      expect(reader.keyValue.get("f".repeat(shape.first))).toBeUndefined();
-      expect(reader.keyValue.get(letters + shape.tail)).toBeUndefined();
-      await reader.close();
-    });
+    ])(
+      "a key of $ascii letters and '$tail' is not mistaken for the letters alone",
+      async (shape) => {
+        const place = makePlace();
+        const writer = await place.open();
+        const letters = "k".repeat(shape.ascii);
+        await writer.keyValue.write({ keys: [letters], values: [bytesOf("another key's")] });
+        await writer.close();
+        // classic-level allocates its key buffer on the first read, 64 bytes larger than that key.
+        const reader = await place.open();
+        expect(reader.keyValue.get("f".repeat(shape.first))).toBeUndefined();
+        expect(reader.keyValue.get(letters + shape.tail)).toBeUndefined();
+        await reader.close();
+      },
+    );
 
-    test("writes are one at a time", async () => {
+    test("only one write may be in flight", async () => {
       await using backend = await opened(makePlace());
       const writing = backend.keyValue.write({ keys: ["a"], values: [bytesOf("1")] });
       await expect(backend.keyValue.write({ keys: ["b"], values: [null] })).rejects.toThrow(
@@ -157,7 +160,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       expect(await rowsOf(backend.keyValue.scan({ gte: "", lt: "z" }))).toEqual(["a=1", "b=2"]);
     });
 
-    test("closing waits for the write in flight, twice is once, and ends everything", async () => {
+    test("closing waits for the write in flight, is idempotent, and ends all use of the store", async () => {
       const place = makePlace();
       const backend = await place.open();
       const writing = backend.keyValue.write({ keys: ["a"], values: [bytesOf("1")] });
@@ -172,7 +175,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       await again.close();
     });
 
-    test("the witness is replaced as a whole and is there after opening again", async () => {
+    test("the watermark file is replaced atomically and survives reopening", async () => {
       const place = makePlace();
       const first = await place.open();
       expect(await first.witness.read()).toBeUndefined();
@@ -185,7 +188,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       await second.close();
     });
 
-    test("the addresses of members are replaced as a whole and are there after opening again", async () => {
+    test("the members' addresses are replaced atomically and survive reopening", async () => {
       const place = makePlace();
       const first = await place.open();
       expect(await first.peers.read()).toBeUndefined();
@@ -198,7 +201,7 @@ export function conformance(name: string, makePlace: () => Place): void {
       await second.close();
     });
 
-    test("a place that is open cannot be opened again", async () => {
+    test("a store that is open cannot be opened again", async () => {
       const place = makePlace();
       const first = await place.open();
       await expect(place.open()).rejects.toMatchObject({ code: "ERR_DATA_DIR_LOCKED" });

@@ -48,14 +48,14 @@ async function expectRefused(
 }
 
 describe("without damage", () => {
-  test("a directory that was closed in order opens with everything", async () => {
+  test("a cleanly closed directory opens with all its data", async () => {
     expect(closed.witnessFlush).toBe(closed.newestFlush);
     expect([...closed.files.keys()].filter((name) => TABLE.test(name)).length).toBeGreaterThan(1);
     const verdict = await judge(closed, () => {});
     expect(verdict).toEqual(openedWhole(closed));
   });
 
-  test("the directory of a killed process opens with everything", async () => {
+  test("the directory of a killed process opens with all its data", async () => {
     expect(killed.witnessFlush).toBeLessThan(killed.newestFlush - 10);
     const verdict = await judge(killed, () => {});
     expect(verdict).toEqual(openedWhole(killed));
@@ -96,8 +96,8 @@ describe("a flipped bit in the write-ahead file is refused", () => {
   });
 });
 
-describe("a write-ahead file that is cut off", () => {
-  test("scenario 134: inside its last record loses an unacknowledged batch, which the journal makes up for", async () => {
+describe("a write-ahead file that is truncated", () => {
+  test("scenario 134: inside its last record loses an unacknowledged batch, which is recovered from the journal", async () => {
     for (const template of [closed, killed]) {
       for (const drop of [1, 5, 40]) {
         const verdict = await judge(template, (files) => {
@@ -111,7 +111,7 @@ describe("a write-ahead file that is cut off", () => {
     }
   });
 
-  test("is refused where the journal vouches for more, and opened where it does not", async () => {
+  test("is refused if the journal proves that data is missing, and opens otherwise", async () => {
     const name = fileNamed(killed.files, LOG);
     const records = recordsOf(bytesIn(killed.files, name));
     const firstSave = killed.newestSave - records.length + 1;
@@ -132,11 +132,11 @@ describe("a write-ahead file that is cut off", () => {
     }
   });
 
-  test("to nothing, with zeros to its old length, is refused", async () => {
+  test("to nothing, then zero-filled to its old length, is refused", async () => {
     await expectRefused(closed, (files) => bytesIn(files, fileNamed(files, LOG)).fill(0));
   });
 
-  test("a last write of which only zeros arrived is a torn one", async () => {
+  test("a last write of which only zeros reached the disk counts as torn", async () => {
     const verdict = await judge(killed, (files) => {
       const name = fileNamed(files, LOG);
       files.set(name, Buffer.concat([bytesIn(files, name), Buffer.alloc(700)]));
@@ -152,7 +152,7 @@ describe("a write-ahead file that is cut off", () => {
   });
 });
 
-test("records taken out of the middle of the write-ahead file are missed", async () => {
+test("records removed from the middle of the write-ahead file are detected", async () => {
   for (const take of [1, 3]) {
     await expectRefused(
       killed,
@@ -169,7 +169,7 @@ test("records taken out of the middle of the write-ahead file are missed", async
   }
 });
 
-test("records taken from the beginning of the write-ahead file are missed", async () => {
+test("records removed from the start of the write-ahead file are detected", async () => {
   await expectRefused(
     killed,
     (files) => {
@@ -190,19 +190,19 @@ describe("a missing file is refused", () => {
     { kind: "the journal", pattern: /^journal\/11\.log$/ },
     { kind: "the WITNESS", pattern: /^WITNESS$/ },
   ];
-  test.each(kinds)("$kind, after closing in order", async ({ pattern }) => {
+  test.each(kinds)("$kind, after a clean close", async ({ pattern }) => {
     await expectRefused(closed, (files) => files.delete(fileNamed(files, pattern)));
   });
   test.each(kinds)("$kind, after a kill", async ({ pattern }) => {
     await expectRefused(killed, (files) => files.delete(fileNamed(files, pattern)));
   });
-  test.each(kinds)("$kind, empty instead", async ({ pattern }) => {
+  test.each(kinds)("$kind, replaced by an empty file", async ({ pattern }) => {
     await expectRefused(closed, (files) => {
       files.set(fileNamed(files, pattern), Buffer.alloc(0));
     });
   });
 
-  test("the write-ahead file, also where the WITNESS vouches for nothing in it", async () => {
+  test("the write-ahead file, even if the WITNESS covers nothing in it", async () => {
     await expectRefused(
       killed,
       (files) => {
@@ -214,7 +214,7 @@ describe("a missing file is refused", () => {
     );
   });
 
-  test("the whole database, while the WITNESS is there: no new one is made", async () => {
+  test("the whole database, while the WITNESS exists: no new one is created", async () => {
     await expectRefused(
       closed,
       (files) => {
@@ -264,7 +264,7 @@ describe("a flipped bit in the manifest is refused", () => {
     }
   });
 
-  test("and a manifest that is cut off anywhere loses nothing silently", async () => {
+  test("and a manifest that is truncated anywhere loses nothing silently", async () => {
     const name = fileNamed(closed.files, MANIFEST);
     const { length } = bytesIn(closed.files, name);
     for (let keep = 0; keep < length; keep += Math.ceil(length / 25)) {
@@ -298,7 +298,7 @@ describe("a flipped bit in a table is refused", () => {
     });
   });
 
-  test("in any state key, which a read by key would not miss", async () => {
+  test("in any state key, although a read by key would not notice it", async () => {
     const { name } = tableEnd(closed.files);
     const bytes = bytesIn(closed.files, name);
     const keys: number[] = [];
@@ -325,7 +325,7 @@ describe("a flipped bit in a table is refused", () => {
     );
   });
 
-  test("and a table that is cut off or longer is refused", async () => {
+  test("and a table that is truncated or extended is refused", async () => {
     for (const change of [-1, -48, -200, 1]) {
       await expectRefused(closed, (files) => {
         const { name, length } = tableEnd(files);
@@ -364,7 +364,7 @@ describe("the WITNESS", () => {
     }
   });
 
-  test("is refused when it is cut off anywhere", async () => {
+  test("is refused when it is truncated anywhere", async () => {
     const { length } = bytesIn(closed.files, "WITNESS");
     const edges = [0, 1, 15, 16, 17, 4095, 4096, 4097, length - 1];
     const between = Array.from({ length: 60 }, (_, at) => Math.floor((at * length) / 60));

@@ -51,7 +51,7 @@ async function expectRefused(
   expect(verdict).toMatchObject({ type: "refused", message: expect.stringMatching(message) });
 }
 
-test("the directories of these tests have several files of the journal", async () => {
+test("the directories used in these tests have several journal files", async () => {
   for (const template of [closed, killed, behind]) {
     expect(filesOf(template.files).length).toBeGreaterThan(2);
     expect(await judge(template, () => {})).toEqual(openedWhole(template));
@@ -72,7 +72,7 @@ describe("the last frame", () => {
     });
   }
 
-  slowTest("of which any part is missing is a flush that never was", async () => {
+  slowTest("is treated as never flushed if any part of it is missing", async () => {
     const name = filesOf(killed.files).at(-1) ?? "";
     const { at = 0 } = framesIn(killed.files, name).at(-1) ?? {};
     const length = writtenBytes(bytesIn(killed.files, name), at);
@@ -84,12 +84,12 @@ describe("the last frame", () => {
     }
   });
 
-  test("is missed when the WITNESS knows of it", async () => {
+  test("is detected as lost when the WITNESS records it", async () => {
     const verdict = await judgeLast(closed, (bytes, at) => void bytes.fill(0, at));
     expect(verdict).toMatchObject({ message: expect.stringMatching(/WITNESS says that flush/) });
   });
 
-  test("is missed when a row of the database knows of it", async () => {
+  test("is detected as lost when a database row records it", async () => {
     // The third one from the end was durable before the last save.
     await expectRefused(
       killed,
@@ -122,8 +122,8 @@ slowTest("a flipped bit in any frame but the last one is refused", async () => {
   }
 });
 
-describe("a file of the journal", () => {
-  test("that is missing, or cut off, is refused while the state is before its end", async () => {
+describe("a journal file", () => {
+  test("that is missing or truncated is refused while it has unapplied entries", async () => {
     const names = filesOf(behind.files);
     for (const name of names.slice(0, -1)) {
       await expectRefused(
@@ -142,7 +142,7 @@ describe("a file of the journal", () => {
     }
   });
 
-  test("at the front is not missed where all of it has been applied: it could have been trimmed", async () => {
+  test("at the front may be missing if it is fully applied, since it could have been trimmed", async () => {
     const [first = "", second = ""] = filesOf(closed.files);
     const one = await judge(closed, (files) => void files.delete(first));
     const both = await judge(closed, (files) => {
@@ -156,7 +156,7 @@ describe("a file of the journal", () => {
     }
   });
 
-  test("that is the last one is missed by what knows of its flushes", async () => {
+  test("that is the last one is detected as lost by the records of its flushes", async () => {
     const drop = (files: Files): void => void files.delete(filesOf(files).at(-1) ?? "");
     await expectRefused(closed, drop, /WITNESS says that flush/);
     await expectRefused(killed, drop, /has no beginning behind file/);
@@ -173,7 +173,7 @@ describe("a file of the journal", () => {
     );
   });
 
-  test("that was removed, and what nobody finished, say nothing", async () => {
+  test("that was removed or never finished is ignored", async () => {
     const verdict = await judge(killed, (files) => {
       const [first = ""] = filesOf(files);
       files.set("journal/spare", Buffer.from(bytesIn(files, first)));
@@ -201,7 +201,7 @@ test("a database without its journal is refused, also without a WITNESS", async 
   await expectRefused(closed, (files) => drop(files, /^db/), /WITNESS is missing beside 0 flushes/);
 });
 
-describe("an older state of one part", () => {
+describe("one part that is out of date", () => {
   const older = (files: Files, from: Template, folder: string): void => {
     for (const name of files.keys()) if (name.startsWith(folder)) files.delete(name);
     for (const [name, bytes] of from.files) {
@@ -209,7 +209,7 @@ describe("an older state of one part", () => {
     }
   };
 
-  test("an older database beside a newer journal is refused", async () => {
+  test("an older database with a newer journal is refused", async () => {
     await expectRefused(
       closed,
       (files) => older(files, killed, "db/"),
@@ -217,7 +217,7 @@ describe("an older state of one part", () => {
     );
   });
 
-  test("an older journal beside a newer WITNESS is refused", async () => {
+  test("an older journal with a newer WITNESS is refused", async () => {
     await expectRefused(
       closed,
       (files) => older(files, killed, "journal/"),
@@ -225,7 +225,7 @@ describe("an older state of one part", () => {
     );
   });
 
-  test("an older journal and an older WITNESS beside a newer database are refused", async () => {
+  test("an older journal and an older WITNESS with a newer database are refused", async () => {
     await expectRefused(
       closed,
       (files) => {

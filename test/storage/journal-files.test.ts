@@ -83,7 +83,7 @@ function replace<Name extends Replaced>(
 }
 
 describe("on disk", () => {
-  test("nothing is made before the first file", async () => {
+  test("nothing is created before the first file", async () => {
     const directory = directoryOf();
     await using journal = openOnDisk(directory);
     expect(await journal.list()).toEqual([]);
@@ -92,7 +92,7 @@ describe("on disk", () => {
     expect(readdirSync(directory)).toEqual(["2ff.log"]);
   });
 
-  test("a write is one call of the system", async () => {
+  test("a write is one system call", async () => {
     await using journal = openOnDisk(directoryOf());
     await journal.create(1, 100_000);
     const lengths: number[] = [];
@@ -105,7 +105,7 @@ describe("on disk", () => {
     expect(lengths).toEqual([50_000, 5]);
   });
 
-  test("what the system takes in parts is written to the end", async () => {
+  test("short writes are continued to the end", async () => {
     await using journal = openOnDisk(directoryOf());
     await journal.create(1, 10);
     let calls = 0;
@@ -122,7 +122,7 @@ describe("on disk", () => {
   test.each([
     { what: "fails", error: new Error("no space"), count: 0, says: "no space" },
     { what: "takes nothing", error: null, count: 0, says: "the file takes no more bytes" },
-  ])("a write that $what is the last one", async ({ error, count, says }) => {
+  ])("no write is accepted after one that $what", async ({ error, count, says }) => {
     const directory = directoryOf();
     const journal = openOnDisk(directory);
     await journal.create(1, 10);
@@ -155,7 +155,7 @@ describe("on disk", () => {
     await writing;
   });
 
-  test("closing waits for a file that is being made", async () => {
+  test("closing waits for a file that is being created", async () => {
     const directory = directoryOf();
     const journal = openOnDisk(directory);
     const making = journal.create(1, 500_000);
@@ -164,7 +164,7 @@ describe("on disk", () => {
     await making;
   });
 
-  test("the next file is made of the one that was removed last", async () => {
+  test("the next file reuses the one that was removed last", async () => {
     const directory = directoryOf();
     const inodeOf = (name: string): number => statSync(join(directory, name)).ino;
     await using journal = openOnDisk(directory);
@@ -185,7 +185,7 @@ describe("on disk", () => {
     expect(textAt(journal, 5, 0, 5)).toBe("\0".repeat(5));
   });
 
-  test("a spare of an earlier life is taken when it is large enough, and removed when not", async () => {
+  test("a spare file of an earlier process is reused if it is large enough, and removed otherwise", async () => {
     for (const { bytes, found } of [
       { bytes: 5, found: "stale" },
       { bytes: 6, found: "\0\0\0\0\0\0" },
@@ -201,7 +201,7 @@ describe("on disk", () => {
     }
   });
 
-  test("what another life did not finish is removed, and what is no file of the journal stays", async () => {
+  test("unfinished files of an earlier process are removed, and unrelated files stay", async () => {
     const directory = directoryOf();
     mkdirSync(directory);
     const foreign = ["1.log", "11.LOG", "11.log.old", "21f.txt", "210.log", "notes", "notes.new"];
@@ -214,7 +214,7 @@ describe("on disk", () => {
     expect(textAt(journal, 2, 0, 10)).toBe("12.log");
   });
 
-  test("a file is made where another life did not finish it", async () => {
+  test("a file is created where an earlier process left it unfinished", async () => {
     const directory = directoryOf();
     mkdirSync(directory);
     writeFileSync(join(directory, "11.log.new"), "longer than what is asked for");
@@ -224,7 +224,7 @@ describe("on disk", () => {
     expect(readdirSync(directory)).toEqual(["11.log"]);
   });
 
-  test("what is listed while a file is made does not end its making", async () => {
+  test("listing files does not disturb a file that is being created", async () => {
     const directory = directoryOf();
     await using journal = openOnDisk(directory);
     const making = journal.create(1, 500_000);
@@ -233,7 +233,7 @@ describe("on disk", () => {
     expect(await journal.size(1)).toBe(500_000);
   });
 
-  test("a file that cannot be made is a typed error, and writes go on", async () => {
+  test("a file that cannot be created causes a typed error, and writes continue", async () => {
     const directory = directoryOf();
     await using journal = openOnDisk(directory);
     await journal.create(1, 10);
@@ -247,7 +247,7 @@ describe("on disk", () => {
     expect(readdirSync(directory).sort()).toEqual(["11.log", "12.log.new", "13.log"]);
   });
 
-  test("a file that the disk has no room for takes none", async () => {
+  test("a file that does not fit on the disk uses no space", async () => {
     const directory = directoryOf();
     await using journal = openOnDisk(directory);
     await journal.create(1, 10);
@@ -260,7 +260,7 @@ describe("on disk", () => {
     expect(readdirSync(directory)).toEqual(["11.log"]);
   });
 
-  test("the files are closed when they are removed and when all is closed", async () => {
+  test("files are closed when they are removed and when the journal is closed", async () => {
     const directory = directoryOf();
     const journal = openOnDisk(directory);
     const opened: number[] = [];
@@ -286,7 +286,7 @@ describe("on disk", () => {
     expect(new Set(closed)).toEqual(new Set(opened));
   });
 
-  test("a data directory has it beside its database, and closes it", async () => {
+  test("a data directory keeps the journal next to its database, and closes it", async () => {
     const dataDir = temporaryDirectory();
     const backend = await LevelBackend.open({ dataDir });
     await backend.journal.create(1, 10);
@@ -323,7 +323,7 @@ const ANY_PART = new Set([0, 1, 2, 3, 4, 5, 6, 7]);
 const ANY_PART_OR_ALL = new Set([...ANY_PART, 8]);
 
 describe("in memory", () => {
-  test("what was acknowledged survives a crash, and the dead process does nothing more", async () => {
+  test("acknowledged writes survive a crash, and the dead process does nothing more", async () => {
     const { disk, journal } = await withFile(1);
     await journal.write(1, 0, BYTES);
     disk.crash();
@@ -342,7 +342,7 @@ describe("in memory", () => {
     expect(textAt(again, 1, 0, 8)).toBe("abcdefgh");
   });
 
-  test("of a write in flight a crash leaves nothing, a part or all, and never answers", async () => {
+  test("a crash keeps none, part or all of a write in flight, which never completes", async () => {
     const found = new Set<number>();
     for (const seed of seeds(300)) {
       const { disk, journal } = await withFile(seed);
@@ -360,40 +360,46 @@ describe("in memory", () => {
     { at: 3, found: new Set([8]) },
     { at: 4, found: new Set([8]) },
   ].map((place, at) => ({ ...place, point: CRASH_POINTS[at] }));
-  test.each(places)("a crash at the point '$point' of a write leaves its share", async (place) => {
-    const found = new Set<number>();
-    for (const seed of seeds(150)) {
-      const { disk, journal } = await withFile(seed);
-      const crashed = new Promise<void>((resolve) => {
-        disk.crashAt(disk.pointsPassed + place.at, resolve);
-      });
-      const writing = journal.write(1, 0, BYTES);
-      await crashed;
-      expect(await outcomeOf(writing)).toBe("pending");
-      expect(disk.lastPoint).toBe(`journal:${place.point ?? "none"}`);
-      found.add(writtenOf(disk));
-    }
-    expect(found).toEqual(place.found);
-  });
+  test.each(places)(
+    "a crash at the point '$point' of a write keeps the expected part",
+    async (place) => {
+      const found = new Set<number>();
+      for (const seed of seeds(150)) {
+        const { disk, journal } = await withFile(seed);
+        const crashed = new Promise<void>((resolve) => {
+          disk.crashAt(disk.pointsPassed + place.at, resolve);
+        });
+        const writing = journal.write(1, 0, BYTES);
+        await crashed;
+        expect(await outcomeOf(writing)).toBe("pending");
+        expect(disk.lastPoint).toBe(`journal:${place.point ?? "none"}`);
+        found.add(writtenOf(disk));
+      }
+      expect(found).toEqual(place.found);
+    },
+  );
 
   test.each([
     { fault: { failWriteRatio: 1 }, found: ANY_PART },
     { fault: { failSyncRatio: 1 }, found: ANY_PART_OR_ALL },
-  ])("a write that fails by $fault leaves its share, and is the last one", async (place) => {
-    const found = new Set<number>();
-    for (const seed of seeds(300)) {
-      const { disk, journal } = await withFile(seed);
-      disk.setFaults(place.fault);
-      const failure = await journal.write(1, 0, BYTES).catch((error: unknown) => error);
-      expect(failure).toMatchObject({ code: "ERR_STORAGE_FAILED" });
-      disk.setFaults({ failWriteRatio: 0, failSyncRatio: 0 });
-      found.add(writtenOf(disk));
-      await expect(journal.write(1, 0, BYTES)).rejects.toBe(failure);
-    }
-    expect(found).toEqual(place.found);
-  });
+  ])(
+    "a write that fails by $fault keeps the expected part, and no write follows it",
+    async (place) => {
+      const found = new Set<number>();
+      for (const seed of seeds(300)) {
+        const { disk, journal } = await withFile(seed);
+        disk.setFaults(place.fault);
+        const failure = await journal.write(1, 0, BYTES).catch((error: unknown) => error);
+        expect(failure).toMatchObject({ code: "ERR_STORAGE_FAILED" });
+        disk.setFaults({ failWriteRatio: 0, failSyncRatio: 0 });
+        found.add(writtenOf(disk));
+        await expect(journal.write(1, 0, BYTES)).rejects.toBe(failure);
+      }
+      expect(found).toEqual(place.found);
+    },
+  );
 
-  test("a write that is torn beyond the end makes the file as long as what is there of it", async () => {
+  test("a torn write beyond the end extends the file only by the part that survived", async () => {
     const found = new Set<string | undefined>();
     for (const seed of seeds(100)) {
       const { disk, journal } = await withFile(seed);
@@ -422,7 +428,7 @@ describe("in memory", () => {
     expect(await run(9)).not.toBe(await run(10));
   });
 
-  test("a crash deals with a batch and a write of the journal each by itself", async () => {
+  test("a crash treats a batch and a journal write independently", async () => {
     const found = new Set<string>();
     for (const seed of seeds(100)) {
       const disk = new MemoryDisk({ seed });
@@ -440,7 +446,7 @@ describe("in memory", () => {
     expect(found).toEqual(new Set(each));
   });
 
-  test("a crash at a point of one write deals with the other as any crash does", async () => {
+  test("a crash at a point of one write treats the other as any crash does", async () => {
     const found = new Set<number>();
     for (const seed of seeds(150)) {
       const disk = new MemoryDisk({ seed, faults: { slowWriteRatio: 0 } });
@@ -459,7 +465,7 @@ describe("in memory", () => {
     expect(found).toEqual(ANY_PART_OR_ALL);
   });
 
-  test("a batch and a write of the journal are in flight at once", async () => {
+  test("a batch and a journal write can be in flight at once", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new MemoryDisk({ scheduler, faults: { writeDelayMs: 5 } });
     const backend = await disk.open();
@@ -475,7 +481,7 @@ describe("in memory", () => {
     expect(textOf(backend.keyValue.get("a"))).toBe("1");
   });
 
-  test("a crash while a file is made leaves it there or not, and never answers", async () => {
+  test("a file that is being created may or may not survive a crash, and the call never completes", async () => {
     const found = new Set<boolean>();
     for (const seed of seeds(30)) {
       const disk = new MemoryDisk({ seed });
@@ -492,7 +498,7 @@ describe("in memory", () => {
     expect(found).toEqual(new Set([true, false]));
   });
 
-  test("a new file holds zeros or what the file held that was removed last", async () => {
+  test("a new file holds zeros or the contents of the file that was removed last", async () => {
     const found = new Set<string>();
     for (const seed of seeds(30)) {
       const { disk, journal } = await withFile(seed);
@@ -514,7 +520,7 @@ describe("in memory", () => {
     }
   });
 
-  test("tests can look at the files and change them", async () => {
+  test("tests can inspect and modify the files", async () => {
     const { disk, journal } = await withFile(1);
     disk.journal.get(1)?.set(bytesOf("damage"), 3);
     disk.journal.set(7, bytesOf("found"));

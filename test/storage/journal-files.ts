@@ -23,7 +23,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(await journal.list()).toEqual([]);
     });
 
-    test("lists the files in the order of their numbers, also after opening again", async () => {
+    test("lists the files in numeric order, also after reopening", async () => {
       const place = makePlace();
       const numbers = [300, 2, 0, 16, 15, 2 ** 40];
       {
@@ -36,7 +36,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
     });
 
     test.each([0, 1, 4096, 64 * 1024, 64 * 1024 + 1, 300_000])(
-      "a file made with %d bytes has as many, and nothing in them",
+      "a file created with %d bytes has that size, and no data",
       async (bytes) => {
         await using journal = await makePlace().open();
         await journal.create(1, bytes);
@@ -47,7 +47,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       },
     );
 
-    test("reads back what was written where it was written, also after opening again", async () => {
+    test("reads back data at the position where it was written, also after reopening", async () => {
       const place = makePlace();
       {
         await using journal = await place.open();
@@ -68,7 +68,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(textAt(again, 1, 5, 7)).toBe("second!");
     });
 
-    test("a write over the end and one beyond it make the file longer", async () => {
+    test("a write across or beyond the end extends the file", async () => {
       const place = makePlace();
       {
         await using journal = await place.open();
@@ -83,7 +83,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(textAt(again, 1, 0, 100)).toBe(`\0\0over the end${"\0".repeat(6)}beyond`);
     });
 
-    test("a long write is there as a whole", async () => {
+    test("a long write is stored completely", async () => {
       await using journal = await makePlace().open();
       const bytes = new Uint8Array(3_000_000).map((_, at) => at % 251);
       await journal.create(1, 1000);
@@ -91,7 +91,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(Buffer.compare(journal.read(1, { at: 7, length: bytes.length }), bytes)).toBe(0);
     });
 
-    test("a write of nothing changes nothing", async () => {
+    test("an empty write changes nothing", async () => {
       await using journal = await makePlace().open();
       await journal.create(1, 4);
       await journal.write(1, 100, new Uint8Array());
@@ -108,7 +108,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(textAt(journal, 1, 0, 0)).toBe("");
     });
 
-    test("bytes of a read and of a write that is done are the caller's own", async () => {
+    test("the caller owns the buffers of a read and of a completed write", async () => {
       await using journal = await makePlace().open();
       await journal.create(1, 4);
       const bytes = bytesOf("abcd");
@@ -137,7 +137,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(textAt(again, 2, 0, 5)).toBe("stays");
     });
 
-    test("a file with the number of a removed one is another file", async () => {
+    test("a file that reuses the number of a removed one is a different file", async () => {
       await using journal = await makePlace().open();
       await journal.create(1, 10);
       await journal.write(1, 0, bytesOf("before"));
@@ -151,7 +151,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(textAt(journal, 2, 0, 7)).toBe("another");
     });
 
-    test("a file is made, and another removed, while a third is written", async () => {
+    test("a file is created, and another removed, while a third is written", async () => {
       await using journal = await makePlace().open();
       await journal.create(1, 10);
       await journal.create(2, 10);
@@ -164,7 +164,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(await journal.size(3)).toBe(200_000);
     });
 
-    test("writes are one at a time, over all files", async () => {
+    test("only one write may be in flight, across all files", async () => {
       await using journal = await makePlace().open();
       await journal.create(1, 10);
       await journal.create(2, 10);
@@ -176,7 +176,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(textAt(journal, 2, 0, 5)).toBe("three");
     });
 
-    test("files are made one at a time, and each once", async () => {
+    test("files are created one at a time, and each only once", async () => {
       await using journal = await makePlace().open();
       const making = journal.create(1, 10);
       await expect(journal.create(2, 10)).rejects.toThrow(/second file/);
@@ -195,7 +195,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(await journal.list()).toEqual([1]);
     });
 
-    test("a write into a file that is not there is the last one", async () => {
+    test("no write is accepted after one to a missing file", async () => {
       const place = makePlace();
       {
         await using journal = await place.open();
@@ -211,7 +211,7 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
       expect(textAt(again, 1, 0, 4)).toBe("kept");
     });
 
-    test("closing waits for what is under way, twice is once, and ends everything", async () => {
+    test("closing waits for operations in flight, is idempotent, and ends all use of the files", async () => {
       const place = makePlace();
       const journal = await place.open();
       await journal.create(1, 10);

@@ -14,7 +14,7 @@ import {
 } from "./journals.ts";
 import { entry, IDENTITY } from "./support.ts";
 
-describe("frames that are whole and do not fit together are damage:", () => {
+describe("intact frames that are inconsistent are reported as corruption:", () => {
   const hardState = { term: 2, vote: 7, commit: 3 };
   const log = written({ hardState, entries: [2, 3, 4, 5].map((index) => entry(index, 2)) });
   const third = append({ number: 3, saved: 2, parts: [log] });
@@ -119,7 +119,7 @@ describe("frames that are whole and do not fit together are damage:", () => {
     await expectRefused(disk, message);
   });
 
-  test("but not those that do", async () => {
+  test("but consistent ones are not", async () => {
     const disk = await killed(1, 0);
     const second = append({
       number: 4,
@@ -142,7 +142,7 @@ describe("frames that are whole and do not fit together are damage:", () => {
     await expectRefused(disk, /journal belongs to node "node-1", incarnation 2/);
   });
 
-  test("a record that says less than there is", async () => {
+  test("a record that understates what is stored", async () => {
     const disk = await killed(1, 0);
     const frame = frameOf(third, 1);
     // Change the data length and recompute the checksum.

@@ -30,7 +30,7 @@ async function setWitness(disk: MemoryDisk, flushNumber: number): Promise<void> 
 }
 
 describe("the last frame", () => {
-  test("of which only a first part is there is taken as never written, and its place is used again", async () => {
+  test("is treated as never written if only its start is there, and its position is reused", async () => {
     const disk = await killed(4, 4);
     const { file, at, number, bytes } = lastOf(disk);
     const whole = bytes.slice();
@@ -52,7 +52,7 @@ describe("the last frame", () => {
     }
   });
 
-  test("of which any sector is missing is taken as never written", async () => {
+  test("is treated as never written if any sector is missing", async () => {
     const options = { ...OPTIONS, journalFileBytes: 8192 };
     const disk = await killed(1, 1, options);
     const node = await reopened(disk, options);
@@ -72,7 +72,7 @@ describe("the last frame", () => {
     }
   });
 
-  test("is missed when the WITNESS knows of it", async () => {
+  test("is detected as lost when the WITNESS records it", async () => {
     const disk = await killed(4, 4);
     const { number, at, bytes } = lastOf(disk);
     await setWitness(disk, number);
@@ -80,7 +80,7 @@ describe("the last frame", () => {
     await expectRefused(disk, /journal ends at flush 5, but WITNESS says that flush 6/);
   });
 
-  test("is missed when the row of its group knows of it", async () => {
+  test("is detected as lost when its group's row records it", async () => {
     const disk = await killed(4, 0);
     const { at, bytes } = lastOf(disk);
     bytes.fill(0, at);
@@ -89,7 +89,7 @@ describe("the last frame", () => {
 });
 
 describe("a flipped bit", () => {
-  test("in any byte of any frame but the last one is found, and file and flush are named", async () => {
+  test("in any byte of any frame but the last one is detected, and the error names file and flush", async () => {
     const disk = await killed(12, 12);
     const last = lastOf(disk);
     expect(last.file).toBeGreaterThan(1);
@@ -121,7 +121,7 @@ describe("a flipped bit", () => {
     await (await reopened(disk)).close();
   });
 
-  test("in the first frame of the last file is found: it is no file that was made ahead", async () => {
+  test("in the first frame of the last file is detected, not mistaken for a preallocated file", async () => {
     const disk = await killed(15, 15);
     const { file, bytes, number } = lastOf(disk);
     const first = framesOf(bytes, file)[0]?.number ?? 0;
@@ -133,7 +133,7 @@ describe("a flipped bit", () => {
     );
   });
 
-  test("in the only file's first frame is found: it is no journal that was never begun", async () => {
+  test("in the only file's first frame is detected, not mistaken for an unused journal", async () => {
     const disk = await killed(1, 1);
     journalFile(disk, 1)[20] = 0xff;
     await expectRefused(disk, /flush 1 in file 1 of the journal is damaged/);
@@ -144,7 +144,7 @@ describe("a flipped bit", () => {
     await expectRefused(disk, /damaged|WITNESS/);
   });
 
-  test("in what pads a frame, and behind the last one, is nothing", async () => {
+  test("in a frame's padding, or after the last frame, is ignored", async () => {
     const disk = await killed(2, 2);
     const { at, bytes, number } = lastOf(disk);
     const { end = 0 } = framesOf(bytes, 1).at(-1) ?? {};
@@ -160,8 +160,8 @@ describe("a flipped bit", () => {
   });
 });
 
-describe("bytes of other files", () => {
-  test("behind the last frame, and in a file that was made ahead, are never taken", async () => {
+describe("stale bytes of other files", () => {
+  test("after the last frame, or in a preallocated file, are never read as frames", async () => {
     const disk = await killed(12, 12);
     const { file, bytes, number } = lastOf(disk);
     const { end = 0 } = framesOf(bytes, file).at(-1) ?? {};
@@ -190,7 +190,7 @@ describe("bytes of other files", () => {
 });
 
 describe("files", () => {
-  test("one made ahead and never written is used, as it is", async () => {
+  test("a preallocated file that was never written is used as it is", async () => {
     const disk = await killed(4, 4);
     const { file } = lastOf(disk);
     disk.journal.set(file + 1, new Uint8Array(64));
@@ -203,7 +203,7 @@ describe("files", () => {
     await again.close();
   });
 
-  test("a later one without a beginning is damage where another one follows", async () => {
+  test("a later file without a first frame is corrupt if another file follows it", async () => {
     const disk = await killed(4, 4);
     const { file } = lastOf(disk);
     disk.journal.set(file + 1, new Uint8Array(64));
@@ -211,7 +211,7 @@ describe("files", () => {
     await expectRefused(disk, new RegExp(`file ${file + 1} of the journal has no beginning`));
   });
 
-  test("those that a crash has brought back before a gap go again", async () => {
+  test("removed files that reappear after a crash, before a gap, are removed again", async () => {
     const disk = await killed(50, 0);
     const old = new Map(
       [...disk.journal].filter(([file]) => file < 3).map(([file, bytes]) => [file, bytes.slice()]),
@@ -232,7 +232,7 @@ describe("files", () => {
     expect([...disk.journal.keys()].filter((file) => file < 4)).toEqual([]);
   });
 
-  test("those that a crash has brought back without a gap are as if they had never gone", async () => {
+  test("removed files that reappear after a crash, without a gap, are treated as never removed", async () => {
     const disk = await killed(50, 0);
     const [first = new Uint8Array()] = [disk.journal.get(1)?.slice()];
     disk.journal.delete(1);
@@ -247,7 +247,7 @@ describe("files", () => {
     await again.close();
   });
 
-  test("a missing one in the middle is damage while its entries are needed, and nothing is removed then", async () => {
+  test("a missing file in the middle is corruption while its entries are needed, and nothing is removed then", async () => {
     const disk = await killed(30, 29);
     const names = [...disk.journal.keys()];
     expect(names.length).toBeGreaterThan(3);
@@ -261,13 +261,13 @@ describe("files", () => {
     }
   });
 
-  test("none at all are missed", async () => {
+  test("the loss of all files is detected", async () => {
     const disk = await killed(2, 2);
     disk.journal.clear();
     await expectRefused(disk, /journal ends at flush 0, but WITNESS says that flush 1/);
   });
 
-  test("a journal without any row is missed by none, but it is there", async () => {
+  test("a journal without any database row is still detected", async () => {
     const disk = new MemoryDisk();
     disk.journal.set(1, fileOf(1, appendsOf()));
     await expectRefused(disk, /no node record, but there is a journal/);

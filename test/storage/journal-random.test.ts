@@ -357,7 +357,7 @@ describe("random flushes, saves, snapshots, crashes and reopenings", () => {
   let broughtBack = 0;
 
   test.each(some(seeds(40, 700), 4))(
-    "match a naive model while files come and go (SEED=%d)",
+    "match a naive model while files are created and removed (SEED=%d)",
     async (seed) => {
       const twin = new Twin(seed);
       for (let life = 0; life < 25; life += 1) await twin.life();
@@ -368,7 +368,7 @@ describe("random flushes, saves, snapshots, crashes and reopenings", () => {
     },
   );
 
-  test("met removed files that a crash had brought back", () => {
+  test("covered removed files that reappeared after a crash", () => {
     expect(broughtBack).toBeGreaterThan(0);
   });
 });

@@ -74,34 +74,37 @@ const CASES = [
   },
 ];
 
-describe("a crash between the switch to a snapshot and the word of it", () => {
-  test.each(CASES)("$name leaves a log that begins behind it", async ({ install, hardState }) => {
-    const disk = await switched(install);
-    const before = lastOf(disk).number;
-    for (let life = 0; life < 3; life += 1) {
+describe("a crash between the switch to a snapshot and its journal record", () => {
+  test.each(CASES)(
+    "$name leaves a log that starts after the snapshot",
+    async ({ install, hardState }) => {
+      const disk = await switched(install);
+      const before = lastOf(disk).number;
+      for (let life = 0; life < 3; life += 1) {
+        const node = await NodeStore.open(await disk.open(), OPTIONS);
+        const group = node.group(1);
+        expect([group.firstIndex(), group.lastIndex(), group.appliedIndex]).toEqual([51, 50, 50]);
+        expect([group.term(49), group.term(50)]).toEqual(["compacted", install.snapshotTerm]);
+        expect(group.initialState()).toEqual({ hardState, confState: CONF_STATE });
+        expect(await rowsOf(group.diskState.scan({ gte: "a", lt: "b" }))).toEqual([
+          "a=of the snapshot",
+        ]);
+        // The switch was journaled immediately, and only once.
+        expect(lastOf(disk).number).toBe(before + 1);
+        disk.crash();
+      }
       const node = await NodeStore.open(await disk.open(), OPTIONS);
-      const group = node.group(1);
-      expect([group.firstIndex(), group.lastIndex(), group.appliedIndex]).toEqual([51, 50, 50]);
-      expect([group.term(49), group.term(50)]).toEqual(["compacted", install.snapshotTerm]);
-      expect(group.initialState()).toEqual({ hardState, confState: CONF_STATE });
-      expect(await rowsOf(group.diskState.scan({ gte: "a", lt: "b" }))).toEqual([
-        "a=of the snapshot",
-      ]);
-      // The switch was journaled immediately, and only once.
-      expect(lastOf(disk).number).toBe(before + 1);
+      const { term } = hardState;
+      await node.flush([part({ entries: [entry(51, term), entry(52, term)], hardState })]);
       disk.crash();
-    }
-    const node = await NodeStore.open(await disk.open(), OPTIONS);
-    const { term } = hardState;
-    await node.flush([part({ entries: [entry(51, term), entry(52, term)], hardState })]);
-    disk.crash();
-    const again = await NodeStore.open(await disk.open(), OPTIONS);
-    expect(again.group(1).lastIndex()).toBe(52);
-    expect(dataAt(again, 51)).toBe("entry 51");
-    await again.close();
-  });
+      const again = await NodeStore.open(await disk.open(), OPTIONS);
+      expect(again.group(1).lastIndex()).toBe(52);
+      expect(dataAt(again, 51)).toBe("entry 51");
+      await again.close();
+    },
+  );
 
-  test("is got over wherever in its file the journal is", async () => {
+  test("is recovered from at any position in the journal file", async () => {
     let begins = 0;
     for (let dataBytes = 700; dataBytes <= 900; dataBytes += 8) {
       const install = { term: 1, vote: 7, snapshotTerm: 3, flushes: 1, dataBytes };
@@ -119,7 +122,7 @@ describe("a crash between the switch to a snapshot and the word of it", () => {
   });
 });
 
-test("readers are shown the former state until all of the switch is durable, the word of it too", async () => {
+test("readers see the old state until the whole switch is durable, including its journal record", async () => {
   const scheduler = new VirtualScheduler();
   const disk = new MemoryDisk({ scheduler, faults: { writeDelayMs: 1 } });
   const node = await finish(scheduler, NodeStore.open(await disk.open(), OPTIONS));
@@ -139,7 +142,7 @@ test("readers are shown the former state until all of the switch is durable, the
   await finish(scheduler, node.close());
 });
 
-test("files from before a snapshot go, though nothing of them was applied", async () => {
+test("files from before a snapshot are removed, although none of their entries were applied", async () => {
   const disk = new MemoryDisk();
   const node = await NodeStore.open(await disk.open(), OPTIONS);
   await node.initialise(IDENTITY);

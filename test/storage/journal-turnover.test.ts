@@ -12,8 +12,8 @@ import { IDENTITY } from "./support.ts";
 /** Each frame needs a file of its own. */
 const JOURNAL_FILE_BYTES = 0;
 
-describe("a new file of the journal", () => {
-  test("may begin with the word of a snapshot that a crash had cut off", async () => {
+describe("a new journal file", () => {
+  test("may start with a snapshot record that a crash had interrupted", async () => {
     const sender = await begun({ open: () => new MemoryDisk().open() });
     await fill(sender.node, 30, 3);
     const snapshot = sender.group.openSnapshot({ chunkBytes: 1024 });
@@ -42,7 +42,7 @@ describe("a new file of the journal", () => {
     await sender.node.close();
   });
 
-  test("is durable with its first frame before the last one of the others goes", async () => {
+  test("is durable with its first frame before the last older file is removed", async () => {
     const disk = new MemoryDisk();
     const backend = await disk.open();
     const held = holding(backend.journal);
@@ -59,7 +59,7 @@ describe("a new file of the journal", () => {
     await again.close();
   });
 
-  test("is not taken for one that was never written when its first frame is damaged", async () => {
+  test("is not mistaken for an unwritten one when its first frame is corrupt", async () => {
     const disk = new MemoryDisk();
     const backend = await disk.open();
     const options = { files: backend.journal, fileBytes: 4096 };

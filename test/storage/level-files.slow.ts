@@ -24,7 +24,7 @@ import { bytesOf, seeds, temporaryDirectory } from "./support.ts";
 
 const BLOCK = 32768;
 
-test("a large batch leaves the event loop its turns while it is made, and is there as a whole", async () => {
+test("a large batch yields to the event loop while it is built, and is written whole", async () => {
   const backend = await LevelBackend.open({ dataDir: temporaryDirectory() });
   const { keyValue } = backend;
   const keys = Array.from({ length: 3000 }, (_, at) => `k${at}`);
@@ -105,11 +105,11 @@ function scan(file: Uint8Array): (LogScan & { payloads: Buffer[] }) | string {
 }
 
 describe("CRC-32C", () => {
-  test("of the digits 1 to 9 is the published one", () => {
+  test("of the digits 1 to 9 matches the published check value", () => {
     expect(crc32c(bytesOf("123456789"), 0, 9)).toBe(0xe3069283);
   });
 
-  test("equals one bit at a time, for all lengths and alignments", () => {
+  test("equals a bitwise computation, for all lengths and alignments", () => {
     const bytes = noise(new SeededRandom(3), 64);
     for (let start = 0; start < 10; start += 1) {
       for (let end = start; end <= 64; end += 1) {
@@ -133,7 +133,7 @@ describe("a log file", () => {
   });
 
   test.each([0, 1, 2, 3, 4, 5, 6, 7, 8])(
-    "is read back when a block ends %d bytes behind a record",
+    "is read back when a block ends %d bytes after a record",
     (left) => {
       const filler = noise(random, BLOCK - 7 - left);
       const three = [filler, noise(random, 20), noise(random, 5)];
@@ -168,7 +168,7 @@ describe("a log file", () => {
     },
   );
 
-  test("cut off anywhere is a torn last record, and all before it is there", () => {
+  test("truncated anywhere has a torn last record, and all earlier ones are intact", () => {
     const small = [noise(random, 40), noise(random, 200), noise(random, 1), noise(random, 77)];
     const bytes = buildLog(small);
     const ends = small.map((_, at) => buildLog(small.slice(0, at + 1)).length);
@@ -184,7 +184,7 @@ describe("a log file", () => {
   });
 
   test.each(seeds(4))(
-    "of many blocks cut off anywhere is torn, never damaged (SEED=%d)",
+    "of many blocks truncated anywhere is torn, never damaged (SEED=%d)",
     (seed) => {
       const dice = new SeededRandom(seed);
       for (let round = 0; round < 100; round += 1) {
@@ -260,7 +260,7 @@ describe("a real database", () => {
     expect(manifest.lastSequence).toBe(200);
   });
 
-  test("is missing where there is nothing, or no more than LevelDB's own leftovers", async () => {
+  test("is missing if the directory is empty or holds only LevelDB's own leftovers", async () => {
     const directory = temporaryDirectory();
     expect(await checkLevelDirectory(join(directory, "none"))).toBe("missing");
     writeFileSync(join(directory, "LOG"), "");
@@ -268,7 +268,7 @@ describe("a real database", () => {
     expect(await checkLevelDirectory(directory)).toBe("missing");
   });
 
-  test("has no table in which any byte can change unseen, but for the padding of the footer", async () => {
+  test("has no table in which a byte can change undetected, except in the footer's padding", async () => {
     const directory = await realDatabase();
     const manifest = await readLevelManifest(directory);
     const [[number, bytes] = [0, 0]] = manifest.tables;

@@ -154,7 +154,7 @@ describe("a second process is refused", () => {
 });
 
 describe("a second opening in the same process is refused", () => {
-  test("before LevelDB is touched, so that LevelDB's lock is not lost by it", async () => {
+  test("before LevelDB is touched, so that LevelDB's lock is not lost", async () => {
     const { dataDir, backend } = await openedHere();
     await expect(LevelBackend.open({ dataDir, lockTimeoutMs: 30 })).rejects.toMatchObject({
       code: "ERR_DATA_DIR_LOCKED",
@@ -166,7 +166,7 @@ describe("a second opening in the same process is refused", () => {
     expect(await child.ask("probe", join(dataDir, "db"))).toBe("free");
   });
 
-  test("also when another copy of the package has it, by the table that both share", async () => {
+  test("also when another copy of the package holds it, through their shared lock table", async () => {
     const { dataDir, backend } = await openedHere();
     const shared = globalThis as Record<symbol, unknown>;
     const table = shared[Symbol.for("raftwork.dataDirs")] as Set<string>;
@@ -200,7 +200,7 @@ describe("a second opening in the same process is refused", () => {
     await opened[0]?.value.close();
   });
 
-  test("from a worker thread, which has a table of its own", async () => {
+  test("from a worker thread, which has its own lock table", async () => {
     const { dataDir } = await openedHere();
     // A worker cannot load the sources; it asks for the address that they would.
     const source = `
@@ -252,7 +252,7 @@ describe("a directory is free again", () => {
 });
 
 test.each(["file", "file/below"])(
-  "a directory that cannot be is refused by name: %s",
+  "an impossible directory is refused with an error that names it: %s",
   async (path) => {
     const above = temporaryDirectory();
     writeFileSync(join(above, "file"), "");
@@ -264,7 +264,7 @@ test.each(["file", "file/below"])(
   },
 );
 
-test("waiting for a directory ends when the signal says so", async () => {
+test("waiting for a directory ends when the signal is aborted", async () => {
   const { dataDir } = await openedHere();
   const reason = new Error("enough");
   const opening = LevelBackend.open({
@@ -275,7 +275,7 @@ test("waiting for a directory ends when the signal says so", async () => {
   await expect(opening).rejects.toBe(reason);
 });
 
-test("a process that holds only LevelDB's lock is waited for, and its files are not judged", async () => {
+test("a process that holds only LevelDB's lock is waited for, and its files are not verified", async () => {
   const dataDir = temporaryDirectory();
   await (await LevelBackend.open({ dataDir })).close();
   expect(await child.ask("open-level", join(dataDir, "db"))).toBe("opened");
@@ -298,7 +298,7 @@ test("a process that holds only LevelDB's lock is waited for, and its files are 
   expect(readdirSync(dataDir)).not.toContain("db-lock");
 });
 
-describe("the lock as a socket in the temporary directory, where there are no abstract names", () => {
+describe("the lock as a socket in the temporary directory, on systems without abstract sockets", () => {
   slowTest("holds against another process, and a dead owner's file is taken over", async () => {
     waitForOwnersAnswer();
     const address = await lockAddress(temporaryDirectory(), "darwin");

@@ -9,7 +9,7 @@ import { VirtualScheduler } from "./virtual-scheduler.ts";
 const ROWS = { keys: ["a", "b"], values: [bytesOf("1"), bytesOf("2")] };
 
 describe("a crash", () => {
-  test("keeps what was acknowledged and ends the process that had it open", async () => {
+  test("keeps acknowledged writes and ends the process that had the disk open", async () => {
     const disk = new MemoryDisk();
     const backend = await disk.open();
     await backend.keyValue.write(ROWS);
@@ -25,7 +25,7 @@ describe("a crash", () => {
     expect(disk.isOpen).toBe(true);
   });
 
-  test("keeps a batch in flight as a whole or not at all, and never answers", async () => {
+  test("keeps all or none of a batch in flight, which never completes", async () => {
     const kept = new Set<string>();
     for (const seed of seeds(20)) {
       const disk = new MemoryDisk({ seed });
@@ -43,7 +43,7 @@ describe("a crash", () => {
   });
 
   const places = CRASH_POINTS.map((point, at) => ({ point, at: at + 1, isKept: at >= 2 }));
-  test.each(places)("can be asked for at the point '$point' of a write", async ({ at, isKept }) => {
+  test.each(places)("can be injected at the point '$point' of a write", async ({ at, isKept }) => {
     const disk = new MemoryDisk();
     const backend = await disk.open();
     let crashes = 0;
@@ -60,7 +60,7 @@ describe("a crash", () => {
 });
 
 describe("faults", () => {
-  test("a write that fails leaves nothing, and is the last one", async () => {
+  test("a failed write leaves nothing, and no write follows it", async () => {
     const disk = new MemoryDisk({ faults: { failWriteRatio: 1 } });
     const backend = await disk.open();
     await expect(backend.keyValue.write(ROWS)).rejects.toMatchObject({
@@ -78,7 +78,7 @@ describe("faults", () => {
     expect(textOf(again.keyValue.get("a"))).toBe("1");
   });
 
-  test("after a sync that failed the batch is there as a whole or not at all", async () => {
+  test("after a failed sync the batch is stored completely or not at all", async () => {
     const found = new Set<string>();
     for (const seed of seeds(20)) {
       const disk = new MemoryDisk({ seed, faults: { failSyncRatio: 1 } });
@@ -93,7 +93,7 @@ describe("faults", () => {
     expect(found).toEqual(new Set(["", "a=1,b=2"]));
   });
 
-  test("a slow disk takes its time on the scheduler's clock", async () => {
+  test("a slow disk's delay runs on the scheduler's clock", async () => {
     const scheduler = new VirtualScheduler();
     const faults = { writeDelayMs: 5, slowWriteRatio: 0.5, slowWriteDelayMs: 100 };
     const disk = new MemoryDisk({ scheduler, faults, seed: 4 });

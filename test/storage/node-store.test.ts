@@ -34,7 +34,7 @@ test("an empty store has no identity and no groups", async () => {
   expect(node.flushNumber).toBe(0);
 });
 
-test("a new group starts behind an entry {index 1, term 1} that nobody wrote", async () => {
+test("a new group starts after a synthetic entry {index 1, term 1}", async () => {
   const { node, group } = await started(new MemoryDisk());
   expect(group.initialState()).toEqual({
     hardState: { term: 1, vote: 0, commit: 1 },
@@ -50,7 +50,7 @@ test("a new group starts behind an entry {index 1, term 1} that nobody wrote", a
   await node.close();
 });
 
-test("a flush shows when it is durable, and after opening again", async () => {
+test("a flush is visible once it is durable, and after reopening", async () => {
   const disk = new MemoryDisk();
   const { node, group } = await started(disk);
   const flushing = write(node, [
@@ -112,7 +112,7 @@ function termsOf(store: GroupStore): (number | string)[] {
 }
 
 describe("entries", () => {
-  test("replace the log from the first of them on, on disk too", async () => {
+  test("overwrite the log from their first index, on disk too", async () => {
     const disk = new MemoryDisk();
     const { node, group } = await started(disk);
     await node.flush([part({ entries: entriesOf({ from: 2, through: 9, term: 1 }) })]);
@@ -186,7 +186,7 @@ describe("trimming", () => {
     return { disk, node };
   }
 
-  test("keeps trailingEntries behind what is applied on disk, in chunks", async () => {
+  test("keeps trailingEntries before the applied index on disk, and trims in chunks", async () => {
     const options = { trailingEntries: 40 };
     const { disk, node } = await grown(options);
     const group = node.group(1);
@@ -204,7 +204,7 @@ describe("trimming", () => {
     await again.close();
   });
 
-  test("keeps trailingBytes of them at most", async () => {
+  test("keeps at most trailingBytes of them", async () => {
     const { node } = await grown({ trailingBytes: 3200 });
     const group = node.group(1);
     const trailing = group.appliedIndex - (group.firstIndex() - 1);
@@ -233,7 +233,7 @@ describe("trimming", () => {
     await node.close();
   });
 
-  test("never goes beyond what is applied on disk", async () => {
+  test("never goes beyond the applied index on disk", async () => {
     const { node } = await grown({ trailingEntries: 0, trailingBytes: 0 });
     const group = node.group(1);
     expect(group.appliedIndex).toBe(180);
@@ -271,7 +271,7 @@ describe("a flush", () => {
     await node.close();
   });
 
-  test("is alone: a second one, an early group and an early close", async () => {
+  test("is exclusive: a second flush, creating a group and closing must wait for it", async () => {
     const { node } = await started(new MemoryDisk());
     const flushing = node.flush([part({ entries: [entry(2, 1)] })]);
     await expect(node.flush([part({})])).rejects.toThrow(/second flush/);
@@ -285,7 +285,7 @@ describe("a flush", () => {
     await expect(node.flush([part({})])).rejects.toMatchObject({ code: "ERR_RUNTIME_CLOSED" });
   });
 
-  test("that failed is the last one, and shows nothing", async () => {
+  test("that failed is not visible, and no flush follows it", async () => {
     const disk = new MemoryDisk();
     const { node, group } = await started(disk);
     disk.setFaults({ failWriteRatio: 1 });
@@ -355,7 +355,7 @@ describe("a flush", () => {
     { name: "a group that is not there", flush: { group: 5 }, message: /no group 5/ },
   ];
   test.each(broken)(
-    "with $name breaks an invariant and writes nothing",
+    "with $name violates an invariant and writes nothing",
     async ({ flush, message }) => {
       const { node, group } = await started(new MemoryDisk());
       await write(node, [part(before)]);
@@ -372,7 +372,7 @@ describe("a flush", () => {
   );
 });
 
-test("options that make no sense are refused", async () => {
+test("invalid options are refused", async () => {
   for (const field of [
     "trailingEntries",
     "trailingBytes",
@@ -388,7 +388,7 @@ test("options that make no sense are refused", async () => {
   }
 });
 
-test("an entry that was changed after opening is found when it is read", async () => {
+test("an entry that is corrupted after opening is detected when it is read", async () => {
   const disk = new MemoryDisk();
   const { node, group } = await started(disk, { entryCacheBytes: 0 });
   await node.flush([part({ entries: [entry(2, 1), entry(3, 1), entry(4, 1)] })]);

@@ -71,7 +71,7 @@ test("the journals of these tests have several files", () => {
 });
 
 describe("random damage never loses anything silently", () => {
-  test.each(some(seeds(12, 100), 1))("after closing in order (SEED=%d)", async (seed) => {
+  test.each(some(seeds(12, 100), 1))("after a clean close (SEED=%d)", async (seed) => {
     const random = new SeededRandom(seed);
     for (let round = 0; round < 12; round += 1) {
       let what = "";
@@ -90,13 +90,16 @@ describe("random damage never loses anything silently", () => {
     }
   });
 
-  test.each(some(seeds(12, 200), 1))("after a kill, but for the window (SEED=%d)", async (seed) => {
-    const random = new SeededRandom(seed);
-    for (let round = 0; round < 12; round += 1) {
-      const verdict = await judge(killed, (files) => {
-        breakSomething(files, random);
-      });
-      expectNoSilentLoss(killed, verdict);
-    }
-  });
+  test.each(some(seeds(12, 200), 1))(
+    "after a kill, except in the window that the WITNESS does not cover (SEED=%d)",
+    async (seed) => {
+      const random = new SeededRandom(seed);
+      for (let round = 0; round < 12; round += 1) {
+        const verdict = await judge(killed, (files) => {
+          breakSomething(files, random);
+        });
+        expectNoSilentLoss(killed, verdict);
+      }
+    },
+  );
 });

@@ -36,7 +36,7 @@ async function usedDirectory(): Promise<string> {
 }
 
 test.each([/CURRENT$/, /MANIFEST-\d+$/, /\d+\.log$/, /WITNESS$/])(
-  "a process without file handles is not told that %s is damaged",
+  "running out of file handles is not reported as corruption of %s",
   async (path) => {
     const dataDir = await usedDirectory();
     const allow = refuse(path);
@@ -51,7 +51,7 @@ test.each([/CURRENT$/, /MANIFEST-\d+$/, /\d+\.log$/, /WITNESS$/])(
   },
 );
 
-test("what LevelDB is refused by the disk has a code of ours", async () => {
+test("a disk error in LevelDB is reported with a Raftwork error code", async () => {
   const dataDir = await usedDirectory();
   const lock = join(dataDir, "db", "LOCK");
   const bytes = readFileSync(lock);

@@ -32,7 +32,7 @@ snapshotSuite("LevelBackend", () => {
   return { open: () => LevelBackend.open({ dataDir, lockTimeoutMs: 50 }) };
 });
 
-test("rows of a replaced state stay as long as another thread reads them", async () => {
+test("rows of a replaced state are kept while another thread reads them", async () => {
   const sender = await begun(new MemoryDisk());
   await fill(sender.node, 120, 3);
   const dataDir = temporaryDirectory();
@@ -61,7 +61,7 @@ test("rows of a replaced state stay as long as another thread reads them", async
 });
 
 describe("a crash while a snapshot is installed", () => {
-  test("leaves the old state or the new, at every point, and nothing of the other one for long", async () => {
+  test("leaves the old state or the new at every crash point, and the other one is cleaned up", async () => {
     const sender = await begun(new MemoryDisk());
     await fill(sender.node, 120, 3);
     const snapshot = sender.group.openSnapshot({ chunkBytes: 2048 });
@@ -124,7 +124,7 @@ describe("a snapshot's bytes", () => {
     rowsThrough: 7,
   };
 
-  test("come back as they were", () => {
+  test("round-trip", () => {
     expect(decodeChunk(encodeChunk(place, chunk), place)).toEqual(chunk);
     const header = { snapshotId: 2 ** 47 + 1, machineTime: 1_790_000_000_123 };
     expect(decodeSnapshotHeader(encodeSnapshotHeader(header))).toEqual(header);
@@ -147,7 +147,7 @@ describe("a snapshot's bytes", () => {
 });
 
 describe("the storage refuses", () => {
-  test("rows and switches of a generation that nobody began", async () => {
+  test("rows and switches of a generation that was never started", async () => {
     const { node, group } = await begun(new MemoryDisk());
     const rows = { keys: ["a"], values: [bytesOf("1")] };
     await expect(node.save([part({ staged: { generation: 2, ...rows } })])).rejects.toThrow(
@@ -161,7 +161,7 @@ describe("the storage refuses", () => {
     await node.close();
   });
 
-  test("a snapshot over what is committed, and a save beside the switch or of before it", async () => {
+  test("a snapshot over committed entries, and a save that is concurrent with the switch or predates it", async () => {
     const sender = await begun(new MemoryDisk());
     await fill(sender.node, 40, 3);
     const snapshot = sender.group.openSnapshot({ chunkBytes: 2048 });
@@ -184,7 +184,7 @@ describe("the storage refuses", () => {
     await Promise.all([node.close(), sender.node.close()]);
   });
 
-  test("to announce a snapshot when nobody may send one, and of a replica that has nothing", async () => {
+  test("to offer a snapshot when sending is not allowed, or for an empty replica", async () => {
     const { node, group } = await begun(new MemoryDisk());
     await fill(node, 12, 2);
     expect(group.snapshot()).toBe("unavailable");
@@ -197,8 +197,8 @@ describe("the storage refuses", () => {
   });
 });
 
-describe("the log behind a snapshot", () => {
-  test("is kept while it is held, up to a number of bytes", async () => {
+describe("the log after a snapshot", () => {
+  test("is retained while the snapshot is held, up to a byte limit", async () => {
     const { node, group } = await begun(new MemoryDisk(), {
       trailingEntries: 4,
       catchUpBytes: 4000,

@@ -119,7 +119,7 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
       await node.close();
     });
 
-    test("chunks may be asked for from any number on, and not after closing", async () => {
+    test("chunks can be requested from any number, but not after closing", async () => {
       const { node, group } = await begun(makePlace());
       await fill(node, 300);
       const one = group.openSnapshot({ chunkBytes: CHUNK_BYTES });
@@ -165,7 +165,7 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
       await node.close();
     });
 
-    test("staged rows are not seen; the switch replaces state, log and configuration in one flush", async () => {
+    test("staged rows are invisible; the switch replaces state, log and configuration in one flush", async () => {
       const sender = await begun(makePlace());
       await fill(sender.node, 300, 3);
       const snapshot = sender.group.openSnapshot({ chunkBytes: CHUNK_BYTES });
@@ -209,7 +209,7 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
       await Promise.all([again.close(), sender.node.close()]);
     });
 
-    test("a new replica begins with nothing and takes everything from a snapshot", async () => {
+    test("a new replica starts empty and gets everything from a snapshot", async () => {
       const sender = await begun(makePlace());
       await fill(sender.node, 50, 3);
       const place = makePlace();
@@ -229,7 +229,7 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
       await Promise.all([node.close(), sender.node.close()]);
     });
 
-    test("what was replaced, given up, or cut off by a stop is removed row by row", async () => {
+    test("state that was replaced, abandoned or interrupted by a stop is removed row by row", async () => {
       const sender = await begun(makePlace());
       await fill(sender.node, 1500, 3);
       const snapshot = sender.group.openSnapshot({ chunkBytes: CHUNK_BYTES });

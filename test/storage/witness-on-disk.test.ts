@@ -37,7 +37,7 @@ async function filesOf(contents: readonly string[]): Promise<Uint8Array[]> {
   return files;
 }
 
-test("a write that is torn anywhere leaves it, or the one before", async () => {
+test("a write that is torn anywhere leaves the new content or the previous one", async () => {
   const contents = ["one", "two and more", "3", "the fourth"];
   const files = await filesOf(contents);
   for (let at = 1; at < files.length; at += 1) {
@@ -53,7 +53,7 @@ test("a write that is torn anywhere leaves it, or the one before", async () => {
   }
 });
 
-test("only the slot that is not the newest is written, and whatever is found there is no harm", async () => {
+test("only the older slot is written, whatever it contains", async () => {
   const contents = ["a", "b", "c"];
   const files = await filesOf(contents);
   for (const [at, file] of files.entries()) {
@@ -70,7 +70,7 @@ test("only the slot that is not the newest is written, and whatever is found the
   }
 });
 
-test("a process makes the file anew, also beside one that another process did not live to name", async () => {
+test("a process recreates the file, even if a crashed process left one that it had not renamed yet", async () => {
   const directory = new DataPaths(temporaryDirectory());
   for (const life of ["first", "second"]) {
     const witness = new WatermarkOnDisk(directory);
@@ -81,7 +81,7 @@ test("a process makes the file anew, also beside one that another process did no
   }
 });
 
-test("what the system takes in parts is written to the end, and what it takes nothing of is no success", async () => {
+test("short writes are continued to the end, and a write of zero bytes fails", async () => {
   const directory = new DataPaths(temporaryDirectory());
   const witness = new WatermarkOnDisk(directory);
   await witness.write(bytesOf("one"));
@@ -96,7 +96,7 @@ test("what the system takes in parts is written to the end, and what it takes no
   await witness.close();
 });
 
-test("the form of early versions is read as it is", async () => {
+test("the format of early versions is still read", async () => {
   const directory = new DataPaths(temporaryDirectory());
   writeFileSync(directory.watermarkPath, "content alone");
   expect(textOf(await new WatermarkOnDisk(directory).read())).toBe("content alone");

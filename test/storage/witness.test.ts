@@ -52,7 +52,7 @@ function watched(
 }
 
 describe("the WITNESS is written", () => {
-  test("at once after quiet, then at most every 100 ms, and at the end", async () => {
+  test("at once after an idle period, then at most every 100 ms, and on close", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new MemoryDisk({ scheduler });
     const writes: { flushNumber: number; atMs: number }[] = [];
@@ -86,7 +86,7 @@ describe("the WITNESS is written", () => {
     expect(scheduler.pending).toBe(0);
   });
 
-  test("beside the flushes: a slow one holds none up", async () => {
+  test("in parallel with flushes: a slow write delays none of them", async () => {
     const disk = new MemoryDisk();
     const inner = await disk.open();
     let release = (): void => {};
@@ -124,7 +124,7 @@ describe("the WITNESS is written", () => {
     await again.close();
   });
 
-  test("when asked for, at once", async () => {
+  test("at once on request", async () => {
     const disk = new MemoryDisk();
     const named: number[] = [];
     const backend = watched(await disk.open(), (flushNumber) => named.push(flushNumber));
@@ -197,7 +197,7 @@ describe("opening", () => {
     await backend.close();
   }
 
-  test("keeps a bounded number of records of batches, and reads them all", async () => {
+  test("keeps a bounded number of batch records, and reads them all", async () => {
     const disk = await filled(SAVE_RECORDS_KEPT + 50);
     const rows = disk.table.rows({ gte: "save/", lt: "save0" });
     expect(rows.length).toBe(SAVE_RECORDS_KEPT);
@@ -219,7 +219,7 @@ describe("opening", () => {
     await expectDamage(disk, /ends at batch 9, but the journal says that batch 10/);
   });
 
-  test("refuses a row that is no record of a batch among those", async () => {
+  test("refuses a foreign row among the batch records", async () => {
     const disk = await filled(10);
     await put(disk, "save/x", new Uint8Array(0));
     await expectDamage(disk, /row "save\/x" is no record of a batch/);
@@ -235,7 +235,7 @@ describe("opening", () => {
     await expectDamage(disk, /journal ends at flush 9, but WITNESS says that flush 10/);
   });
 
-  test("refuses rows without a node record, and a node record without records of batches", async () => {
+  test("refuses rows without a node record, and a node record without batch records", async () => {
     const disk = new MemoryDisk();
     await put(disk, "g/11/meta", bytesOf("x"));
     await expectDamage(disk, /no node record/);
@@ -244,7 +244,7 @@ describe("opening", () => {
     await expectDamage(other, /no record of a batch/);
   });
 
-  test("refuses an emptied database beside its WITNESS", async () => {
+  test("refuses an emptied database whose WITNESS still exists", async () => {
     const disk = await filled(5);
     const keys = disk.table.rows({ gte: "", lt: "\u{10ffff}" }).map(({ key }) => key);
     for (const key of keys) await put(disk, key, null);
@@ -276,7 +276,7 @@ describe("opening", () => {
   test.each([
     { between: "the first batch and the journal", point: 5, at: "journal:before" },
     { between: "the first flush and the WITNESS", point: 9, at: "witness:before" },
-  ])("after a crash between $between makes what is missing", async ({ point, at }) => {
+  ])("after a crash between $between creates what is missing", async ({ point, at }) => {
     const disk = new MemoryDisk();
     const node = await NodeStore.open(await disk.open());
     const crashed = new Promise<void>((resolve) => {

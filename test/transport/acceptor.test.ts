@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { Acceptor, type AcceptorParts } from "../../src/transport/acceptor.ts";
 
-test("a stream that comes after the close is broken at once, and not waited for", async () => {
+test("a stream that arrives after the close is aborted at once, and not waited for", async () => {
   const scheduler = new VirtualScheduler();
   const common = { scheduler, settings: { dialTimeoutMs: 5000 } };
   const acceptor = new Acceptor({ common } as unknown as AcceptorParts);

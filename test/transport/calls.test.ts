@@ -68,7 +68,7 @@ async function failureOf(net: Net, call: Promise<unknown>): Promise<unknown> {
 }
 
 describe.each(NETS)("calls over $name", ({ make }) => {
-  test("the answer comes back, and the handler knows who calls", async () => {
+  test("the response is returned, and the handler knows the caller", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     b.transport.handle("greet", (payload, { from }) =>
@@ -91,7 +91,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(JSON.parse(textOf(answer))).toEqual({ clusterId: "", nodeId: "a", incarnation: 0 });
   });
 
-  slowTest("five hundred calls at once are answered, each with its own", async () => {
+  slowTest("five hundred concurrent calls each get their own response", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     b.transport.handle("echo", (payload) => Promise.resolve(payload));
@@ -105,7 +105,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(answers.map(textOf)).toEqual(answers.map((_, at) => `${at}`));
   });
 
-  slowTest("thousands of calls that end or are given up break none that goes on", async () => {
+  slowTest("thousands of calls that end or are aborted do not break a call in flight", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     const { handler, started, aborted } = waitForever(net);
@@ -132,7 +132,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(await net.finish(end)).toEqual(new Error("at last"));
   });
 
-  test("a method that nobody handles and a handler that throws are told apart", async () => {
+  test("an unhandled method and a handler that throws give different errors", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     b.transport.handle("bad", () => Promise.reject(new Error("out of luck")));
@@ -144,7 +144,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(none).toMatchObject({ code: "ERR_REMOTE_CALL", reason: "unknownMethod" });
   });
 
-  test("a handler that fails with half a character in its words is told as what it is", async () => {
+  test("a handler error with a lone surrogate in its message is still reported as a handler error", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     b.transport.handle("bad", () => Promise.reject(new Error("cut \ud83d")));
@@ -154,7 +154,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(a.transport.stats().malformed).toBe(0);
   });
 
-  test("a handler that refuses its caller is told apart, counted, and told of once", async () => {
+  test("a handler that refuses its caller gives a distinct error, is counted, and is reported once", async () => {
     await using net = make();
     const lines: LogLine[] = [];
     const a = await net.node("a");
@@ -177,7 +177,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     ]);
   });
 
-  test("a call that takes too long rejects, and its handler is told to stop", async () => {
+  test("a call that times out rejects, and its handler is aborted", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     const { handler, aborted, started } = waitForever(net);
@@ -189,7 +189,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(started()).toBe(1);
   });
 
-  test("a call that is given up rejects with the reason, and its handler is told to stop", async () => {
+  test("an aborted call rejects with the reason, and its handler is aborted", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     const { handler, aborted, started } = waitForever(net);
@@ -206,7 +206,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     await expect(a.transport.call("b", "wait", options)).rejects.toThrow("changed my mind");
   });
 
-  test("the node there must be the one that was meant", async () => {
+  test("the node at the address must be the intended one", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     let isRun = false;
@@ -227,7 +227,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(isRun).toBe(false);
   });
 
-  test("a node that does not know its cluster yet says so to whoever means one, and answers who does not", async () => {
+  test("a node without a cluster yet reports that to calls that name a cluster, and answers those that do not", async () => {
     await using net = make();
     const a = await net.node("a");
     const b = await net.emptyNode("b");
@@ -267,7 +267,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(ran).toBe(5);
   });
 
-  test("what does not fit a frame is refused on either side", async () => {
+  test("a payload that does not fit a frame is refused on either side", async () => {
     await using net = make();
     const settings = { frameBytesMax: 8192, chunkBytesMax: 1024 };
     const a = await net.node("a", { settings });
@@ -286,7 +286,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(answer.length).toBe(8192);
   });
 
-  test("where nobody listens the call cannot have arrived", async () => {
+  test("a call to an address without a listener is reported as undelivered", async () => {
     await using net = make();
     const a = await net.node("a");
     const target = { address: "127.0.0.1:9" };
@@ -297,7 +297,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     expect(unknown).toMatchObject({ code: "ERR_PEER_UNREACHABLE", maybeDelivered: false });
   });
 
-  test("a connection that breaks in a call leaves open whether it arrived, and the next call dials", async () => {
+  test("if the connection breaks during a call its delivery is unknown, and the next call redials", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     const { handler, aborted, started } = waitForever(net);
@@ -319,7 +319,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
   test.each([
     { side: "the caller's", caller: 2, answerer: 10 },
     { side: "the answerer's", caller: 10, answerer: 2 },
-  ])("no more calls are in flight than $side limit says", async ({ caller, answerer }) => {
+  ])("calls in flight stay within $side limit", async ({ caller, answerer }) => {
     await using net = make();
     const a = await net.node("a", { settings: { callsMax: caller } });
     const b = await net.node("b", { settings: { callsMax: answerer } });
@@ -376,7 +376,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     );
   });
 
-  test("an address that is taken is refused", async () => {
+  test("an address that is in use is refused", async () => {
     // grpc-js logs the failed bind.
     const logged = vi.spyOn(console, "error").mockImplementation(() => {});
     onTestFinished(() => logged.mockRestore());

@@ -79,7 +79,7 @@ const to = { clusterId: "cluster ü", nodeId: "b", incarnation: 1 };
 const route = encodeRoute({ from, to });
 
 describe("frames", () => {
-  test("come back as they were, within the size that was foreseen", () => {
+  test("round-trip, within the estimated size", () => {
     fc.assert(
       fc.property(fc.array(groupMessage, { maxLength: 6 }), (messages) => {
         const frame = encodeFrame(route, messages);
@@ -91,7 +91,7 @@ describe("frames", () => {
     );
   });
 
-  test("are what the schema says, so that other programs can read them", () => {
+  test("match the schema, so that other programs can read them", () => {
     fc.assert(
       fc.property(fc.array(groupMessage, { minLength: 1, maxLength: 3 }), (messages) => {
         const frame = raftwork.Frame.decode(encodeFrame(route, messages));
@@ -103,7 +103,7 @@ describe("frames", () => {
     );
   });
 
-  test("say whose they are", () => {
+  test("identify their sender and recipient", () => {
     const frame = encodeFrame(route, []);
     expect(decodeRoute(frame)).toEqual({ from, to });
     expect(hasRoute(frame, encodeRoute({ from: to, to: from }))).toBe(false);
@@ -111,12 +111,12 @@ describe("frames", () => {
     expect(() => decodeRoute(new Uint8Array([1, 2, 3]))).toThrow(MalformedBytesError);
   });
 
-  test("names as long as they may be fit what is reserved for them", () => {
+  test("names of the maximum length fit the reserved space", () => {
     const name = { clusterId: "c".repeat(256), nodeId: "n".repeat(256), incarnation: 2 ** 53 - 1 };
     expect(encodeRoute({ from: name, to: name }).length).toBeLessThan(FRAME_OVERHEAD_BYTES - 8);
   });
 
-  test("any flipped bit behind the route is found", () => {
+  test("any flipped bit after the route is detected", () => {
     const message = { type: "append" as const, to: 2, context: new Uint8Array(40) };
     const frame = encodeFrame(route, [{ group: 1, message: makeMessage(message) }]);
     for (let at = route.length; at < frame.length; at += 1) {
@@ -128,7 +128,7 @@ describe("frames", () => {
     }
   });
 
-  test("whatever stands behind a right checksum is refused or well formed", () => {
+  test("any payload with a valid checksum is refused or well formed", () => {
     const bodies = fc.oneof(
       fc.uint8Array({ maxLength: 300 }),
       fc
@@ -156,7 +156,7 @@ describe("frames", () => {
     );
   });
 
-  test("messages of a node to itself are neither sent nor taken", () => {
+  test("messages from a node to itself are neither sent nor accepted", () => {
     const local = makeMessage({ type: "storageAppend", to: 1 });
     expect(() => encodeFrame(route, [{ group: 1, message: local }])).toThrow(
       /not for another node/,
@@ -168,7 +168,7 @@ describe("frames", () => {
     expect(() => decodeMessage(past)).toThrow(MalformedBytesError);
   });
 
-  test("a node that says nothing of its host is taken for alive, and alive costs no byte", () => {
+  test("a host is responsive by default, and that takes no bytes", () => {
     const alive = makeMessage({ type: "heartbeatResponse", to: 1, from: 2, term: 3 });
     const type = MESSAGE_TYPES.indexOf("heartbeatResponse");
     const older = raftwork.RaftMessage.encode({ group: 1, type, to: 1, from: 2, term: 3 }).finish();
@@ -180,7 +180,7 @@ describe("frames", () => {
     expect(decodeMessage(encoded).message).toEqual(silent);
   });
 
-  test("one message by itself comes back too", () => {
+  test("a single message round-trips too", () => {
     fc.assert(
       fc.property(groupMessage, (one) => {
         expect(decodeMessage(encodeMessage(one))).toEqual(one);
@@ -205,7 +205,7 @@ describe("records", () => {
     encodePart({ state: "part", number: 7, checksum: 9, data: new Uint8Array(20) }),
   ];
 
-  test("whatever comes is refused with one error or taken", () => {
+  test("any input is accepted or refused with one type of error", () => {
     const inputs = fc.oneof(
       fc.uint8Array({ maxLength: 200 }),
       fc.tuple(fc.constantFrom(...samples), mutations()).map(([sample, mutate]) => mutate(sample)),
@@ -218,7 +218,7 @@ describe("records", () => {
     );
   });
 
-  test("long words of refusals are cut, also those of a sender that does not", () => {
+  test("long refusal messages are truncated, even if the sender did not truncate them", () => {
     const found = "x".repeat(100_000);
     expect(decodeAnswer(encodeAnswer({ status: "failed", name: from, found })).found).toHaveLength(
       512,
@@ -227,7 +227,7 @@ describe("records", () => {
     expect(decodeAnswer(raw).found).toHaveLength(512);
   });
 
-  test("lives are 16 bytes, or not known", () => {
+  test("boot ids are 16 bytes, or unknown", () => {
     const life = "0123456789abcdef".repeat(2);
     const opening = { from, to, method: "m", payload: new Uint8Array(3) };
     expect(decodeOpening(encodeOpening({ ...opening, life }))).toEqual({ ...opening, life });
@@ -242,7 +242,7 @@ describe("records", () => {
     }
   });
 
-  test("a status of a newer version is a failure, not an error of decoding", () => {
+  test("a status from a newer version is a failure, not a decoding error", () => {
     expect(decodeAnswer(raftwork.Answer.encode({ status: 99 }).finish()).status).toBe("failed");
   });
 });
@@ -272,7 +272,7 @@ describe("options", () => {
     "a:1/x",
     "a:-1",
     "a:1e3",
-  ])("%s is none", (address) => {
+  ])("%s is not an address", (address) => {
     expect(() => parseAddress(address, "address")).toThrow(InvalidArgumentError);
   });
 
@@ -295,7 +295,7 @@ describe("options", () => {
     expect(() => checkSettings(options)).toThrow(new RegExp(`${field}.*${value}`));
   });
 
-  test("a small frame makes parts of snapshots small", () => {
+  test("a small frame limit makes snapshot parts small", () => {
     const { chunkBytesMax } = checkSettings({ frameBytesMax: 8192 });
     expect(chunkBytesMax).toBe(4096);
   });

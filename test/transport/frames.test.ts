@@ -15,7 +15,7 @@ async function pair(net: Net): Promise<[TestNode, TestNode]> {
 }
 
 describe.each(NETS)("frames over $name", ({ make }) => {
-  test("messages of every type arrive as they were sent, with bytes of their own", async () => {
+  test("messages of every type arrive unchanged, in their own buffers", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     const sent = MESSAGE_TYPES.filter((type) => !isLocalType(type)).map((type, at) =>
@@ -48,7 +48,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(data?.buffer.byteLength).toBe(3);
   });
 
-  test("what is sent in one turn is one frame, votes and heartbeats first", async () => {
+  test("messages sent in one turn form one frame, votes and heartbeats first", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     a.transport.send("b", [appendOf(1, 100), appendOf(2, 100)]);
@@ -64,7 +64,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(a.transport.stats().framesSent).toBe(1);
   });
 
-  test("flush sends at once, and the turn's own flush has nothing left", async () => {
+  test("flush sends at once, and leaves nothing for the end of the turn", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     a.transport.send("b", [appendOf(1, 1)]);
@@ -74,7 +74,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(a.transport.stats().framesSent).toBe(1);
   });
 
-  test("a frame that would grow past the limit is several, in order", async () => {
+  test("a frame that would exceed the limit is split, in order", async () => {
     await using net = make();
     const a = await net.node("a", { settings: { frameBytesMax: 64 * 1024, chunkBytesMax: 1024 } });
     const b = await net.node("b", { settings: { frameBytesMax: 64 * 1024, chunkBytesMax: 1024 } });
@@ -92,20 +92,23 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     { name: "sender", from: 256 * 1024, to: 64 * 1024 },
     { name: "receiver", from: 64 * 1024, to: 256 * 1024 },
     { name: "pair", from: 64 * 1024, to: 64 * 1024 },
-  ])("a message larger than the frames of either arrives by itself ($name)", async (each) => {
-    await using net = make();
-    const of = (frameBytesMax: number) => ({ settings: { frameBytesMax, chunkBytesMax: 1024 } });
-    const a = await net.node("a", of(each.from));
-    const b = await net.node("b", of(each.to));
-    introduce(a, b);
-    await net.until(() => b.recorder.up.length > 0 && a.recorder.up.length > 0);
-    a.transport.send("b", [appendOf(1, 10), appendOf(2, 200_000), appendOf(3, 10)]);
-    await net.until(() => b.recorder.received.length === 3 || a.recorder.unreachable.length > 0);
-    expect(b.recorder.messages.map(({ index }) => index)).toEqual([1, 2, 3]);
-    expect(a.recorder.unreachable).toEqual([]);
-  });
+  ])(
+    "a message larger than either node's frame limit arrives in its own frame ($name)",
+    async (each) => {
+      await using net = make();
+      const of = (frameBytesMax: number) => ({ settings: { frameBytesMax, chunkBytesMax: 1024 } });
+      const a = await net.node("a", of(each.from));
+      const b = await net.node("b", of(each.to));
+      introduce(a, b);
+      await net.until(() => b.recorder.up.length > 0 && a.recorder.up.length > 0);
+      a.transport.send("b", [appendOf(1, 10), appendOf(2, 200_000), appendOf(3, 10)]);
+      await net.until(() => b.recorder.received.length === 3 || a.recorder.unreachable.length > 0);
+      expect(b.recorder.messages.map(({ index }) => index)).toEqual([1, 2, 3]);
+      expect(a.recorder.unreachable).toEqual([]);
+    },
+  );
 
-  test("a message that no node takes is dropped and reported, and the next one goes through", async () => {
+  test("a message too large for any node is dropped and reported, and the next one is delivered", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     a.transport.send("b", [appendOf(1, LONE_FRAME_BYTES_MAX, 3)]);
@@ -116,7 +119,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(b.recorder.messages.map(({ index }) => index)).toEqual([2]);
   });
 
-  test("a full queue drops replication of the groups concerned and no vote", async () => {
+  test("a full queue drops replication messages of the affected groups, but no votes", async () => {
     await using net = make();
     const a = await net.node("a", { settings: { queueBytesMax: 100_000 } });
     const b = await net.node("b");
@@ -142,7 +145,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(a.transport.stats().messagesDropped).toBe(4);
   });
 
-  test("a node that dies is noticed, once, and again up when it is back at another address", async () => {
+  test("a node that dies is reported down once, and up when it is back at another address", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     await net.kill(b);
@@ -158,7 +161,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(a.recorder.down).toEqual(["b"]);
   });
 
-  test("broken connections come back by themselves", async () => {
+  test("broken connections are re-established automatically", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     await net.breakConnections();
@@ -172,7 +175,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(b.recorder.messages[0]?.type).toBe("heartbeat");
   });
 
-  test("a node of another cluster at a known address is never believed", async () => {
+  test("a node of another cluster at a known address is never accepted", async () => {
     await using net = make();
     const a = await net.node("a");
     const b = await net.node("b", { clusterId: "cluster-2" });
@@ -192,7 +195,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect([a.recorder.up, b.recorder.up, b.recorder.received]).toEqual([[], [], []]);
   });
 
-  test("a node that does not know its cluster yet is not ready for its peers, and refuses nobody", async () => {
+  test("a node that does not know its cluster yet answers its peers with not ready instead of refusing them", async () => {
     await using net = make();
     const a = await net.node("a");
     const b = await net.emptyNode("b");
@@ -213,7 +216,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect([a, b].map(({ transport }) => transport.stats().identityRefused)).toEqual([0, 0]);
   });
 
-  test("another node that is not ready is refused all the same where one was meant by its id", async () => {
+  test("a different node is refused when a specific id was expected, even if it is not ready", async () => {
     await using net = make();
     const a = await net.node("a");
     const c = await net.emptyNode("c");
@@ -228,7 +231,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     expect(a.recorder.up).toEqual([]);
   });
 
-  test("a wiped node is believed only where nobody knows its incarnation", async () => {
+  test("a wiped node is accepted only by nodes that do not know its incarnation", async () => {
     await using net = make();
     const a = await net.node("a");
     const b = await net.node("b", { incarnation: 2 });
@@ -244,7 +247,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     await net.until(() => a.recorder.up.length > 0 && b.recorder.up.length > 0);
   });
 
-  test("a node that is no peer any more is cut off, and one that is new is let in", async () => {
+  test("a removed peer is disconnected, and a new one is accepted", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     a.transport.setPeers([]);
@@ -255,7 +258,7 @@ describe.each(NETS)("frames over $name", ({ make }) => {
     await net.until(() => b.recorder.up.length === 2 && a.recorder.up.length === 2);
   });
 
-  test("nothing is heard after the close", async () => {
+  test("nothing is received after the close", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     a.transport.send("b", [appendOf(1, 10)]);

@@ -10,7 +10,7 @@ afterEach(() => {
   for (const server of servers.splice(0)) server.close();
 });
 
-test("a call that was begun there is not told to be undelivered when the server goes away", async () => {
+test("a call that the server has started is not reported as undelivered after GOAWAY", async () => {
   const server = createServer();
   servers.push(server);
   // The dial timeout may fire only after the client has answered the GOAWAY with its own.

@@ -26,7 +26,7 @@ function settled(): Promise<void> {
   });
 }
 
-test("one question at a time is under way, one for each host", async () => {
+test("one lookup is in flight at a time, and one per host", async () => {
   const { lookups, questions } = system();
   const asked = ["b", "c", "b", "c", "b"].map((host) => lookups.addressesOf(host));
   await settled();
@@ -45,7 +45,7 @@ test("one question at a time is under way, one for each host", async () => {
   ]);
 });
 
-test("while an answer is late a host is where it was", async () => {
+test("while a lookup is slow, the host's previous address is used", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => {
     vi.useRealTimers();

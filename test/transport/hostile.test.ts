@@ -188,7 +188,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     await honest();
   });
 
-  test("a stream that says nothing, or less than it promised, is thrown out in time", async () => {
+  test("a stream that sends nothing, or less than it announced, is closed in time", async () => {
     const a = await node("a", { dialTimeoutMs: 20 });
     const thrown: string[] = [];
     await new Promise<void>((resolve) => {
@@ -210,7 +210,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     expect(new Set(thrown)).toEqual(new Set(["Frames 10", "Call 10", "Snapshot 10"]));
   });
 
-  test("a peer that answers with garbage is redialled with pauses and believed in nothing", async () => {
+  test("a peer that answers with garbage is redialled with backoff, and none of its data is accepted", async () => {
     const dice = new Dice(seed + 1);
     const a = await node("a");
     const evil = await GrpcWire.open({
@@ -275,7 +275,7 @@ describe(`hostile input (SEED=${seed})`, () => {
     expect(answer).toEqual(new Uint8Array([1]));
   });
 
-  slowTest("memory stays where it was after thousands of streams", async () => {
+  slowTest("memory does not grow over thousands of streams", async () => {
     const a = await node("a");
     const { transport } = await node("b");
     const call = (): Promise<unknown> =>

@@ -132,8 +132,8 @@ class HandPeer {
   }
 }
 
-describe.each(NETS)("lives of a node over $name", ({ make }) => {
-  test("a node that died unheard and is back is heard at once, and its old streams are closed", async () => {
+describe.each(NETS)("restarts of a node over $name", ({ make }) => {
+  test("a node that died unnoticed and restarted gets through at once, and its old streams are closed", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
     const [a, b] = await pair(net);
     await net.vanish(b);
@@ -147,7 +147,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     expect(a.recorder.up.length - a.recorder.down.length).toBe(1);
   });
 
-  test("a node is in one life for as long as it is, and in another one after that", async () => {
+  test("a node keeps its boot id while it runs, and has a new one after a restart", async () => {
     await using net = make();
     const a = await net.node("a");
     const b = await HandPeer.meet(net, a, OLD);
@@ -166,7 +166,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     { what: "a life that is not known", answered: OLD, opened: "" },
     { what: "a life where none was known", answered: "", opened: NEW },
     { what: "none where none was known", answered: "", opened: "" },
-  ])("a peer that opens in $what keeps the stream that was dialled", async (row) => {
+  ])("a peer that opens a stream with $what keeps the stream that was dialled", async (row) => {
     await using net = make({ silenceMs: SILENCE_MS });
     const a = await net.node("a");
     const b = await HandPeer.meet(net, a, row.answered);
@@ -182,7 +182,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     expect(a.recorder.down).toEqual([]);
   });
 
-  test("a peer that opens in another life is dialled anew, and what waited for the old one is dropped", async () => {
+  test("a peer that opens a stream with a new boot id is redialled, and messages queued for the old process are dropped", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
     const a = await net.node("a");
     const b = await HandPeer.meet(net, a, OLD);
@@ -197,7 +197,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     expect(second.isOver).toBe(false);
   });
 
-  test("a stream that was dialled to the new life before it opened its own stays", async () => {
+  test("a stream that was dialled to the new process before that opened its own is kept", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
     const a = await net.node("a");
     const b = await HandPeer.meet(net, a, OLD);
@@ -212,7 +212,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     expect([second.isOver, b.dials.length]).toEqual([false, 2]);
   });
 
-  test("an opening of a dead life that comes late costs the living one its streams, once", async () => {
+  test("a late opening from a dead process resets the live process's streams, once", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
     const a = await net.node("a");
     const b = await HandPeer.meet(net, a, NEW);
@@ -227,7 +227,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     expect([second.isOver, b.dials.length]).toEqual([false, 2]);
   });
 
-  test("a snapshot for a node that died unheard is given up when it is back", async () => {
+  test("a snapshot to a node that died unnoticed is aborted when the node restarts", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
     const [a, b] = await pair(net);
     let isTaking = false;
@@ -247,7 +247,7 @@ describe.each(NETS)("lives of a node over $name", ({ make }) => {
     expect(String(error)).toContain("the receiver started anew");
   });
 
-  test("a snapshot from a node that died unheard is given up when it is back", async () => {
+  test("a snapshot from a node that died unnoticed is aborted when the node restarts", async () => {
     await using net = make({ silenceMs: SILENCE_MS });
     const [a, b] = await pair(net);
     let isTaking = false;

@@ -54,7 +54,7 @@ async function beats({ transport }: TestNode, to: string, world: World): Promise
 }
 
 describe("MemoryNetwork", () => {
-  test("the same seed gives the same events at the same times, another one gives others", async () => {
+  test("the same seed gives the same events at the same times, and another seed gives different ones", async () => {
     const run = async (seed: number): Promise<string[]> => {
       const world = new World(seed, { lossRate: 0.05, duplicateRate: 0.05, delayMaxMs: 5 });
       const [a] = await world.pair();
@@ -69,7 +69,7 @@ describe("MemoryNetwork", () => {
     expect(other).not.toEqual(one);
   });
 
-  test("frames are lost and repeated as often as it is told to, and never overtake each other", async () => {
+  test("frames are lost and duplicated at the configured rates, and never reordered", async () => {
     const world = new World(3);
     const [a, b] = await world.pair();
     world.network.setFaults({ lossRate: 0.2, duplicateRate: 0.3, delayMaxMs: 4 });
@@ -82,7 +82,7 @@ describe("MemoryNetwork", () => {
     expect(commits).toEqual([...commits].sort((x, y) => x - y));
   });
 
-  test("a cut in one direction lets the other one through, until the streams stall", async () => {
+  test("a one-way partition lets the other direction through, until the streams stall", async () => {
     const world = new World(4);
     const [a, b] = await world.pair();
     world.network.cut("a", "b");
@@ -97,7 +97,7 @@ describe("MemoryNetwork", () => {
     expect([a.recorder.up.length, b.recorder.up.length]).toEqual([2, 2]);
   });
 
-  test("an isolated node reaches nobody, and calls to it come to nothing", async () => {
+  test("an isolated node reaches no other node, and calls to it fail", async () => {
     const world = new World(5);
     const [a] = await world.pair();
     world.network.isolate("b");
@@ -108,7 +108,7 @@ describe("MemoryNetwork", () => {
     expect(await call).toMatchObject({ code: "ERR_PEER_UNREACHABLE", maybeDelivered: false });
   });
 
-  test("a paused place gets everything when it goes on, in order", async () => {
+  test("a paused endpoint receives everything in order when it resumes", async () => {
     const world = new World(6);
     const [a, b] = await world.pair();
     world.network.pause("b");
@@ -127,7 +127,7 @@ describe("MemoryNetwork", () => {
     expect(a.recorder.messages.map(({ commit }) => commit)).toEqual([99]);
   });
 
-  test("a crashed place is noticed at once and says nothing more; a new process takes its place", async () => {
+  test("a crashed endpoint is noticed at once and sends nothing more; a new process replaces it", async () => {
     const world = new World(7);
     const [a, b] = await world.pair();
     const before = world.scheduler.now();
@@ -143,7 +143,7 @@ describe("MemoryNetwork", () => {
     expect(b.recorder.down).toEqual([]);
   });
 
-  test("a crash behind a cut that heals in time is noticed all the same", async () => {
+  test("a crash during a partition that heals in time is still noticed", async () => {
     const world = new World(7);
     const [a] = await world.pair();
     world.network.isolate("b");
@@ -159,7 +159,7 @@ describe("MemoryNetwork", () => {
 
   // Found by a host simulation, seed 1795286944: the other end waited indefinitely.
   test.each([false, true])(
-    "what a place closes while it is paused is noticed when it crashes (cut: %s)",
+    "streams that a paused endpoint closes are noticed when it crashes (cut: %s)",
     async (isCut) => {
       const world = new World(7);
       const [a, b] = await world.pair();
@@ -183,7 +183,7 @@ describe("MemoryNetwork", () => {
     expect(world.scheduler.waiting).toBe(0);
   });
 
-  test("a transport that closes waits for no stream that has said nothing yet", async () => {
+  test("a closing transport does not wait for streams that have sent nothing yet", async () => {
     const world = new World(8);
     const b = await world.node("b");
     const silent = world.network.wire("a").connect(b.address);

@@ -17,7 +17,7 @@ const act = fc.oneof(
 );
 
 describe("PeerQueue", () => {
-  test("gives back what it took: urgent first, each kind in order, in parts that fit", () => {
+  test("returns the queued messages: urgent first, each kind in order, in parts that fit", () => {
     fc.assert(
       fc.property(fc.array(act, { maxLength: 200 }), (acts) => {
         const bytesMax = 20_000;

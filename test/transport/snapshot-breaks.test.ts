@@ -29,7 +29,7 @@ async function settle(net: Net, from: TestNode, to: TestNode): Promise<void> {
 }
 
 describe.each(NETS)("snapshots over $name", ({ make }) => {
-  test("however often a stream breaks while nothing is taken, what waits is bounded and nothing spins", async () => {
+  test("however often a stream breaks while no parts are consumed, buffering is bounded and nothing spins", async () => {
     await using net = make();
     const a = await net.node("a", { settings: SMALL });
     const b = await net.node("b", { settings: SMALL });
@@ -111,7 +111,7 @@ class Unanswered implements AsyncDisposable {
   }
 }
 
-test("a receiver that has come is told when the sender gives up because its offer was not answered", async () => {
+test("a receiver that has started is notified when the sender gives up on an unanswered offer", async () => {
   await using net = new Unanswered();
   await net.open();
   const { a, recorder, scheduler } = net;
@@ -137,7 +137,7 @@ test("a receiver that has come is told when the sender gives up because its offe
   expect(end).toContain("the sender gave up");
 });
 
-test("a part that is malformed whenever it comes is given up", async () => {
+test("a transfer is aborted if a part is malformed every time", async () => {
   const scheduler = new VirtualScheduler();
   const network = new MemoryNetwork({ scheduler, seed: 7 });
   const a = network.transport({ nodeId: "a" });

@@ -48,7 +48,7 @@ function failed(sending: Promise<void>): Promise<unknown> {
 }
 
 describe.each(NETS)("snapshots over $name", ({ make }) => {
-  test("header and parts arrive in order, and the sender hears that they were taken", async () => {
+  test("header and parts arrive in order, and the sender learns that they were accepted", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     let header: Uint8Array | null = null;
@@ -66,7 +66,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
     expect(parts.map((part) => part[99_999])).toEqual(Array.from({ length: 50 }, (_, at) => at));
   });
 
-  test("a snapshot without parts is one too", async () => {
+  test("a snapshot without parts is valid", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     let count = -1;
@@ -78,7 +78,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
     expect(count).toBe(0);
   });
 
-  test("no more is read than the receiver has room for, and heartbeats go on", async () => {
+  test("no more is read than the receiver has capacity for, and heartbeats continue", async () => {
     await using net = make();
     const [a, b] = await pair(net, SMALL);
     let go: () => void = () => {};
@@ -105,7 +105,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
     expect(asked()).toBe(100);
   });
 
-  test("a broken stream goes on where it was, with nothing lost or twice", async () => {
+  test("a broken stream resumes where it stopped, with nothing lost or duplicated", async () => {
     await using net = make();
     const [a, b] = await pair(net, SMALL);
     const parts: (number | undefined)[] = [];
@@ -131,7 +131,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
     expect(parts).toEqual(Array.from({ length: 60 }, (_, at) => at));
   });
 
-  test("a receiver that refuses, stops reading, or is not ready is told apart from success", async () => {
+  test("a receiver that refuses, stops reading, or is not ready is distinguished from success", async () => {
     await using net = make();
     const [a, b] = await pair(net);
     const { chunks } = source(10, 1000);
@@ -210,7 +210,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
     expect(String(failure)).toContain("nobody came for it within 100 ms");
   });
 
-  test("parts and headers past their limits are refused here", async () => {
+  test("parts and headers beyond their limits are refused by the sender", async () => {
     await using net = make();
     const [a, b] = await pair(net, SMALL);
     b.recorder.takeSnapshot = async (snapshot) => {

@@ -106,7 +106,7 @@ function seenOnTheWire(seen: readonly Seen[], text: string): boolean {
 }
 
 describe("TLS between nodes", () => {
-  test("frames, calls and snapshots go through, and the wire shows nothing of them", async () => {
+  test("frames, calls and snapshots are delivered, and are not readable on the wire", async () => {
     const plain = await talk();
     expect(seenOnTheWire(plain, MARK)).toBe(true);
     const secret = await talk(tlsOf);
@@ -114,7 +114,7 @@ describe("TLS between nodes", () => {
     expect(seenOnTheWire(secret, CLUSTER)).toBe(false);
   });
 
-  test("a client without a certificate, or with one of a stranger, is refused", async () => {
+  test("a client without a certificate, or with one from an unknown authority, is refused", async () => {
     const a = await open("a", tlsOf("a"));
     const address = await a.listen();
     const ca = readFileSync(`${files}ca.pem`);
@@ -130,7 +130,7 @@ describe("TLS between nodes", () => {
     expect(await visit(address, pair("b"))).toBe("greeted");
   });
 
-  test("without mutual TLS a client needs no certificate, and still finds the right server only", async () => {
+  test("without mutual TLS a client needs no certificate, and still verifies the server", async () => {
     const a = await open("a", tlsOf("a", { mutual: false }));
     const address = await a.listen();
     expect(await visit(address, { ca: readFileSync(`${files}ca.pem`) })).toBe("greeted");
@@ -165,19 +165,22 @@ describe("TLS between nodes", () => {
       answerer: tlsOf("named"),
       reason: "does not match certificate's altnames",
     },
-  ])("$what reaches nobody, says why, and tells nothing", async ({ caller, answerer, reason }) => {
-    const a = await open("a", caller);
-    const b = await node("b", answerer);
-    const call = a.call({ address: b.node.address }, "echo", { payload: bytesOf(MARK) });
-    await expect(call).rejects.toMatchObject({
-      code: "ERR_PEER_UNREACHABLE",
-      cause: { message: expect.stringContaining(reason) },
-    });
-    // Only a caller configured without TLS sends plaintext; no node falls back to it.
-    if (caller !== undefined) expect(seenOnTheWire([b], MARK)).toBe(false);
-  });
+  ])(
+    "$what reaches no peer, reports why, and discloses nothing",
+    async ({ caller, answerer, reason }) => {
+      const a = await open("a", caller);
+      const b = await node("b", answerer);
+      const call = a.call({ address: b.node.address }, "echo", { payload: bytesOf(MARK) });
+      await expect(call).rejects.toMatchObject({
+        code: "ERR_PEER_UNREACHABLE",
+        cause: { message: expect.stringContaining(reason) },
+      });
+      // Only a caller configured without TLS sends plaintext; no node falls back to it.
+      if (caller !== undefined) expect(seenOnTheWire([b], MARK)).toBe(false);
+    },
+  );
 
-  test("serverName is the name that certificates are for, whatever the address", async () => {
+  test("serverName is the name that certificates are checked against, whatever the address", async () => {
     const serverName = "cluster.test";
     const a = await open("a", tlsOf("named", { serverName }));
     const b = await node("b", tlsOf("named", { serverName }));
@@ -207,7 +210,7 @@ describe("TLS options", () => {
     { field: "tls.watchMs", tls: { ...tlsOf("a"), watchMs: -1 }, found: /got -1/ },
     { field: "tls.serverName", tls: { ...tlsOf("a"), serverName: "" }, found: /a name/ },
     { field: "tls.certificate", tls: { ...tlsOf("a"), certificate: "x" }, found: /unknown option/ },
-  ])("$field that cannot be honoured is an error at the start: $found", async (row) => {
+  ])("$field that cannot be honoured is an error at startup: $found", async (row) => {
     const opening = open("a", row.tls as TlsOptions);
     await expect(opening).rejects.toBeInstanceOf(InvalidArgumentError);
     await expect(opening).rejects.toMatchObject({ field: row.field });
@@ -215,7 +218,7 @@ describe("TLS options", () => {
   });
 });
 
-describe("TLS files as people have them", () => {
+describe("TLS files in common formats", () => {
   /** Files of its own for a node, made of those of another by `change`. */
   function copies(
     change: (bytes: Buffer) => Uint8Array,
@@ -254,7 +257,7 @@ describe("TLS files as people have them", () => {
     await expectReached(copies(change));
   });
 
-  test("may name authorities that have expired beside one that has not, which is warned of", async () => {
+  test("may contain expired authorities next to a valid one, with a warning", async () => {
     const lines: LogLine[] = [];
     const expired = readFileSync(`${files}expired.pem`);
     const bundle = copies((bytes) => Buffer.concat([expired, bytes]));
@@ -313,7 +316,7 @@ describe("TLS files that change", () => {
     });
   }
 
-  test("reload uses new files for new connections on both sides, and keeps those before when they are bad", async () => {
+  test("reload uses new files for new connections on both sides, and keeps the old ones if the new are invalid", async () => {
     const { tls, put } = place({ watchMs: 0 });
     const a = await open("a", tls);
     const address = await a.listen();
@@ -331,7 +334,7 @@ describe("TLS files that change", () => {
     expect(await shown(address)).toBe("CN=a-renewed");
   });
 
-  test("files that change are found, and files that are not fit are reported and not used", async () => {
+  test("changed files are detected, and invalid files are reported and not used", async () => {
     const { tls, put } = place({ watchMs: 5 });
     const waiting: { message: string; resolve: () => void }[] = [];
     const hear = (_fields: object, message: string): void => {

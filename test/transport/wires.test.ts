@@ -42,7 +42,7 @@ describe.each(Object.entries(WIRES))("%s", (_name, open) => {
   }
 });
 
-test("a cluster runs on a network of the user's own", async () => {
+test("a cluster runs on a user-written network", async () => {
   const directory = await mkdtemp(join(tmpdir(), "raftwork-wires-"));
   const greet = defineWorkflow({ name: "greet", version: 1 }, async (ctx, name: string) =>
     ctx.step("greet", () => `hello ${name}`),
@@ -67,7 +67,7 @@ test("a cluster runs on a network of the user's own", async () => {
   await rm(directory, { recursive: true });
 });
 
-test("what does not go together is refused by name", async () => {
+test("incompatible options are refused with an error that names them", async () => {
   const options = { nodeId: "a", dataDir: "unused", listen: { port: 0 } };
   const transport = () => new TcpWire();
   const open = (more: object) => WorkflowRuntime.open({ ...options, ...more });

@@ -21,7 +21,7 @@ test.each<[string, Uint8Array]>([
   ["an empty Buffer", Buffer.alloc(0)],
   ["one byte", lookedAt(new Uint8Array([7]))],
   ["a part of a buffer", new Uint8Array([1, 2, 3, 4]).subarray(1, 3)],
-])("%s are found as they were, and under no other key", (_, value) => {
+])("%s are unsealed unchanged, and under no other key", (_, value) => {
   const sealed = seal(KEY, value);
   expect(unseal(KEY, sealed)).toEqual(new Uint8Array(value));
   expect(unseal(`${KEY}s`, sealed)).toBeUndefined();

@@ -23,7 +23,7 @@ function openedPaths(): string[] {
 }
 
 test.each(["absolute", "relative", "by way of a link"])(
-  "only directories that a name was added to are synced: the path is %s",
+  "only directories that gained an entry are synced: the path is %s",
   async (kind) => {
     const parent = realpathSync(temporaryDirectory());
     mkdirSync(join(parent, "real"));

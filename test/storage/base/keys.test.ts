@@ -20,7 +20,7 @@ const anyNumber = fc.oneof(
 );
 
 describe(`numbers in keys (SEED=${SEED})`, () => {
-  test("come back, and are ordered as numbers", () => {
+  test("round-trip, and sort numerically", () => {
     fc.assert(
       fc.property(anyNumber, anyNumber, (one, other) => {
         const [a, b] = [encodeNumber(one), encodeNumber(other)];
@@ -32,7 +32,7 @@ describe(`numbers in keys (SEED=${SEED})`, () => {
     );
   });
 
-  test("are no prefix of one another", () => {
+  test("are not prefixes of one another", () => {
     fc.assert(
       fc.property(anyNumber, anyNumber, (one, other) => {
         fc.pre(one !== other);
@@ -42,7 +42,7 @@ describe(`numbers in keys (SEED=${SEED})`, () => {
     );
   });
 
-  test("are written in one way only", () => {
+  test("have exactly one encoding", () => {
     expect(encodeNumber(0)).toBe("10");
     expect(encodeNumber(255)).toBe("2ff");
     expect(encodeNumber(Number.MAX_SAFE_INTEGER)).toBe("e1fffffffffffff");
@@ -115,7 +115,7 @@ describe("the layout", () => {
 });
 
 describe(`checksums of values (SEED=${SEED})`, () => {
-  test("pass what was written under the same key, and nothing else", () => {
+  test("accept only the value that was written under the same key", () => {
     fc.assert(
       fc.property(fc.string(), fc.uint8Array({ maxLength: 60 }), fc.nat(), (key, value, where) => {
         const sealed = seal(key, value);

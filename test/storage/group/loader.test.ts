@@ -51,7 +51,7 @@ async function putRecord(disk: MemoryDisk, record: GroupRecord): Promise<void> {
   await backend.close();
 }
 
-test("the record of these tests is what a node writes", async () => {
+test("the record used in these tests matches what a node writes", async () => {
   const disk = await closedNode();
   await putRecord(disk, RECORD);
   const node = await NodeStore.open(await disk.open());

@@ -207,7 +207,7 @@ test(`reads show all that was applied, whatever is on disk (SEED=${SEED})`, asyn
 });
 
 describe("saved", () => {
-  test("drops what the disk shows, and keeps what changed since", () => {
+  test("drops changes that are on disk, and keeps later ones", () => {
     const table = new MemoryTable();
     const overlay = new Overlay(readerOf(table));
     overlay.apply(
@@ -235,7 +235,7 @@ describe("saved", () => {
     expect(textOf(overlay.get("b"))).toBe("3");
   });
 
-  test("finds what it may drop behind what was changed again", () => {
+  test("drops saved keys that come after a key that changed again", () => {
     const overlay = new Overlay(readerOf(new MemoryTable()));
     overlay.apply(
       changesOf([
@@ -250,7 +250,7 @@ describe("saved", () => {
     expect(textOf(overlay.get("a"))).toBe("2");
   });
 
-  test("may name an index that changed nothing; applying backwards breaks an invariant", () => {
+  test("may name an index that changed nothing; applying backwards violates an invariant", () => {
     const overlay = new Overlay(readerOf(new MemoryTable()));
     overlay.apply(changesOf([["a", null]]), 5);
     overlay.saved(6);
@@ -259,13 +259,13 @@ describe("saved", () => {
   });
 });
 
-describe("taking", () => {
+describe("taking changes", () => {
   const taken = (overlay: Overlay): string[] => {
     const { keys, values } = overlay.take();
     return keys.map((key, at) => `${key}=${textOf(values[at] ?? undefined) ?? "gone"}`);
   };
 
-  test("gives the newest value of each key once", () => {
+  test("returns the newest value of each key once", () => {
     const overlay = new Overlay(readerOf(new MemoryTable()));
     overlay.apply(
       changesOf([
@@ -289,7 +289,7 @@ describe("taking", () => {
     expect(taken(overlay)).toEqual(["b=4"]);
   });
 
-  test("gives the rows of a tail, but not those that were dropped in time", () => {
+  test("returns the rows of a tail, but not those that were dropped in time", () => {
     const overlay = new Overlay(readerOf(new MemoryTable()));
     const [longRunning, short] = [new Growing("l/"), new Growing("s/")];
     const tails: RowTail[] = [];
@@ -309,7 +309,7 @@ describe("taking", () => {
   });
 });
 
-test("a scan over many pages of disk and overlay gives each key once, in order", async () => {
+test("a scan over many pages of disk and overlay returns each key once, in order", async () => {
   const table = new MemoryTable();
   const overlay = new Overlay(readerOf(table));
   const keyOf = (at: number): string => `k${String(at).padStart(5, "0")}`;

@@ -45,7 +45,7 @@ function rangesOf(
   return new StateRanges({ store, group: GROUP }, { current, stale });
 }
 
-test("a range that is replaced while rows are looked for stays as long as it is read", async () => {
+test("a range that is replaced during a scan for stale rows is kept while it is read", async () => {
   const table = new HeldTable();
   const ranges = rangesOf(table, { current: 2, stale: [1] });
   table.fill(2);

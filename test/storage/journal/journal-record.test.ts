@@ -11,7 +11,7 @@ const fileNumber = fc.nat({ max: 300 });
 const place = fc.nat({ max: 20 }).map((count) => count * 8);
 
 describe(`a frame (SEED=${SEED})`, () => {
-  test("is read back as it was written, with the places of its data", () => {
+  test("is read back as it was written, with the positions of its data", () => {
     const property = fc.property(journalAppend, fileNumber, place, (append, file, at) => {
       const frame = prepareFrame(append, file);
       const bytes = Buffer.alloc(at + frame.bytes + 8, 0xff);
@@ -38,7 +38,7 @@ describe(`a frame (SEED=${SEED})`, () => {
     fc.assert(property, { seed: SEED, numRuns: cases(1000) });
   });
 
-  test("is none in another file, at another place, or without its last byte", () => {
+  test("is invalid in another file, at another position, or without its last byte", () => {
     const property = fc.property(journalAppend, fileNumber, (append, file) => {
       const bytes = frameOf(append, file);
       expect(readFrame(bytes, { file, at: 0 })).not.toBeNull();
@@ -50,7 +50,7 @@ describe(`a frame (SEED=${SEED})`, () => {
     fc.assert(property, { seed: SEED, numRuns: cases(500) });
   });
 
-  test("is none when any bit of it is another one", () => {
+  test("is invalid when any bit is flipped", () => {
     const property = fc.property(journalAppend, fc.nat(), (append, where) => {
       const bytes = frameOf(append, 1);
       const length = 16 + bytes.readUInt32LE(4) + bytes.readUInt32LE(8);
@@ -62,7 +62,7 @@ describe(`a frame (SEED=${SEED})`, () => {
   });
 });
 
-test("data are whole only for their own group, entry, term and type", () => {
+test("entry data is valid only for its own group, entry, term and type", () => {
   const data = Uint8Array.of(1, 2, 3);
   const hardState = { term: 2, vote: 0, commit: 1 };
   const entries = [{ index: 7, term: 2, type: "normal" as const, data }];

@@ -50,7 +50,7 @@ function withJournal(backend: StorageBackend, replaced: Partial<JournalFiles>): 
 }
 
 describe("files", () => {
-  test("have frames without a gap, and each says where its groups stood", async () => {
+  test("have contiguous frames, and each file records the state of its groups", async () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     for (let index = 2; index < 100; index += 1) await node.flush([grown(index, index)]);
@@ -63,7 +63,7 @@ describe("files", () => {
     for (const bytes of disk.journal.values()) expect(bytes.length).toBe(1024);
   });
 
-  test("begin with 1 MiB and grow to 16 MiB, when they are half full", async () => {
+  test("start at 1 MiB and grow to 16 MiB, when they are half full", async () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open(), {});
     const big = (index: number, mib: number): ReturnType<typeof part> =>
@@ -121,7 +121,7 @@ describe("files", () => {
     await again.close();
   });
 
-  test("are as large as a frame that is larger than they are made", async () => {
+  test("grow to fit a frame that exceeds their normal size", async () => {
     for (const before of [1, 8]) {
       const disk = new MemoryDisk();
       const node = await begun(await disk.open());
@@ -141,7 +141,7 @@ describe("files", () => {
     }
   });
 
-  test("that could not be made ahead of their time are made when they are needed", async () => {
+  test("that could not be preallocated are created when they are needed", async () => {
     const disk = new MemoryDisk();
     const backend = await disk.open();
     const full = new StorageFailedError({ operation: "making", cause: undefined });
@@ -180,7 +180,7 @@ describe("files", () => {
     await again.close();
   });
 
-  test("that cannot be removed hold up no flush, and are told of when the node closes", async () => {
+  test("that cannot be removed block no flush, and are reported when the node closes", async () => {
     const disk = new MemoryDisk();
     const failure = new StorageFailedError({ operation: "removing", cause: undefined });
     const remove = (): Promise<void> => Promise.reject(failure);
@@ -217,7 +217,7 @@ describe("files", () => {
     await again.close();
   });
 
-  slowTest("of a real directory come and go over many lives", async () => {
+  slowTest("in a real directory are created and removed across many restarts", async () => {
     const dataDir = temporaryDirectory();
     const open = async (): Promise<StorageBackend> => LevelBackend.open({ dataDir });
     let node = await begun(await open(), { ...OPTIONS, journalFileBytes: 4096 });
@@ -246,7 +246,7 @@ function entryOf(node: NodeStore, group: number, index: number): Uint8Array | un
 }
 
 describe("entries", () => {
-  test("of several groups in one frame are read back, each its own", async () => {
+  test("of several groups in one frame are read back by the right group", async () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     await node.createGroup({ group: 2, replicaId: 8, confState: ALONE });
@@ -274,7 +274,7 @@ describe("entries", () => {
     await again.close();
   });
 
-  test("that have changed under a node that is open are found when they are read, by their file", async () => {
+  test("that are corrupted while the node is open are detected on read, and the error names their file", async () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     await node.flush([grown(2, 4)]);
@@ -292,7 +292,7 @@ describe("entries", () => {
   test.each([
     { name: "of a later term", old: 1, fresh: 2 },
     { name: "of an earlier term than those that nobody committed", old: 3, fresh: 2 },
-  ])("$name replace some that an older file has, and that file goes", async ({ old, fresh }) => {
+  ])("$name replace entries in an older file, and that file is removed", async ({ old, fresh }) => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     const common = [2, 3, 4, 5, 6, 7, 8].map((index) => entry(index, 1));
@@ -328,7 +328,7 @@ describe("entries", () => {
 });
 
 describe("opening", () => {
-  test("writes the last frame again, in its place, before anything else", async () => {
+  test("rewrites the last frame in place before anything else", async () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     await node.flush([grown(2, 4)]);
@@ -352,7 +352,7 @@ describe("opening", () => {
     await again.close();
   });
 
-  test("fails when that fails", async () => {
+  test("fails if rewriting the last frame fails", async () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     await node.close();
@@ -362,7 +362,7 @@ describe("opening", () => {
     await (await reopened(disk)).close();
   });
 
-  test("a group that was made, and of which the journal has no word, tells it at once", async () => {
+  test("a created group that the journal has no record of is recorded at once", async () => {
     const disk = new MemoryDisk();
     const node = await begun(await disk.open());
     const crashed = new Promise<void>((resolve) => {
@@ -385,7 +385,7 @@ describe("opening", () => {
   });
 });
 
-test("a flush that fails is the last one, and is there after opening or not at all", async () => {
+test("no flush follows a failed one, which is complete or absent after reopening", async () => {
   for (let seed = 1; seed <= 8; seed += 1) {
     const disk = new MemoryDisk({ seed });
     const node = await begun(await disk.open());

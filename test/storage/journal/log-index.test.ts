@@ -8,7 +8,7 @@ import { some } from "../../support/suite.ts";
 import { entry, seeds } from "../support.ts";
 
 test.each(some(seeds(20), 1))(
-  "LogIndex knows terms and sizes as an array does (SEED=%d)",
+  "LogIndex returns the same terms and sizes as an array (SEED=%d)",
   (seed) => {
     const random = new SeededRandom(seed);
     const origin = { index: random.below(50), term: 1 + random.below(3) };
@@ -65,7 +65,7 @@ describe("LogIndex refuses", () => {
 });
 
 test.each(some(seeds(10), 1))(
-  "EntryCache holds the newest entries within its bytes (SEED=%d)",
+  "EntryCache holds the newest entries within its byte limit (SEED=%d)",
   (seed) => {
     const random = new SeededRandom(seed);
     const bytesMax = 500 + random.below(3000);
