@@ -1,4 +1,4 @@
-/** Goal: scenarios of code that changes under runs. Method: one node and three, in every mode. */
+/** Goal: scenarios in which the code changes while runs are in progress. Method: one node and three, in every mode. */
 import { defineWorkflow, type WorkflowContext } from "raftwork";
 import { describe, expect } from "vitest";
 import { MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
@@ -27,7 +27,7 @@ const withoutMarker: Round = (ctx) => ctx.step("courier", () => "courier");
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "scenario 118: runs under way take the old branch in every round, others the new one, and the marker can go",
+    "scenario 118: runs in progress take the old branch in every iteration, others the new one, and the marker can be removed",
     async () => {
       await using runtime = await openIn(mode, [looping(old)]);
       const first = await runtime.startWorkflow(looping(old), undefined, { workflowId: "first" });

@@ -1,4 +1,4 @@
-/** Goal: runs that continue as new, and starts that bring a signal. Method: one node and three, in every mode. */
+/** Goal: scenarios of continue-as-new and signal-with-start. Method: one node and three, in every mode. */
 import {
   type ChildOptions,
   defineWorkflow,
@@ -88,24 +88,28 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 107: a long loop ends with the right count, run by run", async () => {
-    const [iterations, each] = [IS_SLOW ? 600 : 180, 60];
-    const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, from: number) => {
-      const count = await ctx.replicatedVar("count", from);
-      while (count.value < from + each) await count.set(count.value + 1);
-      return count.value < iterations ? ctx.continueAsNew(count.value) : count.value;
-    });
-    await using runtime = await openIn(mode, [loop]);
-    const run = await runtime.startWorkflow(loop, 0);
-    expect(await run.waitForCompletion()).toBe(iterations);
-    const { runNumber, historyLength } = await run.describe();
-    expect(runNumber).toBe(iterations / each);
-    expect(historyLength).toBeLessThan(each + 5);
-  });
+  scenario(
+    mode,
+    "scenario 107: a long loop across several runs ends with the right count",
+    async () => {
+      const [iterations, each] = [IS_SLOW ? 600 : 180, 60];
+      const loop = defineWorkflow({ name: "loop", version: 1 }, async (ctx, from: number) => {
+        const count = await ctx.replicatedVar("count", from);
+        while (count.value < from + each) await count.set(count.value + 1);
+        return count.value < iterations ? ctx.continueAsNew(count.value) : count.value;
+      });
+      await using runtime = await openIn(mode, [loop]);
+      const run = await runtime.startWorkflow(loop, 0);
+      expect(await run.waitForCompletion()).toBe(iterations);
+      const { runNumber, historyLength } = await run.describe();
+      expect(runNumber).toBe(iterations / each);
+      expect(historyLength).toBeLessThan(each + 5);
+    },
+  );
 
   scenario(
     mode,
-    "signals and updates that come while runs follow each other are taken once, in order",
+    "signals and updates that arrive during continue-as-new are handled once, in order",
     async () => {
       await using runtime = await openIn(mode, [journal]);
       const run = await runtime.startWorkflow(journal, { notes: [], until: 30 });
@@ -121,7 +125,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "many senders at once are all heard", async () => {
+  scenario(mode, "signals from many concurrent senders are all received", async () => {
     await using runtime = await openIn(mode, [journal]);
     const run = await runtime.startWorkflow(journal, { notes: [], until: 40 });
     const sent = upTo(40).map((note) =>
@@ -132,32 +136,32 @@ describe.each(MODES)("$mode", (mode) => {
     expect(notes.toSorted((one, other) => one - other)).toEqual(upTo(40));
   });
 
+  scenario(mode, "a query sees everything sent before it, across any number of runs", async () => {
+    await using runtime = await openIn(mode, [journal]);
+    const run = await runtime.startWorkflow(journal, { notes: [], until: 100 });
+    await Promise.all(upTo(20).map((note) => run.signal("note", note)));
+    expect(await run.query("notes")).toHaveLength(20);
+    expect(await runtime.getRun(journal, run.workflowId).query("notes")).toHaveLength(20);
+    expect((await run.describe()).status).toBe("running");
+  });
+
   scenario(
     mode,
-    "a query shows all that was sent before it, however many runs that takes",
+    "the handle of an older chain of runs refers to that chain's last run",
     async () => {
-      await using runtime = await openIn(mode, [journal]);
-      const run = await runtime.startWorkflow(journal, { notes: [], until: 100 });
-      await Promise.all(upTo(20).map((note) => run.signal("note", note)));
-      expect(await run.query("notes")).toHaveLength(20);
-      expect(await runtime.getRun(journal, run.workflowId).query("notes")).toHaveLength(20);
-      expect((await run.describe()).status).toBe("running");
+      await using runtime = await openIn(mode, [counter]);
+      const options = { workflowId: "c", ifClosed: "startNew" } as const;
+      const first = await runtime.startWorkflow(counter, 0, options);
+      expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
+      const second = await runtime.startWorkflow(counter, 1, options);
+      expect(await second.waitForCompletion()).toEqual({ next: 3, runNumber: 5 });
+      expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
+      expect((await first.describe()).runNumber).toBe(3);
+      expect((await errorOf(first.signal("x"))).code).toBe("ERR_RUN_ENDED");
     },
   );
 
-  scenario(mode, "the handle of an older chain means the end of that one", async () => {
-    await using runtime = await openIn(mode, [counter]);
-    const options = { workflowId: "c", ifClosed: "startNew" } as const;
-    const first = await runtime.startWorkflow(counter, 0, options);
-    expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
-    const second = await runtime.startWorkflow(counter, 1, options);
-    expect(await second.waitForCompletion()).toEqual({ next: 3, runNumber: 5 });
-    expect(await first.waitForCompletion()).toEqual({ next: 3, runNumber: 3 });
-    expect((await first.describe()).runNumber).toBe(3);
-    expect((await errorOf(first.signal("x"))).code).toBe("ERR_RUN_ENDED");
-  });
-
-  scenario(mode, "scenario 109: the next run begins when the handlers have ended", async () => {
+  scenario(mode, "scenario 109: the next run starts after the handlers have finished", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, before: string[]) => {
       const seen = [...before];
       ctx.onSignal<string>("work", async (scoped, name) => {
@@ -182,7 +186,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 110: a run is told when to continue as new, and ends by that before its history is full",
+    "scenario 110: continue-as-new is suggested to a run, which follows the suggestion before its history is full",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, from: number) => {
         let count = from;
@@ -205,7 +209,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "whoever cancels a run that is about to continue as new gets one that ends cancelled, behind the clean-up",
+    "a run that is cancelled just before it continues as new ends as cancelled, after its cleanup",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, isNext: boolean) => {
         if (isNext) {
@@ -231,7 +235,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "a saga that continues as new undoes nothing", async () => {
+  scenario(mode, "a saga that continues as new runs no compensations", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, isNext: boolean) => {
       if (isNext) return "done";
       return ctx.saga("order", async (saga) => {
@@ -259,7 +263,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await runtime.runWorkflow(first, "v")).toBe("v12");
   });
 
-  scenario(mode, "a start brings a signal, whether or not there is a run", async () => {
+  scenario(mode, "signal-with-start delivers the signal whether or not a run exists", async () => {
     await using runtime = await openIn(mode, [journal]);
     const start = (note: number, signalId?: string): ReturnType<typeof runtime.startWorkflow> =>
       runtime.startWorkflow(
@@ -281,7 +285,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "a run starts another one with a signal, also behind one that is ending",
+    "a run starts another with a signal, also while the previous run of that id is ending",
     async () => {
       const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) => {
         const seen: unknown[] = [];
@@ -316,7 +320,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "a child that continues as new is still the child", async () => {
+  scenario(mode, "a child that continues as new remains a child of its parent", async () => {
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx, left: number) => {
       await ctx.step("work", () => null);
       if (left > 0) return ctx.continueAsNew(left - 1);
@@ -332,24 +336,28 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.waitForCompletion()).toEqual([3, "parent"]);
   });
 
-  scenario(mode, "many starts with a signal make one run that takes all signals", async () => {
-    await using runtime = await openIn(mode, [journal]);
-    const runs = await Promise.all(
-      upTo(20).map((note) =>
-        runtime.startWorkflow(
-          journal,
-          { notes: [], until: 20 },
-          { workflowId: "j", signal: { name: "note", payload: note } },
+  scenario(
+    mode,
+    "many signal-with-start calls create one run that receives all signals",
+    async () => {
+      await using runtime = await openIn(mode, [journal]);
+      const runs = await Promise.all(
+        upTo(20).map((note) =>
+          runtime.startWorkflow(
+            journal,
+            { notes: [], until: 20 },
+            { workflowId: "j", signal: { name: "note", payload: note } },
+          ),
         ),
-      ),
-    );
-    expect(runs.filter(({ started }) => started)).toHaveLength(1);
-    const notes = await runtime.getRun(journal, "j").waitForCompletion();
-    expect(notes.toSorted((one, other) => one - other)).toEqual(upTo(20));
-  });
+      );
+      expect(runs.filter(({ started }) => started)).toHaveLength(1);
+      const notes = await runtime.getRun(journal, "j").waitForCompletion();
+      expect(notes.toSorted((one, other) => one - other)).toEqual(upTo(20));
+    },
+  );
 });
 
-test("to continue as new is refused where it means nothing", async () => {
+test("continue-as-new is refused where it is not applicable", async () => {
   const [mode] = MODES;
   if (mode === undefined) throw new Error("there is no mode");
   const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {

@@ -8,7 +8,7 @@ import { eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "scenario 114: now, random and uuid are the same on replay, and others in another run",
+    "scenario 114: now, random and uuid are the same on replay, and differ in another run",
     async () => {
       const seen = new Map<string, Set<string>>();
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
@@ -38,7 +38,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 120: a foreign await blocks the run, visibly, and does not fail it",
+    "scenario 120: a non-durable await visibly blocks the run, and does not fail it",
     async () => {
       // As a raw fetch or timer, but it comes when the test says so.
       let comes = (): void => {};
@@ -67,7 +67,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 120: with nonDurableAwait warn the run goes on when the foreign thing comes",
+    "scenario 120: with nonDurableAwait warn the run continues when the non-durable promise settles",
     async () => {
       let comes = (): void => {};
       const foreign = new Promise<void>((resolve) => {
@@ -87,35 +87,31 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(
-    mode,
-    "scenario 171: a line of the log is written once, whatever is replayed",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        ctx.logger.info({}, "began");
-        await ctx.step("one", () => 1);
-        ctx.logger.child({ more: 1 }).info({}, "went on");
-        await ctx.sleep("1h");
-        ctx.logger.info({}, "woke");
-      });
-      const lines: LogLine[] = [];
-      await using runtime = await openIn(mode, [workflow], { logger: recordingLogger(lines) });
-      const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "l" });
-      await runtime.sleep("1m");
-      await runtime.restart();
-      await run.waitForCompletion();
-      const own = lines.filter(({ level, fields }) => level === "info" && "workflowId" in fields);
-      const written = own.map(({ message }) => message);
-      const all = ["began", "went on", "woke"];
-      // Only the node that leads writes: a line goes with a leader that dies between the checkpoint and the turn it begins.
-      const expected = mode.name === "M4" ? all.filter((line) => written.includes(line)) : all;
-      expect(written).toEqual(expected);
-    },
-  );
+  scenario(mode, "scenario 171: a log line is written once, regardless of replays", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      ctx.logger.info({}, "began");
+      await ctx.step("one", () => 1);
+      ctx.logger.child({ more: 1 }).info({}, "went on");
+      await ctx.sleep("1h");
+      ctx.logger.info({}, "woke");
+    });
+    const lines: LogLine[] = [];
+    await using runtime = await openIn(mode, [workflow], { logger: recordingLogger(lines) });
+    const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "l" });
+    await runtime.sleep("1m");
+    await runtime.restart();
+    await run.waitForCompletion();
+    const own = lines.filter(({ level, fields }) => level === "info" && "workflowId" in fields);
+    const written = own.map(({ message }) => message);
+    const all = ["began", "went on", "woke"];
+    // Only the node that leads writes: a line goes with a leader that dies between the checkpoint and the turn it begins.
+    const expected = mode.name === "M4" ? all.filter((line) => written.includes(line)) : all;
+    expect(written).toEqual(expected);
+  });
 
   scenario(
     mode,
-    "scenario 115: a branch on raw Math.random() is found when the run is replayed after every event",
+    "scenario 115: a branch on raw Math.random() is detected when the run is replayed after every event",
     async () => {
       let isHeads = false;
       const workflow = defineWorkflow({ name: "coin", version: 1 }, async (ctx) => {
@@ -136,7 +132,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 121: what a step writes into the function's variables is found as another result",
+    "scenario 121: a step that mutates the function's variables is detected as a result mismatch",
     async () => {
       const workflow = defineWorkflow({ name: "closure", version: 1 }, async (ctx) => {
         let written = 0;
@@ -160,7 +156,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 123: state outside of the function that two runs share is found by replay",
+    "scenario 123: state that two runs share outside the function is detected by replay",
     async () => {
       const shared: string[] = [];
       const workflow = defineWorkflow({ name: "shared", version: 1 }, async (ctx, name: string) => {
@@ -179,7 +175,7 @@ describe.each(MODES)("$mode", (mode) => {
   );
 });
 
-test("a deployment that took another path blocks its runs; one that is fixed replays them and goes on", async () => {
+test("a deployment whose code diverges blocks its runs; a fixed one replays and resumes them", async () => {
   const version = (name: string) =>
     defineWorkflow({ name: "deployed", version: 1 }, async (ctx) => {
       await ctx.step(name, () => 1);
@@ -199,7 +195,7 @@ test("a deployment that took another path blocks its runs; one that is fixed rep
   expect(runtime.executions("charge")).toBe(1);
 });
 
-test("a value that is computed in another way on replay is reported, and the committed one counts", async () => {
+test("a value that is computed differently on replay is reported, and the committed value is used", async () => {
   let calls = 0;
   const workflow = defineWorkflow({ name: "drift", version: 1 }, async (ctx) => {
     calls += 1;

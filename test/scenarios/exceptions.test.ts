@@ -1,4 +1,4 @@
-/** Goal: no scenario is left out of a mode in silence. Method: the table of exceptions is counted, and held against the scenarios. */
+/** Goal: no scenario is silently excluded from a mode. Method: the table of exceptions is counted and compared with the scenarios. */
 import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { EXCEPTIONS } from "./exceptions.ts";
@@ -8,7 +8,7 @@ const texts = readdirSync(folder)
   .filter((name) => name.endsWith(".test.ts") && !name.startsWith("exceptions"))
   .map((name) => readFileSync(new URL(name, folder), "utf8"));
 
-test("three scenarios are left out of nine modes, each with a reason, and none twice", () => {
+test("three scenarios are excluded from nine modes, each with a reason, and none twice", () => {
   expect(EXCEPTIONS.map(({ title, modes }) => `${title}: ${modes.join()}`)).toEqual([
     "scenario 115: M1,M2,M4,M5",
     "scenario 121: M4",
@@ -17,7 +17,7 @@ test("three scenarios are left out of nine modes, each with a reason, and none t
   for (const { reason } of EXCEPTIONS) expect(reason.split(" ").length).toBeGreaterThan(10);
 });
 
-test("what is left out is there", () => {
+test("every excluded scenario exists", () => {
   for (const { title } of EXCEPTIONS) {
     const found = texts.filter(
       (text) => text.includes(`"${title}:`) || text.includes(`\`${title}:`),

@@ -1,4 +1,4 @@
-/** Scenarios that mean nothing in a mode, with the reason. */
+/** Scenarios that do not apply in a mode, with the reason. */
 import type { ModeName } from "./modes.ts";
 
 export interface Exception {

@@ -116,7 +116,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await fork.waitForCompletion()).toBe("ada again 2");
   });
 
-  scenario(mode, "fork: does not restart a child that a cancelled scope gave up", async () => {
+  scenario(mode, "fork: does not restart a child that a cancelled scope abandoned", async () => {
     let isMended = false;
     const sale = defineWorkflow({ name: "sale", version: 1 }, async (ctx) => {
       await ctx
@@ -138,7 +138,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await statusesOf(runtime, "mail")).toEqual(["terminated"]);
   });
 
-  scenario(mode, "fork: a queued fork restarts its child when its turn comes", async () => {
+  scenario(mode, "fork: a queued fork restarts its child when it is admitted", async () => {
     const queue = defineQueue({ name: "q", concurrency: 1 });
     const sale = defineWorkflow({ name: "sale", version: 1, queue }, async (ctx) =>
       ctx.runChild(mail, "ada", { workflowId: "mail" }),

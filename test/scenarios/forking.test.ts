@@ -1,4 +1,4 @@
-/** Goal: scenarios of runs that are forked, one and many. Method: one node and three, in every mode. */
+/** Goal: scenarios of single and bulk forks. Method: one node and three, in every mode. */
 import { type AnyWorkflow, defineQueue, defineWorkflow, type WorkflowDefinition } from "raftwork";
 import { describe, expect } from "vitest";
 import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
@@ -6,7 +6,7 @@ import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from ".
 const ONCE = { retry: { maximumAttempts: 1 } } as const;
 
 describe.each(MODES)("$mode", (mode) => {
-  scenario(mode, "fork: a corrected program goes on at the step that has failed", async () => {
+  scenario(mode, "fork: a fixed program resumes at the failed step", async () => {
     const keys: string[] = [];
     const order = (isMended: boolean): WorkflowDefinition<number, string> =>
       defineWorkflow({ name: "order", version: 1 }, async (ctx, cents: number) => {
@@ -49,7 +49,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "fork: a run that has waited to begin goes on with its last input and the time at which it began",
+    "fork: a run that waited before starting keeps its last input and its start time",
     async () => {
       const queue = defineQueue({ name: "q", concurrency: 1 });
       const order = (isMended: boolean): AnyWorkflow[] =>
@@ -86,33 +86,37 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "fork: what is pending begins anew, and later signals are sent on", async () => {
-    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-      const seen: unknown[] = [await ctx.step("first", () => 1)];
-      ctx.onSignal("letter", (_scoped, letter) => void seen.push(letter));
-      await ctx.sleep("1h");
-      return [...seen, await ctx.step("last", () => 2)];
-    });
-    await using runtime = await openIn(mode, [workflow]);
-    const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "a" });
-    await runtime.sleep("50m");
-    await run.signal("letter", "hello");
-    await run.terminate();
-    const fork = await run.fork({ from: "sleep#0", workflowId: "b" }).catch(() => null);
-    // A timer that has not fired is in no history: it is forked from where the run stood.
-    expect(fork).toBeNull();
-    const copy = await run.fork({ workflowId: "b" });
-    await runtime.restart();
-    const from = runtime.now();
-    expect(await copy.waitForCompletion()).toEqual([1, "hello", 2]);
-    expect(runtime.now() - from).toBeGreaterThan(59 * 60_000);
-    expect(runtime.executions("first")).toBe(1);
-    const whole = await run.fork({ from: 0, keepSignals: false });
-    expect(await whole.waitForCompletion()).toEqual([1, 2]);
-    expect(runtime.executions("first")).toBe(2);
-  });
+  scenario(
+    mode,
+    "fork: pending operations start again, and later signals are forwarded",
+    async () => {
+      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+        const seen: unknown[] = [await ctx.step("first", () => 1)];
+        ctx.onSignal("letter", (_scoped, letter) => void seen.push(letter));
+        await ctx.sleep("1h");
+        return [...seen, await ctx.step("last", () => 2)];
+      });
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "a" });
+      await runtime.sleep("50m");
+      await run.signal("letter", "hello");
+      await run.terminate();
+      const fork = await run.fork({ from: "sleep#0", workflowId: "b" }).catch(() => null);
+      // A timer that has not fired is in no history: it is forked from where the run stood.
+      expect(fork).toBeNull();
+      const copy = await run.fork({ workflowId: "b" });
+      await runtime.restart();
+      const from = runtime.now();
+      expect(await copy.waitForCompletion()).toEqual([1, "hello", 2]);
+      expect(runtime.now() - from).toBeGreaterThan(59 * 60_000);
+      expect(runtime.executions("first")).toBe(1);
+      const whole = await run.fork({ from: 0, keepSignals: false });
+      expect(await whole.waitForCompletion()).toEqual([1, 2]);
+      expect(runtime.executions("first")).toBe(2);
+    },
+  );
 
-  scenario(mode, "fork: steps beside the failed one are not done again", async () => {
+  scenario(mode, "fork: steps parallel to the failed one are not repeated", async () => {
     let isMended = false;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.map("page", [1, 2, 3], async (scoped, page) => {
@@ -133,7 +137,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(runtime.executions("read")).toBe(5);
   });
 
-  scenario(mode, "fork: refused while a child is open, and while the run goes on", async () => {
+  scenario(mode, "fork: refused while a child is open, and while the run is active", async () => {
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => {
       await ctx.waitForSignal("go");
       return "gone";
@@ -159,7 +163,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(runtime.executions("work")).toBe(2);
   });
 
-  scenario(mode, "165 bulk: all failed runs are forked, and failures are told", async () => {
+  scenario(mode, "165 bulk: all failed runs are forked, and errors are reported", async () => {
     let isMended = false;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, at: number) => {
       const parse = (): number => {

@@ -1,4 +1,7 @@
-/** Goal: scenarios of graphs, and what the ancestor's graphs promised and did not keep (F1 to F15). Method: one node and three, in every mode. */
+/**
+ * Goal: scenarios of graphs, including the guarantees that the predecessor's graphs broke (F1 to F15). Method: one node and three, in
+ * every mode.
+ */
 import { defineGraph, GraphLimitError, matchesError, type WorkflowRun } from "raftwork";
 import { describe, expect } from "vitest";
 import { errorOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
@@ -17,7 +20,7 @@ async function committed(run: Pick<WorkflowRun, "history">): Promise<string[]> {
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "scenario 174, F15: a line of nodes hands the state on, and its history stays",
+    "scenario 174, F15: a chain of nodes passes the state along, and its history is retained",
     async () => {
       const line = defineGraph<{ text: string }, { a: void; b: void; c: void }>({
         name: "line",
@@ -47,7 +50,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 176: a branch and a loop end by their counter, one without end by its limit",
+    "scenario 176: a branch and a loop end by their counter, an endless loop by its limit",
     async () => {
       const loop = defineGraph<
         { n: number; isOdd?: boolean },
@@ -80,7 +83,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 177, F3: delays last over a crash, priorities go first, a key runs once",
+    "scenario 177, F3: delays survive a crash, higher priorities go first, a key runs once",
     async () => {
       const mail = defineGraph<{ sent: readonly number[] }, { list: void; send: number }>({
         name: "mail",
@@ -114,7 +117,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 178, F6: a node that fails for good follows its error edge, or fails the graph, which is undone",
+    "scenario 178, F6: a permanently failed node follows its error edge, or fails the graph, which is compensated",
     async () => {
       const trip = (hasEdge: boolean) =>
         defineGraph<{ called?: string }, { hotel: void; flight: void; pay: void; call: void }>({
@@ -156,7 +159,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 179, F7: an unknown node is refused where it is named, with nothing committed",
+    "scenario 179, F7: an unknown node is refused where it is referenced, and nothing is committed",
     async () => {
       const odd = defineGraph<{ n: number }, { a: void }>({
         name: "odd",
@@ -177,7 +180,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 181, F11: nodes side by side keep each other's changes, and reducers put together what both wrote",
+    "scenario 181, F11: parallel nodes keep each other's changes, and reducers merge their writes",
     async () => {
       interface State {
         readonly left?: number;
@@ -216,7 +219,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 183: a graph that has ended begins again in its middle, with an edited state",
+    "scenario 183: an ended graph restarts in the middle, with an edited state",
     async () => {
       const letter = defineGraph<{ to: string; text?: string }, { write: void; post: void }>({
         name: "letter",
@@ -301,28 +304,32 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "F5: a graph that is stopped begins no more nodes, and says so", async () => {
-    const long = defineGraph<object, { first: void; second: void }>({
-      name: "long",
-      version: 1,
-      start: "first",
-      nodes: {
-        first: (ctx) => ({ nextNodes: [ctx.next("second", undefined, { delay: "1h" })] }),
-        second: () => ({}),
-      },
-    });
-    await using runtime = await openIn(mode, [long]);
-    const run = await runtime.startWorkflow(long, { initialState: {} });
-    await runtime.sleep("10m");
-    await run.cancel();
-    expect((await errorOf(run.waitForCompletion())).code).toBe("ERR_WORKFLOW_CANCELLED");
-    expect((await run.describe()).status).toBe("cancelled");
-    expect(await committed(run)).toEqual(["first"]);
-  });
+  scenario(
+    mode,
+    "F5: a stopped graph starts no more nodes, and reports that it was stopped",
+    async () => {
+      const long = defineGraph<object, { first: void; second: void }>({
+        name: "long",
+        version: 1,
+        start: "first",
+        nodes: {
+          first: (ctx) => ({ nextNodes: [ctx.next("second", undefined, { delay: "1h" })] }),
+          second: () => ({}),
+        },
+      });
+      await using runtime = await openIn(mode, [long]);
+      const run = await runtime.startWorkflow(long, { initialState: {} });
+      await runtime.sleep("10m");
+      await run.cancel();
+      expect((await errorOf(run.waitForCompletion())).code).toBe("ERR_WORKFLOW_CANCELLED");
+      expect((await run.describe()).status).toBe("cancelled");
+      expect(await committed(run)).toEqual(["first"]);
+    },
+  );
 
   scenario(
     mode,
-    "F6, F14: dead letters are retried and discarded, each call once, however quickly they come",
+    "F6, F14: dead letters are retried and discarded once per call, however quickly the calls arrive",
     async () => {
       let isBroken = true;
       const mail = defineGraph<{ sent: readonly string[] }, { send: string }>({
@@ -359,7 +366,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "F9, F10: no more nodes of a kind run at a time than they may, whoever leads",
+    "F9, F10: the concurrency limit of a node type holds under any leader",
     async () => {
       let running = 0;
       const most: number[] = [];

@@ -24,24 +24,20 @@ describe.each(MODES)("$mode", (mode) => {
     for (const early of await Promise.all(runs)) expect(early).toBeGreaterThanOrEqual(0);
   });
 
-  scenario(
-    mode,
-    "scenario 44: a sleep goes on over a crash, and is not longer for it",
-    async () => {
-      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
-        await ctx.sleep("4s");
-        return "awake";
-      });
-      await using runtime = await openIn(mode, [workflow]);
-      const from = runtime.now();
-      const run = await runtime.startWorkflow(workflow);
-      await runtime.sleep("1500ms");
-      await runtime.restart();
-      expect(await run.waitForCompletion()).toBe("awake");
-      expect(runtime.now() - from).toBeGreaterThanOrEqual(4000);
-      expect(runtime.now() - from).toBeLessThan(5000);
-    },
-  );
+  scenario(mode, "scenario 44: a sleep survives a crash, and is not extended by it", async () => {
+    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
+      await ctx.sleep("4s");
+      return "awake";
+    });
+    await using runtime = await openIn(mode, [workflow]);
+    const from = runtime.now();
+    const run = await runtime.startWorkflow(workflow);
+    await runtime.sleep("1500ms");
+    await runtime.restart();
+    expect(await run.waitForCompletion()).toBe("awake");
+    expect(runtime.now() - from).toBeGreaterThanOrEqual(4000);
+    expect(runtime.now() - from).toBeLessThan(5000);
+  });
 
   scenario(
     mode,
@@ -68,7 +64,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 49: the timer of a wait that was answered is removed and never fires",
+    "scenario 49: the timer of a satisfied wait is removed and never fires",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const first = await ctx.waitForSignal("go", { timeout: "1h" });
@@ -121,7 +117,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 52: a signal that comes before the wait, or before the first instruction, is not lost",
+    "scenario 52: a signal that arrives before the wait, or before the function starts, is not lost",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const before = await ctx.waitForSignal("early");
@@ -138,7 +134,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 54 and 55: signals of one name come in the order they were sent; names do not block each other",
+    "scenario 54 and 55: signals of one name arrive in the order they were sent; names do not block each other",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         await ctx.waitForSignal("start");
@@ -160,7 +156,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 56: a signal to a run that has ended, or to nobody, is refused and changes nothing",
+    "scenario 56: a signal to an ended or unknown run is refused and changes nothing",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async () => 1);
       await using runtime = await openIn(mode, [workflow]);
@@ -182,7 +178,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 58: signals of one signalId are delivered once, over a restart too",
+    "scenario 58: signals with the same signalId are delivered once, also across a restart",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => [
         await ctx.waitForSignal("x"),
@@ -269,7 +265,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 63: signals are collected until the end marker comes: none, one, two",
+    "scenario 63: signals are collected until the end marker arrives: none, one, two",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const items: unknown[] = [];
@@ -327,7 +323,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 94: cancel before the first instruction, twice, and after the end",
+    "scenario 94: cancel before the function starts, twice, and after the end",
     async () => {
       let isCalled = false;
       const workflow = defineWorkflow({ name: "w", version: 1 }, async () => {
@@ -349,23 +345,27 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 95: what is shielded ends although the run is cancelled", async () => {
-    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
-      ctx.scope(
-        "must",
-        async (scoped) => {
-          await scoped.sleep("1h");
-          return scoped.step("must", () => "done");
-        },
-        { shield: true },
-      ),
-    );
-    await using runtime = await openIn(mode, [workflow]);
-    const run = await runtime.startWorkflow(workflow);
-    await runtime.sleep("1m");
-    await run.cancel();
-    expect(await run.waitForCompletion()).toBe("done");
-  });
+  scenario(
+    mode,
+    "scenario 95: a shielded scope completes although the run is cancelled",
+    async () => {
+      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
+        ctx.scope(
+          "must",
+          async (scoped) => {
+            await scoped.sleep("1h");
+            return scoped.step("must", () => "done");
+          },
+          { shield: true },
+        ),
+      );
+      await using runtime = await openIn(mode, [workflow]);
+      const run = await runtime.startWorkflow(workflow);
+      await runtime.sleep("1m");
+      await run.cancel();
+      expect(await run.waitForCompletion()).toBe("done");
+    },
+  );
 
   for (const { outer, inner, ends } of [
     { outer: false, inner: false, ends: ["outer cancelled", "inner cancelled"] },

@@ -1,7 +1,7 @@
 /**
- * The modes in which every scenario runs: M1 one node; M2 three nodes; M3 three nodes that throw a run's function away after every
- * event; M4 three nodes whose leader is killed at a moment that a seed says; M5 three nodes and a client at a follower. "M1 replay" is
- * M1 as M3 is to M2.
+ * The modes in which every scenario runs: M1 one node; M2 three nodes; M3 three nodes that replay a run after every event; M4 three
+ * nodes whose leader is killed at a seeded random moment; M5 three nodes with the client on a follower. "M1 replay" is M1 with a
+ * replay after every event.
  */
 import type { AnyWorkflow } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
@@ -110,7 +110,7 @@ export function scenario({ mode, name }: Mode, title: string, body: () => Promis
 
 /** Declares the test that a file's scenarios are in all modes, but for those of the table. */
 export function scenariosAreWhole(): void {
-  test("every scenario of this file is in every mode, or in the table of exceptions", () => {
+  test("every scenario of this file runs in every mode, or is in the table of exceptions", () => {
     const all = [...declared].map((text) => JSON.parse(text) as [string, string, boolean]);
     const titles = new Set(all.map(([, title]) => title));
     for (const title of titles) {

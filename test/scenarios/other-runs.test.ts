@@ -1,4 +1,4 @@
-/** Goal: scenarios of runs that reach runs: children, signals, calls from steps. Method: one node and three, in every mode. */
+/** Goal: scenarios of calls between runs: children, signals, calls from steps. Method: one node and three, in every mode. */
 import { type AnyWorkflow, defineWorkflow, query, signal, update } from "raftwork";
 import { describe, expect } from "vitest";
 import {
@@ -86,7 +86,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 83: a step asks and changes its own run, and the function sees it behind the await",
+    "scenario 83: a step queries and changes its own run, and the function sees the change after the await",
     async () => {
       const count = defineWorkflow(
         {
@@ -117,34 +117,38 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 84: a parent sees how its child has ended, and can cope", async () => {
-    const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
-      const told: (string | number | undefined)[] = [await ctx.runChild(page, "words")];
-      const failed = await errorOf(ctx.runChild(page, "damaged"));
-      told.push(failed.code, (failed.cause as Error).name);
-      told.push(((failed.cause as Error).cause as Error).message);
-      told.push((await errorOf(ctx.runChild(page, "late"))).code);
-      const ended = await ctx.startChild(patient, undefined, { workflowId: "ended" });
-      told.push((await errorOf(ended.waitForCompletion())).code);
-      const cancelled = await ctx.startChild(patient, undefined, { workflowId: "cancelled" });
-      await cancelled.cancel({ reason: "enough" });
-      told.push((await errorOf(cancelled.waitForCompletion())).code);
-      return told;
-    });
-    await using runtime = await open(parent, page, patient);
-    const run = await runtime.startWorkflow(parent);
-    await runtime.sleep("3h");
-    await runtime.getRun("ended").terminate();
-    expect(await run.waitForCompletion()).toEqual([
-      250,
-      "ERR_WORKFLOW_FAILED",
-      "StepFailedError",
-      "page 7 is damaged",
-      "ERR_WORKFLOW_TIMED_OUT",
-      "ERR_WORKFLOW_TERMINATED",
-      "ERR_WORKFLOW_CANCELLED",
-    ]);
-  });
+  scenario(
+    mode,
+    "scenario 84: a parent sees its child's outcome, and can handle a failure",
+    async () => {
+      const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
+        const told: (string | number | undefined)[] = [await ctx.runChild(page, "words")];
+        const failed = await errorOf(ctx.runChild(page, "damaged"));
+        told.push(failed.code, (failed.cause as Error).name);
+        told.push(((failed.cause as Error).cause as Error).message);
+        told.push((await errorOf(ctx.runChild(page, "late"))).code);
+        const ended = await ctx.startChild(patient, undefined, { workflowId: "ended" });
+        told.push((await errorOf(ended.waitForCompletion())).code);
+        const cancelled = await ctx.startChild(patient, undefined, { workflowId: "cancelled" });
+        await cancelled.cancel({ reason: "enough" });
+        told.push((await errorOf(cancelled.waitForCompletion())).code);
+        return told;
+      });
+      await using runtime = await open(parent, page, patient);
+      const run = await runtime.startWorkflow(parent);
+      await runtime.sleep("3h");
+      await runtime.getRun("ended").terminate();
+      expect(await run.waitForCompletion()).toEqual([
+        250,
+        "ERR_WORKFLOW_FAILED",
+        "StepFailedError",
+        "page 7 is damaged",
+        "ERR_WORKFLOW_TIMED_OUT",
+        "ERR_WORKFLOW_TERMINATED",
+        "ERR_WORKFLOW_CANCELLED",
+      ]);
+    },
+  );
 
   scenario(
     mode,
@@ -174,7 +178,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 87: children side by side are started once, whatever dies between them",
+    "scenario 87: parallel children are started once, despite crashes in between",
     async () => {
       const part = defineWorkflow({ name: "part", version: 1 }, async (ctx, at: number) => {
         await ctx.sleep(`${at}s`);
@@ -198,7 +202,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 88: when a parent ends its children are terminated, cancelled or left alone",
+    "scenario 88: when a parent ends, its children are terminated, cancelled or abandoned",
     async () => {
       const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
         for (const policy of ["terminate", "cancel", "abandon"] as const) {
@@ -223,7 +227,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 89: a cancellation waits for a child, asks it only, or leaves it alone",
+    "scenario 89: a cancellation waits for a child, only requests its cancellation, or abandons it",
     async () => {
       const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
         const from = ctx.now();
@@ -258,7 +262,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 90: parent and child go on whichever node dies, asleep or awake",
+    "scenario 90: parent and child resume whichever node dies, whether they are sleeping or active",
     async () => {
       const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
         const rested = await ctx.runChild(patient, undefined, { workflowId: "child" });
@@ -274,34 +278,30 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(
-    mode,
-    "scenario 92: what one run sends to another arrives in the order of its calls",
-    async () => {
-      const target = defineWorkflow({ name: "target", version: 1 }, async (ctx) => {
-        const seen: number[] = [];
-        while (seen.at(-1) !== 11) seen.push(await ctx.waitForSignal<number>("next"));
-        return seen;
-      });
-      const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
-        const run = ctx.getRun("target");
-        const sent: Promise<void>[] = [];
-        for (let at = 0; at < 12; at += 1) {
-          sent.push(run.signal("next", at));
-          if (at % 4 === 3) await sent.at(-1);
-        }
-        await Promise.all(sent);
-      });
-      await using runtime = await open(target, sender);
-      const run = await runtime.startWorkflow(target, undefined, { workflowId: "target" });
-      await runtime.runWorkflow(sender);
-      expect(await run.waitForCompletion()).toEqual(Array.from({ length: 12 }, (_, at) => at));
-    },
-  );
+  scenario(mode, "scenario 92: messages from one run to another arrive in call order", async () => {
+    const target = defineWorkflow({ name: "target", version: 1 }, async (ctx) => {
+      const seen: number[] = [];
+      while (seen.at(-1) !== 11) seen.push(await ctx.waitForSignal<number>("next"));
+      return seen;
+    });
+    const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
+      const run = ctx.getRun("target");
+      const sent: Promise<void>[] = [];
+      for (let at = 0; at < 12; at += 1) {
+        sent.push(run.signal("next", at));
+        if (at % 4 === 3) await sent.at(-1);
+      }
+      await Promise.all(sent);
+    });
+    await using runtime = await open(target, sender);
+    const run = await runtime.startWorkflow(target, undefined, { workflowId: "target" });
+    await runtime.runWorkflow(sender);
+    expect(await run.waitForCompletion()).toEqual(Array.from({ length: 12 }, (_, at) => at));
+  });
 
   scenario(
     mode,
-    "scenario 101: a tree that is ended at its top ends at every level, and its ids are free again",
+    "scenario 101: ending the root of a tree ends every level, and frees the workflow ids",
     async () => {
       const middle = defineWorkflow({ name: "middle", version: 1 }, async (ctx) =>
         ctx.runChild(patient, undefined, { workflowId: "machine 7" }),

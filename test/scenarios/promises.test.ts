@@ -1,4 +1,7 @@
-/** Goal: scenarios of durable promises. Method: one node and three, in every mode; each run tells the ids of its promises by a query. */
+/**
+ * Goal: scenarios of durable promises. Method: one node and three, in every mode; each run exposes the ids of its promises through a
+ * query.
+ */
 import { defineWorkflow, query, type WorkflowContext } from "raftwork";
 import { describe, expect } from "vitest";
 import {
@@ -49,7 +52,7 @@ async function idOf(
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "scenario 64: whoever has its id resolves a promise; the first settlement counts",
+    "scenario 64: any caller with the id can resolve a promise; the first settlement wins",
     async () => {
       await using runtime = await openIn(mode, [waiting]);
       const run = await runtime.startWorkflow(waiting, undefined, { workflowId: "a" });
@@ -114,7 +117,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 64: a promise whose time is over gives undefined and takes no settlement any more",
+    "scenario 64: a promise that times out returns undefined and can no longer be settled",
     async () => {
       await using runtime = await openIn(mode, [bounded]);
       const start = (workflowId: string) =>
@@ -139,7 +142,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 64: there is no id before its promise is made, and what is no id is refused",
+    "scenario 64: an id does not exist before its promise is created, and a malformed id is refused",
     async () => {
       await using runtime = await openIn(mode, [waiting]);
       await runtime.startWorkflow(waiting, undefined, { workflowId: "a" });
@@ -169,7 +172,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 65: all who wait for a promise are given its value", async () => {
+  scenario(mode, "scenario 65: all waiters of a promise receive its value", async () => {
     const workflow = telling(async (ctx, ids) => {
       const placements = ctx.promise<number>("seats");
       ids["approval"] = placements.id;
@@ -190,7 +193,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 66: a workflow id is a token of one's own: a conflict while its run lives, free afterwards",
+    "scenario 66: a workflow id works as a custom token: a conflict while its run is active, free afterwards",
     async () => {
       await using runtime = await openIn(mode, [waiting]);
       const start = () =>
@@ -215,7 +218,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 69: the first success of promises and failing steps: a rejection decides nothing",
+    "scenario 69: in a race for the first success of promises and failing steps, a rejection does not win",
     async () => {
       const workflow = telling(async (ctx, ids) => {
         const promises = ["p0", "p1", "p2"].map((name) => {
@@ -240,7 +243,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "runs settle promises of each other: a lock that one at a time has, in the order in which they asked",
+    "runs settle each other's promises to implement a lock that is granted in request order",
     async () => {
       const lock = defineWorkflow({ name: "lock", version: 1 }, async (ctx) => {
         for (let left = 3; left > 0; left -= 1) {
@@ -274,7 +277,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "a run that settles a promise too late is told so, and may settle its own",
+    "a run that settles a promise too late is notified, and a run may settle its own promise",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const answer = ctx.promise<number>("answer");

@@ -24,7 +24,7 @@ const counter = defineWorkflow(
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "scenario 70: a query shows what was acknowledged before it, and writes nothing",
+    "scenario 70: a query sees everything acknowledged before it, and writes nothing",
     async () => {
       await using runtime = await openIn(mode, [counter]);
       const run = await runtime.startWorkflow(counter);
@@ -45,7 +45,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 71: a run that is out of memory, or came back after a crash, answers as before",
+    "scenario 71: a run that was evicted, or recovered after a crash, gives the same answers",
     async () => {
       await using runtime = await openIn(mode, [counter], { idleEviction: "1s" });
       const run = await runtime.startWorkflow(counter);
@@ -59,7 +59,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 71: a run that has ended answers from where it stood", async () => {
+  scenario(mode, "scenario 71: an ended run answers from its final state", async () => {
     await using runtime = await openIn(mode, [counter]);
     const completed = await runtime.startWorkflow(counter);
     await completed.signal("add", 100);
@@ -79,7 +79,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 72: an unknown query, a wrong argument and a handler that throws are errors of the caller",
+    "scenario 72: an unknown query, an invalid argument and a throwing handler return errors to the caller",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         ctx.onQuery("broken", () => {
@@ -120,7 +120,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 73: a query handler cannot use the context, nor answer later",
+    "scenario 73: a query handler cannot use the context, nor answer asynchronously",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const stage = await ctx.replicatedVar("stage", "first");
@@ -171,15 +171,19 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.describe()).toMatchObject({ status: "running", historyLength: 1 });
   });
 
-  scenario(mode, "a run that waits for its start delay says that it has not begun", async () => {
-    await using runtime = await openIn(mode, [counter]);
-    const run = await runtime.startWorkflow(counter, undefined, { startDelay: "1h" });
-    const error = await errorOf(run.query("total"));
-    expect(error.code).toBe("ERR_HANDLER_NOT_FOUND");
-    expect(error.message).toContain("has not begun");
-    await runtime.sleep("61m");
-    expect(await run.query("total")).toBe(0);
-  });
+  scenario(
+    mode,
+    "a run that waits for its start delay reports that it has not started",
+    async () => {
+      await using runtime = await openIn(mode, [counter]);
+      const run = await runtime.startWorkflow(counter, undefined, { startDelay: "1h" });
+      const error = await errorOf(run.query("total"));
+      expect(error.code).toBe("ERR_HANDLER_NOT_FOUND");
+      expect(error.message).toContain("has not begun");
+      await runtime.sleep("61m");
+      expect(await run.query("total")).toBe(0);
+    },
+  );
 });
 
 scenariosAreWhole();

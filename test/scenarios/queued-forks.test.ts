@@ -95,7 +95,7 @@ describe.each(MODES)("$mode", (mode) => {
     ]);
   });
 
-  scenario(mode, "queued fork: uses the queue that the corrected workflow has", async () => {
+  scenario(mode, "queued fork: uses the queue of the fixed workflow", async () => {
     const provider = new Provider();
     const print = printing(provider, null);
     await using runtime = await openIn(mode, [print]);
@@ -111,7 +111,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "queued fork: does nothing while it waits, and its time does not run",
+    "queued fork: does nothing while it waits, and its timeouts do not advance",
     async () => {
       const provider = new Provider();
       const queue = defineQueue({ name: "q", concurrency: 1 });

@@ -1,6 +1,6 @@
 /**
- * Goal: scenarios of runs that wait in queues. Method: one node and three, in every mode; who had a place when is read from the histories,
- * whose times are those of the log.
+ * Goal: scenarios of runs that wait in queues. Method: one node and three, in every mode; when each run held a slot is read from the
+ * histories, which use log time.
  */
 import {
   defineGraph,
@@ -79,7 +79,7 @@ const task = defineWorkflow({ name: "task", version: 1, queue: three }, async (c
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "scenario 147: with a concurrency of 3 no more than 3 runs have begun, over a restart too",
+    "scenario 147: with a concurrency of 3 at most 3 runs are started, also across a restart",
     async () => {
       await using runtime = await openIn(mode, [task]);
       const runs = await startMany(runtime, task, { count: MANY });
@@ -95,7 +95,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 148: the backlog of one tenant does not delay another, whose key has room",
+    "scenario 148: the backlog of one tenant does not delay another whose key has capacity",
     async () => {
       const queue = defineQueue({ name: "q", concurrency: 4, perKey: { concurrency: 2 } });
       const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) =>
@@ -114,7 +114,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 149: with 10 a second no second has more starts, in all and of one key",
+    "scenario 149: a rate limit of 10 per second holds in every second, overall and per key",
     async () => {
       const queue = defineQueue({
         name: "q",
@@ -148,7 +148,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 150: the highest priority goes first, then keys take turns, then who came first; the oldest waits for ten at most",
+    "scenario 150: runs start by priority, then round-robin by key, then by arrival; the oldest waits for at most ten others",
     async () => {
       const queue = defineQueue({ name: "q", concurrency: 1 });
       const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) => {
@@ -178,7 +178,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 151: a workflow id has one run at a time: a second start finds it, is refused, or takes its place",
+    "scenario 151: a workflow id has one run at a time: a second start returns it, is refused, or replaces it",
     async () => {
       const workflow = defineWorkflow(
         { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
@@ -203,7 +203,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 152: ten starts in 300 ms become one run with the last input; maxWait ends the waiting",
+    "scenario 152: ten starts in 300 ms are debounced into one run with the last input; maxWait ends the wait",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (_ctx, n: number) => n);
       const queued = defineWorkflow(
@@ -240,7 +240,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "starts of one queueKey become a further run once theirs has begun, and no input is lost",
+    "starts of one queueKey create another run once the first has started, and no input is lost",
     async () => {
       const queue = defineQueue({ name: "q", concurrency: 5 });
       const fn = async (ctx: WorkflowContext, n: number): Promise<number> => {
@@ -271,7 +271,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 153: a run that waits and one that has begun survive their nodes, and run once",
+    "scenario 153: a queued run and a started run survive node crashes, and run once",
     async () => {
       const one = defineQueue({ name: "one", concurrency: 1 });
       const workflow = defineWorkflow({ name: "w", version: 1, queue: one }, async (ctx) =>
@@ -291,7 +291,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 154: a queue is paused, goes on, and takes other limits, over a restart too",
+    "scenario 154: a queue is paused, resumed and given new limits, also across a restart",
     async () => {
       await using runtime = await openIn(mode, [task]);
       const queue = runtime.getQueue("three");
@@ -320,7 +320,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "queues: a run that waits is found, signalled, paused and cancelled", async () => {
+  scenario(mode, "queues: a queued run can be found, signalled, paused and cancelled", async () => {
     const workflow = defineWorkflow(
       { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
       async (ctx) => [await ctx.waitForSignal("go"), ctx.workflowId],
@@ -352,7 +352,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(events).toEqual(["RunStart", "Signal go", "Pause", "Resume", "Admit", "RunComplete"]);
   });
 
-  scenario(mode, "queues: a run that continues as new keeps its place", async () => {
+  scenario(mode, "queues: a run that continues as new keeps its slot", async () => {
     const workflow = defineWorkflow(
       { name: "w", version: 1, queue: defineQueue({ name: "q", concurrency: 1 }) },
       async (ctx, left: number): Promise<string> => {
@@ -374,7 +374,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(from).toBeGreaterThanOrEqual(to);
   });
 
-  scenario(mode, "queues: children and graphs wait as well", async () => {
+  scenario(mode, "queues: children and graphs are queued too", async () => {
     const queue = defineQueue({ name: "q", concurrency: 1 });
     const child = defineWorkflow({ name: "child", version: 1, queue }, async (ctx) =>
       workASecond(ctx),

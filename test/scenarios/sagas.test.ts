@@ -23,7 +23,7 @@ async function stepsOf(run: Parameters<typeof eventsOf>[0]): Promise<string[]> {
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "scenario 69: the first success of waits and failing steps: a failure decides nothing, a success does",
+    "scenario 69: in a race for the first success of waits and failing steps, a success wins and a failure does not",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const settled = async (name: string): Promise<string> => {
@@ -50,7 +50,7 @@ describe.each(MODES)("$mode", (mode) => {
     const what = failing === 0 ? "after all steps" : `at step ${failing}`;
     scenario(
       mode,
-      `scenario 102: a saga that fails ${what} undoes the steps that have completed, newest first`,
+      `scenario 102: a saga that fails ${what} compensates the completed steps, newest first`,
       async () => {
         const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
           ctx.saga("order", async (saga) => {
@@ -85,7 +85,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 103: a compensation that fails twice is retried; one that always fails is reported beside the error, and the others run",
+    "scenario 103: a compensation that fails twice is retried; one that always fails is reported with the error, and the others run",
     async () => {
       const workflow: AnyWorkflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
         ctx.saga("order", async (saga) => {
@@ -117,7 +117,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 105: a cancel in the middle of a saga undoes it, and cannot interrupt that",
+    "scenario 105: a cancel in the middle of a saga runs its compensations, and cannot interrupt them",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
         ctx.saga("order", async (saga: Saga & typeof ctx) => {

@@ -60,7 +60,7 @@ const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) 
 describe.each(MODES)("$mode", (mode) => {
   scenario(
     mode,
-    "a schedule that is made again at each start is the same one, and takes options that have changed",
+    "creating a schedule again at each startup reuses it, and applies changed options",
     async () => {
       await using runtime = await openIn(mode, [report]);
       const options = { scheduleId: "hourly", every: "1h", input: 0 } as const;
@@ -222,33 +222,29 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(
-    mode,
-    "scenario 158: half past two in Berlin, on the days on which clocks change",
-    async () => {
-      const days = [
-        ["2026-03-28T12:00Z", ["2026-03-29T01:00:00Z", "2026-03-30T00:30:00Z"]],
-        ["2026-10-24T12:00Z", ["2026-10-25T00:30:00Z", "2026-10-26T01:30:00Z"]],
-      ] as const;
-      for (const [startTime, times] of days) {
-        await using runtime = await openIn(mode, [report], { startTime: new Date(startTime) });
-        const nightly = await runtime.schedule(report, {
-          scheduleId: "nightly",
-          cron: "30 2 * * *",
-          timeZone: "Europe/Berlin",
-          input: 0,
-        });
-        await runtime.sleep("2d");
-        const ids = (await settled(runtime)).map(({ workflowId }) => workflowId);
-        expect(ids).toEqual(times.map((time) => `nightly/${time}`));
-        await nightly.delete();
-      }
-    },
-  );
+  scenario(mode, "scenario 158: 02:30 in Berlin, on the days when clocks change", async () => {
+    const days = [
+      ["2026-03-28T12:00Z", ["2026-03-29T01:00:00Z", "2026-03-30T00:30:00Z"]],
+      ["2026-10-24T12:00Z", ["2026-10-25T00:30:00Z", "2026-10-26T01:30:00Z"]],
+    ] as const;
+    for (const [startTime, times] of days) {
+      await using runtime = await openIn(mode, [report], { startTime: new Date(startTime) });
+      const nightly = await runtime.schedule(report, {
+        scheduleId: "nightly",
+        cron: "30 2 * * *",
+        timeZone: "Europe/Berlin",
+        input: 0,
+      });
+      await runtime.sleep("2d");
+      const ids = (await settled(runtime)).map(({ workflowId }) => workflowId);
+      expect(ids).toEqual(times.map((time) => `nightly/${time}`));
+      await nightly.delete();
+    }
+  });
 
   scenario(
     mode,
-    "scenario 159: after an hour without a node the times of the last ten minutes get their runs, in order",
+    "scenario 159: after an hour of downtime, the runs of the last ten minutes are caught up in order",
     async () => {
       await using runtime = await openIn(mode, [report]);
       const minutely = await runtime.schedule(report, {
@@ -272,7 +268,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "a run that blocks its schedule needs a look until it ends", async () => {
+  scenario(mode, "a run that blocks its schedule needs attention until it ends", async () => {
     await using runtime = await openIn(mode, [report]);
     const options = { scheduleId: "hourly", every: "1h", input: 10.5 * HOUR } as const;
     const hourly = await runtime.schedule(report, options);
@@ -292,7 +288,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "a schedule outlives its history, and waits for a workflow that nobody has yet",
+    "a schedule outlives its history, and waits for a workflow that is not registered yet",
     async () => {
       await using runtime = await openIn(mode, [report], { historyEventsMax: 60 });
       const options = {

@@ -1,4 +1,4 @@
-/** Goal: scenarios of runs that are found by what they are and by what they say of themselves. Method: one node and three, in every mode. */
+/** Goal: scenarios of searching runs by their properties and attributes. Method: one node and three, in every mode. */
 import { defineWorkflow, type RunFilter, type RunSummary } from "raftwork";
 import { describe, expect } from "vitest";
 import { IS_SLOW } from "../support/suite.ts";
@@ -22,7 +22,7 @@ async function idsOf(runtime: ScenarioRuntime, filter: RunFilter): Promise<strin
 }
 
 describe.each(MODES)("$mode", (mode) => {
-  scenario(mode, "scenario 160: pages are stable while runs begin, and counts agree", async () => {
+  scenario(mode, "scenario 160: pages are stable while runs start, and counts agree", async () => {
     const order = defineWorkflow({ name: "order", version: 1 }, async (ctx, at: number) => {
       if (at % 3 === 0) throw new RangeError("sold out");
       if (at % 3 === 1) await ctx.sleep("1d");
@@ -105,7 +105,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 161: a run changes its attributes, and keeps them as it goes on",
+    "scenario 161: a run changes its attributes, and keeps them when it continues",
     async () => {
       const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx, round: number) => {
         if (round === 2) {

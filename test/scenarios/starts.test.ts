@@ -30,7 +30,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 2: nothing, undefined, null, 0, the empty text and false come back as themselves",
+    "scenario 2: no value, undefined, null, 0, the empty string and false survive the round trip",
     async () => {
       await using runtime = await openIn(mode, [echo]);
       for (const value of [undefined, null, 0, "", false, -0, Number.NaN]) {
@@ -41,7 +41,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 4: of ten racing starts that must fail when one runs, one starts",
+    "scenario 4: of ten racing starts that fail if a run is active, one succeeds",
     async () => {
       await using runtime = await openIn(mode, [waiter]);
       const options = { workflowId: "w", ifRunning: "fail" } as const;
@@ -61,7 +61,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 6: terminateExisting ends the old run terminated; the new one has a run id of its own and completes",
+    "scenario 6: terminateExisting terminates the old run; the new run has its own run id and completes",
     async () => {
       const identified = defineWorkflow({ name: "identified", version: 1 }, async (ctx) => {
         ids.add(ctx.runId);
@@ -114,7 +114,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 11: a name that nobody has is refused; a run whose definition went away waits for it",
+    "scenario 11: an unregistered name is refused; a run whose definition was removed waits for it",
     async () => {
       await using runtime = await openIn(mode, [waiter]);
       const refused = await errorOf(runtime.startWorkflow("nobody", 1));
@@ -186,7 +186,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 13: unknown, failed, cancelled and timed out runs reject with an error of their own",
+    "scenario 13: unknown, failed, cancelled and timed out runs each reject with a distinct error",
     async () => {
       await using runtime = await openIn(mode, [failing, waiter]);
       const unknown = await errorOf(runtime.getRun("nobody").waitForCompletion());
@@ -208,7 +208,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 15: many starts at once all complete, each once", async () => {
+  scenario(mode, "scenario 15: many concurrent starts all complete, each once", async () => {
     const count = cases(200);
     await using runtime = await openIn(mode, [echo]);
     const starts = Array.from({ length: count }, (_, at) => runtime.startWorkflow(echo, at));
@@ -219,7 +219,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(runtime.executions("echo")).toBe(count);
   });
 
-  scenario(mode, "scenario 16: one name and version is registered once", async () => {
+  scenario(mode, "scenario 16: a name and version can be registered only once", async () => {
     await using runtime = await openIn(mode, [echo]);
     expect(() => runtime.registerWorkflow(echo)).toThrow("registered already");
     await expect(openIn(mode, [echo, echo])).rejects.toThrow("registered already");
@@ -249,7 +249,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 168: rich values come back equal in inputs, steps, signals and results",
+    "scenario 168: rich values survive the round trip in inputs, steps, signals and results",
     async () => {
       const rich = {
         date: new Date(5),
@@ -277,7 +277,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 9: start delay, attributes and memo: nothing runs before its time, and they are shown",
+    "scenario 9: start delay, attributes and memo are reported, and nothing runs before the delay ends",
     async () => {
       await using runtime = await openIn(mode, [echo]);
       const from = runtime.now();
@@ -302,7 +302,7 @@ describe.each(MODES)("$mode", (mode) => {
   );
 });
 
-test("input, attributes and memo of a start together are one payload at most", async () => {
+test("input, attributes and memo of a start share one payload limit", async () => {
   await using runtime = await TestRuntime.open({ workflows: [echo] });
   const part = "x".repeat(400_000);
   const start = (memo: string): Promise<unknown> =>
@@ -316,7 +316,7 @@ test("input, attributes and memo of a start together are one payload at most", a
   });
 });
 
-test("a declaration that is no signal is refused", () => {
+test("an invalid signal declaration is refused", () => {
   expect(() =>
     defineWorkflow({ name: "x", version: 1, signals: { a: 5 as never } }, async () => 1),
   ).toThrow(InvalidArgumentError);

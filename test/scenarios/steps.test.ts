@@ -76,7 +76,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 20: errors that are not to be retried, by class, by name and by shouldRetry",
+    "scenario 20: errors are marked non-retryable by class, by name and by shouldRetry",
     async () => {
       const policies = {
         byClass: { nonRetryableErrors: [CardDeclined] },
@@ -120,7 +120,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 21: the pauses grow by the coefficient up to the maximum, with jitter between half and whole",
+    "scenario 21: retry delays grow by the coefficient up to the maximum, with jitter between 50 and 100 percent",
     async () => {
       const starts: Record<string, number[]> = { none: [], equal: [] };
       const workflow = defineWorkflow(
@@ -155,7 +155,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 22: RetryAfter sets the next pause, once", async () => {
+  scenario(mode, "scenario 22: RetryAfter sets only the next retry delay", async () => {
     const times: number[] = [];
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step(
@@ -207,7 +207,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 25: killed as soon as the await has returned, the step has run once, and its result is there",
+    "scenario 25: after a kill right after the await returns, the step has run once and its result is stored",
     async () => {
       let returned = (): void => {};
       const hasReturned = new Promise<void>((resolve) => {
@@ -234,7 +234,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 27: an atMostOnce step that was under way at a crash fails with StepInterruptedError",
+    "scenario 27: an atMostOnce step that was in flight at a crash fails with StepInterruptedError",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
         ctx
@@ -311,7 +311,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 31: totalTimeout bounds a step with its retries and aborts the attempt under way",
+    "scenario 31: totalTimeout bounds a step with its retries and aborts the attempt in flight",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         const from = ctx.now();
@@ -337,7 +337,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 32: a silent attempt is tried again with the details of the last heartbeat, over a restart too",
+    "scenario 32: an attempt that stops heartbeating is retried with the last heartbeat's details, also across a restart",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
         ctx.step(
@@ -385,42 +385,46 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 34: why a step was aborted can be told from its signal", async () => {
-    const reasons: Record<string, string> = {};
-    const watch =
-      (name: string) =>
-      ({ abortSignal }: StepContext): Promise<never> =>
-        new Promise((_, reject) => {
-          abortSignal.addEventListener("abort", () => {
-            reasons[name] = abortSignal.reason.code;
-            reject(abortSignal.reason as Error);
+  scenario(
+    mode,
+    "scenario 34: a step's abort signal carries the reason for the abort",
+    async () => {
+      const reasons: Record<string, string> = {};
+      const watch =
+        (name: string) =>
+        ({ abortSignal }: StepContext): Promise<never> =>
+          new Promise((_, reject) => {
+            abortSignal.addEventListener("abort", () => {
+              reasons[name] = abortSignal.reason.code;
+              reject(abortSignal.reason as Error);
+            });
           });
-        });
-    const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, name: string) =>
-      ctx.step("s", watch(name), {
-        timeout: name === "timeout" ? 50 : "1h",
-        retry: { maximumAttempts: 1 },
-      }),
-    );
-    const runtime = await openIn(mode, [workflow], { stepGrace: 1 });
-    await errorOf(runtime.runWorkflow(workflow, "timeout"));
-    const cancelled = await runtime.startWorkflow(workflow, "cancelled");
-    await runtime.sleep(100);
-    await cancelled.cancel();
-    await errorOf(cancelled.waitForCompletion());
-    await runtime.startWorkflow(workflow, "shutdown");
-    await runtime.sleep(100);
-    await runtime.close();
-    expect(reasons).toEqual({
-      timeout: "ERR_STEP_TIMEOUT",
-      cancelled: "ERR_CANCELLED",
-      shutdown: "ERR_RUNTIME_CLOSED",
-    });
-  });
+      const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, name: string) =>
+        ctx.step("s", watch(name), {
+          timeout: name === "timeout" ? 50 : "1h",
+          retry: { maximumAttempts: 1 },
+        }),
+      );
+      const runtime = await openIn(mode, [workflow], { stepGrace: 1 });
+      await errorOf(runtime.runWorkflow(workflow, "timeout"));
+      const cancelled = await runtime.startWorkflow(workflow, "cancelled");
+      await runtime.sleep(100);
+      await cancelled.cancel();
+      await errorOf(cancelled.waitForCompletion());
+      await runtime.startWorkflow(workflow, "shutdown");
+      await runtime.sleep(100);
+      await runtime.close();
+      expect(reasons).toEqual({
+        timeout: "ERR_STEP_TIMEOUT",
+        cancelled: "ERR_CANCELLED",
+        shutdown: "ERR_RUNTIME_CLOSED",
+      });
+    },
+  );
 
   scenario(
     mode,
-    "scenario 35: a result that cannot be kept fails the step, names it, and is not retried",
+    "scenario 35: a result that cannot be stored fails the step, names it, and is not retried",
     async () => {
       const cyclic: Record<string, unknown> = {};
       cyclic["self"] = cyclic;
@@ -532,7 +536,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 42: a step that nobody awaits is abandoned when the function returns",
+    "scenario 42: an unawaited step is abandoned when the function returns",
     async () => {
       let aborted: unknown;
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {

@@ -58,7 +58,7 @@ describe.each(MODES)("$mode", (mode) => {
     },
   );
 
-  scenario(mode, "scenario 76: no two updates at once are given the last seat", async () => {
+  scenario(mode, "scenario 76: two concurrent updates cannot both book the last seat", async () => {
     await using runtime = await openIn(mode, [hall]);
     const run = await runtime.startWorkflow(hall);
     const names = Array.from({ length: 12 }, (_, at) => `guest ${at}`);
@@ -77,7 +77,7 @@ describe.each(MODES)("$mode", (mode) => {
     expect(await run.query("guests")).toHaveLength(3);
   });
 
-  scenario(mode, "scenario 77: no validator is asked in a replay", async () => {
+  scenario(mode, "scenario 77: validators are not called during replay", async () => {
     let isStrict = false;
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       let total = 0;
@@ -143,7 +143,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 81: an update that was accepted is answered later, to whoever has its id",
+    "scenario 81: the result of an accepted update can be fetched later by its id",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         let paid = 0;
@@ -178,7 +178,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 82: an update that the run cannot answer is an error of its caller",
+    "scenario 82: an update that the run cannot answer returns an error to its caller",
     async () => {
       const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         ctx.onUpdate("break", {
@@ -216,7 +216,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 82: ten updates at once with a start begin one run, and the next one a run of its own",
+    "scenario 82: ten concurrent update-with-start calls start one run, and a later call starts another",
     async () => {
       await using runtime = await openIn(mode, [hall]);
       const book = (guest: string): Promise<number> =>
