@@ -33,8 +33,8 @@ function pendingRows(bench: Bench): string[] {
   return bench.state.keys().filter((key) => /^(timer|operation)\//.test(key));
 }
 
-describe("an attempt that begins", () => {
-  test("is known of its operation, and is no event of the history", () => {
+describe("the start of an attempt", () => {
+  test("is recorded on its operation, and is not a history event", () => {
     const bench = started();
     const { results, effects } = bench.apply(1001, attemptStarted(KEY, 1));
     expect(results).toEqual([APPLIED]);
@@ -53,7 +53,7 @@ describe("an attempt that begins", () => {
     expect(pendingRows(bench)).toHaveLength(1);
   });
 
-  test("counts interruptions in a row, until one attempt has failed or was not interrupted", () => {
+  test("counts consecutive interruptions, until an attempt fails or is not interrupted", () => {
     const bench = started();
     const interruptions = (...commands: Command[]): number | undefined => {
       bench.apply(1001, ...commands);
@@ -69,7 +69,7 @@ describe("an attempt that begins", () => {
     expect(interruptions(attemptStarted(KEY, 5))).toBe(0);
   });
 
-  test("and lasts is known with its replica, until another one begins or it fails", () => {
+  test("records the replica of a long-running attempt, until it fails or another attempt starts", () => {
     const bench = started();
     const replicaId = (...commands: Command[]): number | undefined => {
       bench.apply(1001, ...commands);
@@ -88,7 +88,7 @@ describe("an attempt that begins", () => {
     expect(replicaId(attemptFailed(KEY, 2))).toBe(0);
   });
 
-  test("ends the delay before it, and keeps the failure", () => {
+  test("ends the retry delay, and keeps the last failure", () => {
     const bench = started();
     bench.apply(1001, attemptFailed(KEY, 1));
     const { effects } = bench.apply(1300, attemptStarted(KEY, 2, { interrupted: true }));
@@ -141,7 +141,7 @@ describe("an attempt that begins", () => {
     expect(changes.keys).toEqual(["machine"]);
   });
 
-  test("is forgotten with its checkpoint and with the end of the run", () => {
+  test("is removed by the checkpoint and by the end of the run", () => {
     const bench = started();
     bench.apply(1001, attemptStarted(KEY, 1), heartbeat("step:b#0", 1));
     expect(pendingRows(bench)).toHaveLength(2);
@@ -152,7 +152,7 @@ describe("an attempt that begins", () => {
     expect(pendingRows(bench)).toEqual([]);
   });
 
-  test("keeps a timer of its key from being set, and none from firing that is not there", () => {
+  test("causes TimerSet and TimerFired for its key to be ignored", () => {
     const bench = started();
     const { results } = bench.apply(
       5000,
@@ -165,7 +165,7 @@ describe("an attempt that begins", () => {
 });
 
 describe("a heartbeat", () => {
-  test("leaves its details, not an event", () => {
+  test("stores its details without an event", () => {
     const bench = started();
     const { effects } = bench.apply(1001, heartbeat(KEY, 1, { details: { done: 3 } }));
     const details = payload({ done: 3 });
@@ -176,7 +176,7 @@ describe("a heartbeat", () => {
     expect(bench.machine.operation(RUN, KEY)?.lastHeartbeat).toEqual(payload({ done: 4 }));
   });
 
-  test("is there for the next attempts: after a failure, an interruption and a restart", () => {
+  test("is available to later attempts: after a failure, an interruption and a restart", () => {
     const bench = started();
     const details = payload("row 7");
     const found = (): unknown => bench.machine.operation(RUN, KEY)?.lastHeartbeat;
@@ -190,7 +190,7 @@ describe("a heartbeat", () => {
     expect(bench.machine.operation(RUN, KEY)).toMatchObject({ attempt: 2, lastFailure: FAILURE });
   });
 
-  test("that came with the failure takes the place of the one before", () => {
+  test("sent with the failure replaces the previous one", () => {
     const bench = started();
     bench.apply(
       1001,
@@ -202,7 +202,7 @@ describe("a heartbeat", () => {
     expect(bench.machine.operation(RUN, KEY)?.lastHeartbeat).toEqual(payload("row 9"));
   });
 
-  test("during the delay before its attempt leaves the delay alone", () => {
+  test("during the retry delay does not change the delay", () => {
     const bench = started();
     bench.apply(1001, attemptFailed(KEY, 1), heartbeat(KEY, 2));
     expect(bench.machine.operation(RUN, KEY)).toMatchObject({ deadline: 1202, attempt: 1 });
@@ -217,7 +217,7 @@ describe("a cancelled timer", () => {
     { name: "a timer", before: timerSet(KEY, 50), effects: ["timerRemoved"] },
     { name: "a retry delay", before: attemptFailed(KEY, 1), effects: ["timerRemoved"] },
     { name: "an attempt under way", before: attemptStarted(KEY, 1), effects: [] },
-  ])("is gone without an event: $name", ({ before, effects }) => {
+  ])("is removed without an event: $name", ({ before, effects }) => {
     const bench = started();
     bench.apply(1001, before);
     const { lastSeq } = bench.machine.activeRun("order-1") ?? { lastSeq: -1 };
@@ -231,8 +231,8 @@ describe("a cancelled timer", () => {
   });
 });
 
-describe("a run that is parked", () => {
-  test("says through which seq, in memory and after a restart", () => {
+describe("a suspended run", () => {
+  test("records the seq at which it was suspended, in memory and after a restart", () => {
     const bench = started();
     expect(bench.machine.activeRun("order-1")?.parkedThrough).toBeNull();
     const { results, effects } = bench.apply(1001, checkpoint(KEY), parked(0));
@@ -243,7 +243,7 @@ describe("a run that is parked", () => {
     expect(bench.machine.activeRun("order-1")).toMatchObject({ parkedThrough: 1, lastSeq: 1 });
   });
 
-  test("is not parked any more when an attempt begins, which no event of its history tells", () => {
+  test("is no longer suspended once an attempt starts, although that adds no history event", () => {
     const bench = started();
     bench.apply(1001, attemptFailed(KEY, 1), parked(1));
     bench.apply(1002, attemptStarted(KEY, 1));
@@ -258,7 +258,7 @@ describe("a run that is parked", () => {
     { name: "again", seq: 1, reason: "repeated" },
     { name: "through less than before", seq: 0, reason: "repeated" },
     { name: "through what has not come yet", seq: 2, reason: "notReached" },
-  ])("stays as it is when it is parked $name", ({ seq, reason }) => {
+  ])("is unchanged when it is suspended $name", ({ seq, reason }) => {
     const bench = started();
     bench.apply(1001, checkpoint(KEY), parked(1));
     const { results, changes } = bench.apply(1002, parked(seq));

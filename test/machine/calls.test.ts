@@ -50,7 +50,7 @@ describe("a signal", () => {
     });
   });
 
-  test("is delivered in the order of the log, whoever sent it and whatever its name", () => {
+  test("is delivered in log order, regardless of sender and name", () => {
     const bench = started();
     const names = Array.from({ length: 100 }, (_, at) => `signal ${at % 3}`);
     const { effects } = bench.apply(
@@ -93,7 +93,7 @@ describe("a signal", () => {
       call: signal("x", { runNumber: 1 }),
       told: answer("signal", "closed", 1, "terminated"),
     },
-  ])("to a workflow id that $name changes nothing but what the request is known for", (row) => {
+  ])("to a workflow id that $name changes nothing but the request's stored outcome", (row) => {
     const bench = started();
     bench.apply(1001, ...row.before);
     const { results, effects, changes } = bench.apply(1002, row.call);
@@ -106,7 +106,7 @@ describe("a signal", () => {
     ]);
   });
 
-  test("goes to the newest run when it names none", () => {
+  test("goes to the newest run if it specifies none", () => {
     const bench = started();
     const { results } = bench.apply(
       1001,
@@ -118,7 +118,7 @@ describe("a signal", () => {
     expect(bench.machine.activeRun("order-1")).toMatchObject({ runNumber: 2, lastSeq: 1 });
   });
 
-  test("is delivered once for a request id, in a batch, later, and after a restart", () => {
+  test("is delivered once per request id: within a batch, later, and after a restart", () => {
     const bench = started();
     const command = signal("approved", { value: 1 });
     const done = answer("signal", "done", 1);
@@ -129,7 +129,7 @@ describe("a signal", () => {
     expect(bench.machine.findRun("order-1")).toMatchObject({ historyLength: 3 });
   });
 
-  test("that was refused is refused again, although it could be delivered by now", () => {
+  test("that was refused is refused again, even if it could now be delivered", () => {
     const bench = new Bench();
     const command = signal("approved");
     const refused = answer("signal", "notFound", 0);
@@ -138,7 +138,7 @@ describe("a signal", () => {
     expect(bench.machine.activeRun("order-1")?.lastSeq).toBe(0);
   });
 
-  test("with the request id of a call of another kind is neither", () => {
+  test("or other call that reuses the request id of another kind of call is ignored", () => {
     const bench = started();
     const { results } = bench.apply(
       1001,
@@ -161,7 +161,7 @@ describe("a signal", () => {
   });
 });
 
-describe("the limits that a signal brings along", () => {
+describe("the limits that a signal carries", () => {
   const command = signal("x", { value: "y" });
   const size = encodeCommand(command).length;
 
@@ -170,7 +170,7 @@ describe("the limits that a signal brings along", () => {
     { name: "one event too many", eventsMax: 2, bytesPast: 100, outcome: "historyLimit" },
     { name: "as many bytes as fit", eventsMax: 9, bytesPast: 0, outcome: "done" },
     { name: "one byte too many", eventsMax: 9, bytesPast: -1, outcome: "historyLimit" },
-  ])("refuse what would cross them: $name", ({ eventsMax, bytesPast, outcome }) => {
+  ])("refuse a signal that would exceed them: $name", ({ eventsMax, bytesPast, outcome }) => {
     const bench = started();
     bench.apply(1001, checkpoint("step:a#0"));
     const { historyBytes, historyLength } = bench.machine.findRun("order-1") ?? {
@@ -191,7 +191,7 @@ describe("the limits that a signal brings along", () => {
 });
 
 describe("a cancel", () => {
-  test("is an event of the run, once, and the run goes on", () => {
+  test("adds one event to the run, which keeps running", () => {
     const bench = started();
     const { results, effects } = bench.apply(1001, cancel({ reason: "changed my mind" }));
     expect(results).toEqual([answer("cancel", "done", 1)]);
@@ -207,7 +207,7 @@ describe("a cancel", () => {
     expect(bench.machine.findRun("order-1")).toMatchObject({ historyLength: 2 });
   });
 
-  test("is known after a restart and after the end", () => {
+  test("is still recorded after a restart and after the run ends", () => {
     const bench = started();
     bench.apply(1001, cancel());
     bench.restart();
@@ -222,7 +222,7 @@ describe("a cancel", () => {
     });
   });
 
-  test("writes the run record, and only the first does", () => {
+  test("writes the run record only the first time", () => {
     const bench = started();
     const records = (command: Command): number =>
       bench.apply(1001, command).changes.keys.filter((key) => key.startsWith("run/")).length;
@@ -233,21 +233,21 @@ describe("a cancel", () => {
     { name: "completed", end: complete(), status: "completed" },
     { name: "cancelled", end: fail({ kind: "cancelled" }), status: "cancelled" },
     { name: "terminated", end: terminateCall({ request: 9 }), status: "terminated" },
-  ])("of a run that is $name says so", ({ end, status }) => {
+  ])("of a run that is $name reports that", ({ end, status }) => {
     const bench = started();
     const { results } = bench.apply(1001, end, cancel());
     expect(results[1]).toEqual(answer("cancel", "closed", 1, status));
   });
 
-  test("of nobody's run says so", () => {
+  test("of an unknown run reports that", () => {
     expect(started().apply(1, cancel({ workflowId: "x" })).results).toEqual([
       answer("cancel", "notFound", 0),
     ]);
   });
 });
 
-describe("a terminate from outside", () => {
-  test("ends the run at once; the call is its last event", () => {
+describe("an external terminate", () => {
+  test("ends the run immediately; the call is its last event", () => {
     const bench = started();
     bench.apply(1001, timerSet("sleep#0", 50));
     const { results, effects } = bench.apply(1002, terminateCall({ reason: "stuck" }));
@@ -263,7 +263,7 @@ describe("a terminate from outside", () => {
     ]);
   });
 
-  test("spares the run that came after the one it names", () => {
+  test("does not affect a run that succeeded the specified one", () => {
     const bench = started();
     bench.apply(1001, start({ run: 2, ifRunning: "terminateExisting" }));
     const { results } = bench.apply(1002, terminateCall({ runNumber: 1 }));
@@ -271,7 +271,7 @@ describe("a terminate from outside", () => {
     expect(bench.machine.activeRun("order-1")?.runId).toEqual(id(2));
   });
 
-  test("keeps working by run id, for what the machine does of its own", () => {
+  test("also works by run id, for the machine's internal use", () => {
     const bench = started();
     expect(bench.apply(1001, terminate({ run: 2 }), terminate()).results).toEqual([
       { type: "ignored", reason: "noSuchRun" },

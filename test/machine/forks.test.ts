@@ -31,7 +31,7 @@ function historyOfRun({ state }: Bench, run: RunName): string[] {
     );
 }
 
-test("the copied events keep their times, and what came later to the run follows them", () => {
+test("copied events keep their times, and events that reached the run later follow them", () => {
   const bench = new Bench();
   bench.apply(10, start());
   bench.apply(20, checkpoint("step:a#0"));
@@ -52,7 +52,7 @@ test("the copied events keep their times, and what came later to the run follows
   expect(bench.machine.findRun("order-1", 1)?.forkedTo).toEqual({ ...RUN, runNumber: 2 });
 });
 
-test("a fork is answered once, and refused while its workflow id has a run", () => {
+test("a fork request is applied once, and refused while its workflow id has an active run", () => {
   const bench = new Bench();
   bench.apply(10, start());
   const [early] = bench.apply(11, forked({ request: 7 })).results;
@@ -64,7 +64,7 @@ test("a fork is answered once, and refused while its workflow id has a run", () 
   expect(bench.apply(15, forked({ request: 8 })).results).toEqual([first]);
 });
 
-test("a run that goes on is forked under another id, and says so after a restart", () => {
+test("an active run is forked under another id, and the fork's origin survives a restart", () => {
   const bench = new Bench();
   bench.apply(10, start(), checkpoint("step:a#0"));
   bench.apply(11, forked({ workflowId: "copy", copiedThrough: 1 }));
@@ -74,7 +74,7 @@ test("a run that goes on is forked under another id, and says so after a restart
   expect(bench.machine.activeRun("copy")?.lastSeq).toBe(2);
 });
 
-test("a fork of a paused run goes on, and a copied cancellation stands", () => {
+test("a fork of a paused run is not paused, and a copied cancellation stays in effect", () => {
   const bench = new Bench();
   bench.apply(10, start(), pause(), cancel({ request: 51 }), terminateCall({ request: 52 }));
   // Cancel has resumed it: RunStart, Pause, Resume, Cancel.
@@ -87,7 +87,7 @@ test("a fork of a paused run goes on, and a copied cancellation stands", () => {
   expect(bench.machine.activeRun("order-1")).toMatchObject({ runNumber: 3, cancelRequested: true });
 });
 
-test("attempts that have failed are known, and the next one is due at once", () => {
+test("failed attempts are copied, and the next attempt is due immediately", () => {
   const bench = new Bench();
   bench.apply(10, start(), attemptFailed("step:a#0", 1), attemptFailed("step:a#0", 2));
   bench.apply(11, terminateCall());
@@ -96,7 +96,7 @@ test("attempts that have failed are known, and the next one is due at once", () 
   expect(bench.machine.operation(run, "step:a#0")).toMatchObject({ attempt: 2, deadline: 50 });
 });
 
-test("an update that nobody has answered is the fork's; an answer that was given stays", () => {
+test("an unanswered update passes to the fork; an answered one keeps its answer", () => {
   const bench = new Bench();
   bench.apply(10, start(), update("add", { request: 60 }), update("add", { request: 61 }));
   bench.apply(11, updateCompleted(60), terminateCall());

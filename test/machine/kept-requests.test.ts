@@ -21,8 +21,8 @@ function outcomes(
 
 const paid = signal("paid", { request: 7, keepId: true });
 
-describe("a signal with an id of its sender's own", () => {
-  test("is known again days later, over a restart and the end of its run", () => {
+describe("a signal with a sender-chosen id", () => {
+  test("is deduplicated days later, across a restart and the end of its run", () => {
     const bench = new Bench();
     expect(outcomes(bench, 1000, start(), paid)).toEqual(["start", "done 1"]);
     forget(bench, 1000 + DAYS, ALL_KEPT);
@@ -34,7 +34,7 @@ describe("a signal with an id of its sender's own", () => {
     expect(outcomes(bench, 1004 + 2 * DAYS, paid)).toEqual(["done 1"]);
   });
 
-  test("goes with its run, and leaves nothing", () => {
+  test("is deleted with its run, and leaves no rows", () => {
     const bench = new Bench();
     bench.apply(1000, start(), paid, complete());
     forget(bench, 1001 + DAYS, NONE_KEPT);
@@ -44,7 +44,7 @@ describe("a signal with an id of its sender's own", () => {
     expect(bench.machine.activeRun("order-1")?.lastSeq).toBe(1);
   });
 
-  test("is taken by the next run when one that had ended has refused it", () => {
+  test("is accepted by the next run after an ended run refused it", () => {
     const bench = new Bench();
     bench.apply(1000, start(), complete());
     expect(outcomes(bench, 1001, paid, paid)).toEqual(["closed 1", "closed 1"]);
@@ -63,7 +63,7 @@ describe("a signal with an id of its sender's own", () => {
     expect(bench.state.keys()).toEqual(["machine"]);
   });
 
-  test("is one of many that go before their run, in commands of a bounded size", () => {
+  test("is deleted before its run, in commands of bounded size when there are many", () => {
     const bench = new Bench();
     const many = RETIRE_REQUESTS_MAX * 2 + 10;
     bench.apply(1000, start());
@@ -85,8 +85,8 @@ describe("a signal with an id of its sender's own", () => {
   });
 });
 
-describe("a signal of an id that the engine has made", () => {
-  test("gets its first outcome again for the dedupe window, whatever it was", () => {
+describe("a signal with an engine-generated id", () => {
+  test("returns its first outcome, of any kind, throughout the dedupe window", () => {
     const bench = new Bench();
     const once = signal("paid", { request: 7 });
     bench.apply(1000, start(), complete());
@@ -102,7 +102,7 @@ describe("an update", () => {
   const add = update("add", { request: 9 });
   const request = { workflowId: "order-1", requestId: id(9) };
 
-  test("has one answer, which is known as long as its run is kept", () => {
+  test("has one answer, which is retained as long as its run", () => {
     const bench = new Bench();
     expect(outcomes(bench, 1000, start(), add, add)).toEqual(["start", "done 1", "done 1"]);
     expect(bench.machine.updateRequest(request)).not.toHaveProperty("answerSeq");
@@ -119,7 +119,7 @@ describe("an update", () => {
     expect(bench.state.keys()).toEqual(["machine"]);
   });
 
-  test("is answered by the run that took it only", () => {
+  test("is answered only by the run that accepted it", () => {
     const bench = new Bench();
     bench.apply(1000, start(), add, complete());
     bench.apply(1001, start({ run: 2, request: 102, ifClosed: "startNew" }));

@@ -380,7 +380,7 @@ describe("the machine", () => {
     },
   );
 
-  test("gives the same again when it is played again (SEED=82)", () => {
+  test("is deterministic when the same commands are replayed (SEED=82)", () => {
     const property = fc.property(groups, (played) => {
       const { bench: _, ...first } = play(played, never, never);
       const { bench: __, ...second } = play(played, never, never);
@@ -389,7 +389,7 @@ describe("the machine", () => {
     fc.assert(property, { seed: 82, numRuns: cases(100) });
   });
 
-  slowTest("does what the oracle does, and meets all that can happen (SEED=90)", () => {
+  slowTest("matches the oracle, and covers every outcome (SEED=90)", () => {
     const met = new Set<string>();
     const property = fc.property(groups, (played) => {
       const bench = new Bench();
@@ -421,7 +421,7 @@ describe("the machine", () => {
     expect([...met].toSorted()).toEqual(ALL_THAT_CAN_HAPPEN.toSorted());
   });
 
-  test("takes any command that the border takes (SEED=84)", () => {
+  test("applies any command that the decoder accepts (SEED=84)", () => {
     const property = fc.property(fc.array(anyCommand, { maxLength: 40 }), (commands) => {
       const bench = new Bench();
       expect(bench.apply(Number.MAX_SAFE_INTEGER, ...commands).results).toHaveLength(
@@ -433,7 +433,7 @@ describe("the machine", () => {
     fc.assert(property, { seed: 84, numRuns: cases(300) });
   });
 
-  test("survives any bytes: a typed error and nothing changed, or a batch (SEED=85)", () => {
+  test("survives any bytes: applies a batch, or throws a typed error and changes nothing (SEED=85)", () => {
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc

@@ -14,7 +14,7 @@ function ids(bench: Bench): string[] {
 }
 
 describe("members", () => {
-  test("get replica ids in the order in which they join; the first says its own", () => {
+  test("get replica ids in join order; the first member supplies its own", () => {
     const bench = new Bench();
     const [first] = bench.apply(1, join("a", { replicaId: 1 })).results;
     expect(first).toEqual({ type: "member", outcome: "joined", replicaId: 1 });
@@ -27,7 +27,7 @@ describe("members", () => {
     expect(ids(bench)).toEqual(["a=1", "b=2", "c=3"]);
   });
 
-  test("never get the founder's replica id, even if they are named before it", () => {
+  test("never get the bootstrap node's replica id, even if they are listed before it", () => {
     const bench = new Bench();
     bench.apply(1, join("b"));
     bench.apply(2, join("a", { replicaId: 1 }));
@@ -35,7 +35,7 @@ describe("members", () => {
     expect(ids(bench)).toEqual(["b=2", "a=1", "c=3"]);
   });
 
-  test("that join again keep their replica id, and may have moved", () => {
+  test("that rejoin keep their replica id, and may change address", () => {
     const bench = new Bench();
     bench.apply(1, join("a", { replicaId: 1 }));
     const again = bench.apply(2, join("a"));
@@ -46,7 +46,7 @@ describe("members", () => {
     expect(bench.machine.members().members[0]?.address).toBe("elsewhere:2");
   });
 
-  test("that come back with an empty directory are new replicas, and the old one is not used again", () => {
+  test("that return with an empty directory are new replicas, and the old replica id is not reused", () => {
     const bench = new Bench();
     bench.apply(1, join("a", { replicaId: 1 }));
     bench.apply(2, join("b"));
@@ -59,7 +59,7 @@ describe("members", () => {
     expect(ids(bench)).toEqual(["b=2", "a=3"]);
   });
 
-  test("that left do not come back with the same directory, but with an empty one", () => {
+  test("that left cannot rejoin with the same directory, only with an empty one", () => {
     const bench = new Bench();
     bench.apply(1, join("a", { replicaId: 1 }));
     bench.apply(2, join("b"));
@@ -80,7 +80,7 @@ describe("members", () => {
     expect(ids(bench)).toEqual(["a=2"]);
   });
 
-  test("there is always one: the last one stays", () => {
+  test("cannot all leave: the last one stays", () => {
     const bench = new Bench();
     bench.apply(1, join("a", { replicaId: 1 }));
     bench.apply(2, join("b"));
@@ -91,7 +91,7 @@ describe("members", () => {
     expect(ids(bench)).toEqual(["b=2"]);
   });
 
-  test("know at least what all before them know; that never falls", () => {
+  test("must support the cluster's command level, which never decreases", () => {
     const bench = new Bench();
     bench.apply(1, join("a", { replicaId: 1, commandLevel: 2 }));
     const old = bench.apply(2, join("b", { commandLevel: 1 }));
@@ -105,7 +105,7 @@ describe("members", () => {
     expect(levels).toEqual([2, 2]);
   });
 
-  test("say what they can run, and when they handed over for it; a later directory says it anew", () => {
+  test("publish their workflows and when they transferred leadership for one; a new incarnation publishes again", () => {
     const bench = new Bench();
     bench.apply(1, join("a", { replicaId: 1 }));
     bench.apply(2, join("b"));

@@ -41,7 +41,7 @@ describe.each(CASES)("after the name $name", ({ lastedMs, isSaved }) => {
     return replica;
   };
 
-  test("is shown, saved and loaded again", async () => {
+  test("is readable, saved and loaded again", async () => {
     const replica = forgotten();
     replica.apply(2001, start({ run: 2 }), ...steps(0, 4, 2));
     expect(replica.machine.activeRun("order-1")).toMatchObject({ runNumber: 1, lastSeq: 4 });
@@ -53,7 +53,7 @@ describe.each(CASES)("after the name $name", ({ lastedMs, isSaved }) => {
     expect(loaded.activeRun("order-1")).toMatchObject({ runNumber: 1, lastSeq: 4 });
   });
 
-  test("ends as it does where everything was saved at once", async () => {
+  test("ends in the same state as when every batch is saved immediately", async () => {
     const [replica, other] = [forgotten(), forgotten()];
     other.save();
     replica.apply(2001, start({ run: 2 }), ...steps(0, 4, 2));
@@ -66,7 +66,7 @@ describe.each(CASES)("after the name $name", ({ lastedMs, isSaved }) => {
     expect(await allRows(replica.disk)).toEqual(await allRows(other.disk));
   });
 
-  test("is there when it begins in the batch that forgets the former one, and that one only", async () => {
+  test("is the only run stored when it starts in the batch that deletes the former run", async () => {
     const replica = new Replica();
     replica.apply(1000, start({ run: 1 }), ...steps(0, 2, 1));
     replica.apply(1000 + lastedMs, complete({ run: 1 }));
@@ -79,7 +79,7 @@ describe.each(CASES)("after the name $name", ({ lastedMs, isSaved }) => {
     expect(await allRows(replica.overlay)).toEqual(await allRows(replica.disk));
   });
 
-  test("is gone again when it is forgotten, too", async () => {
+  test("is removed when it is deleted too", async () => {
     const replica = forgotten();
     replica.apply(2001, start({ run: 2 }), ...steps(0, 4, 2));
     replica.apply(2001 + lastedMs, complete({ run: 2 }));

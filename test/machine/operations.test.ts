@@ -35,7 +35,7 @@ function pendingRows(bench: Bench): string[] {
 }
 
 describe("a checkpoint", () => {
-  test("is the next event of its run, as it stands in the log", () => {
+  test("is the next event of its run, exactly as in the log", () => {
     const bench = started();
     const { results, effects } = bench.apply(1001, checkpoint("step:a#0"), checkpoint("step:b#0"));
     expect(results).toEqual([APPLIED, APPLIED]);
@@ -53,7 +53,7 @@ describe("a checkpoint", () => {
     expect(event).toEqual({ seq: 2, machineTime: 1001, historyBytes, command });
   });
 
-  test("is appended again when its key comes a second time", () => {
+  test("is appended again when its key is repeated", () => {
     const bench = started();
     const { results } = bench.apply(1001, checkpoint("step:a#0"), checkpoint("step:a#0"));
     expect(results).toEqual([APPLIED, APPLIED]);
@@ -63,7 +63,7 @@ describe("a checkpoint", () => {
   test.each<{ name: string; before: Command }>([
     { name: "timer", before: timerSet("step:a#0", 50) },
     { name: "retry delay", before: attemptFailed("step:a#0", 1) },
-  ])("takes the $name of its operation away", ({ before }) => {
+  ])("removes the $name of its operation", ({ before }) => {
     const bench = started();
     bench.apply(1001, before);
     const { effects } = bench.apply(1002, checkpoint("step:a#0"));
@@ -79,7 +79,7 @@ describe("a checkpoint", () => {
     expect(changes.tails.map(({ prefix }) => prefix)).toEqual(["history/order-1\u000011/"]);
   });
 
-  test("keeps nothing of the batch's bytes", () => {
+  test("holds no reference to the batch's bytes", () => {
     const bench = started();
     const bytes = encodeBatch(1001, [encodeCommand(checkpoint("step:a#0", { value: "kept" }))]);
     const { effects } = bench.applyBytes(bytes);
@@ -113,7 +113,7 @@ describe("a timer", () => {
     ]);
   });
 
-  test("may be given as a time, also one that is over", () => {
+  test("may have an absolute deadline, even one in the past", () => {
     const bench = started();
     bench.apply(2000, timerSetUntil("sleep#0", 9000), timerSetUntil("sleep#1", 5));
     const deadlines = [...bench.machine.pendingOperations(RUN)].map(({ deadline }) => deadline);
@@ -121,7 +121,7 @@ describe("a timer", () => {
     expect(bench.apply(2000, timerFired("sleep#1")).results).toEqual([APPLIED]);
   });
 
-  test("never comes when its time is past all numbers", () => {
+  test("never fires when its deadline overflows", () => {
     const bench = started();
     bench.apply(2000, timerSet("sleep#0", Number.MAX_SAFE_INTEGER));
     expect(bench.machine.operation(RUN, "sleep#0")?.deadline).toBe(Number.MAX_SAFE_INTEGER);
@@ -136,7 +136,7 @@ describe("a timer", () => {
     expect(bench.machine.operation(RUN, "sleep#0")?.deadline).toBe(2501);
   });
 
-  test("fires when it is due, once, and stays when it is early", () => {
+  test("fires once when it is due, and stays pending when fired early", () => {
     const bench = started();
     bench.apply(2000, timerSet("sleep#0", 500));
     const early = bench.apply(2500, timerFired("sleep#0"));
@@ -159,7 +159,7 @@ describe("a timer", () => {
 });
 
 describe("a failed attempt", () => {
-  test("is history and the operation's next deadline", () => {
+  test("is recorded in the history and sets the operation's next deadline", () => {
     const bench = started();
     const { results, effects } = bench.apply(2000, attemptFailed("step:a#0", 1));
     expect(results).toEqual([APPLIED]);
@@ -178,7 +178,7 @@ describe("a failed attempt", () => {
     });
   });
 
-  test("replaces the one before; a lower or repeated number does nothing", () => {
+  test("replaces the previous one; a lower or repeated attempt number is ignored", () => {
     const bench = started();
     bench.apply(2000, attemptFailed("step:a#0", 1));
     bench.apply(2300, attemptFailed("step:a#0", 2, { retryDelayMs: 400 }));
@@ -197,7 +197,7 @@ describe("a failed attempt", () => {
     expect(bench.machine.operation(RUN, "step:a#0")).toMatchObject({ deadline: 2201, attempt: 2 });
   });
 
-  test("is no timer: it does not fire, and no timer is set in its place", () => {
+  test("is not a timer: it does not fire, and no timer replaces it", () => {
     const bench = started();
     bench.apply(2000, attemptFailed("step:a#0", 1));
     const { results } = bench.apply(9000, timerFired("step:a#0"), timerSet("step:a#0", 5));
@@ -205,30 +205,33 @@ describe("a failed attempt", () => {
   });
 });
 
-describe("an end", () => {
+describe("the end of a run", () => {
   test.each<{ end: Command; status: string }>([
     { end: complete(), status: "completed" },
     { end: fail(), status: "failed" },
     { end: terminate({ reason: "by hand" }), status: "terminated" },
-  ])("$end.type closes the run as $status and removes what was pending", ({ end, status }) => {
-    const bench = started();
-    const many = Array.from({ length: 20 }, (_, at) => timerSet(`sleep#${at}`, at));
-    bench.apply(2000, ...many, attemptFailed("step:a#0", 1));
-    const { effects, results } = bench.apply(3000, end);
-    expect(results).toEqual([APPLIED]);
-    expect(effects).toMatchObject([
-      { type: "runEnded", status, run: RUN, event: { seq: 2, command: end } },
-    ]);
-    expect(pendingRows(bench)).toEqual([]);
-    expect(bench.machine.activeRun("order-1")).toBeUndefined();
-    expect([...bench.machine.activeRuns()]).toEqual([]);
-    const view = bench.machine.findRun("order-1");
-    expect(view).toMatchObject({ status, startedAt: 1000, closedAt: 3000, endSeq: 2 });
-    const indexed = bench.state.keys().filter((key) => key.startsWith("status/"));
-    expect(indexed).toEqual([`status/${status}/33e8/order-1\u000011`]);
-  });
+  ])(
+    "$end.type closes the run as $status and removes its pending operations",
+    ({ end, status }) => {
+      const bench = started();
+      const many = Array.from({ length: 20 }, (_, at) => timerSet(`sleep#${at}`, at));
+      bench.apply(2000, ...many, attemptFailed("step:a#0", 1));
+      const { effects, results } = bench.apply(3000, end);
+      expect(results).toEqual([APPLIED]);
+      expect(effects).toMatchObject([
+        { type: "runEnded", status, run: RUN, event: { seq: 2, command: end } },
+      ]);
+      expect(pendingRows(bench)).toEqual([]);
+      expect(bench.machine.activeRun("order-1")).toBeUndefined();
+      expect([...bench.machine.activeRuns()]).toEqual([]);
+      const view = bench.machine.findRun("order-1");
+      expect(view).toMatchObject({ status, startedAt: 1000, closedAt: 3000, endSeq: 2 });
+      const indexed = bench.state.keys().filter((key) => key.startsWith("status/"));
+      expect(indexed).toEqual([`status/${status}/33e8/order-1\u000011`]);
+    },
+  );
 
-  test("wins over every end after it, and nothing else comes after it either", () => {
+  test("is final: later ends and other commands are ignored", () => {
     const bench = started();
     const late = [
       fail(),
@@ -269,7 +272,7 @@ describe("a command for another run", () => {
 });
 
 describe("machine time", () => {
-  test("is that of the batch, never runs backwards, and is kept", () => {
+  test("is the batch's time, never decreases, and is stored", () => {
     const bench = started(1000);
     expect(bench.apply(3000).machineTime).toBe(3000);
     const older = bench.apply(2000, checkpoint("step:a#0"), timerSet("sleep#0", 10));
@@ -281,7 +284,7 @@ describe("machine time", () => {
   });
 });
 
-describe("a batch that cannot be read", () => {
+describe("a batch that cannot be decoded", () => {
   const newer = raftwork.Command.encode({})
     .uint32((99 << 3) | 2)
     .string("new")
@@ -291,7 +294,7 @@ describe("a batch that cannot be read", () => {
     { name: "a command of a newer version", last: newer },
     { name: "no command", last: Uint8Array.of(0xff, 0xff) },
     { name: "an empty command", last: new Uint8Array() },
-  ])("changes nothing, also not by the commands before: $name", ({ last }) => {
+  ])("changes nothing, not even by its earlier commands: $name", ({ last }) => {
     const bench = started();
     const good = [checkpoint("step:a#0"), start({ workflowId: "order-2", run: 2 }), complete()];
     const digest = bench.state.digest();
@@ -303,7 +306,7 @@ describe("a batch that cannot be read", () => {
     expect(bench.apply(9000, ...good).results).toHaveLength(3);
   });
 
-  test("says where a newer version wrote it", () => {
+  test("reports its position if a newer version wrote it", () => {
     const bench = started();
     const apply = (): unknown => bench.machine.apply({ index: 42, bytes: encodeBatch(1, [newer]) });
     expect(apply).toThrow(UnknownCommandError);
@@ -312,7 +315,7 @@ describe("a batch that cannot be read", () => {
 });
 
 describe("a machine that was loaded from the state", () => {
-  test("goes on where the other one was", () => {
+  test("continues where the previous machine stopped", () => {
     const bench = started();
     bench.apply(
       2000,
@@ -337,7 +340,7 @@ describe("a machine that was loaded from the state", () => {
     expect(bench.machine.findRun("order-1")?.endSeq).toBe(4);
   });
 
-  test("has one active run of a workflow id at most", () => {
+  test("has at most one active run per workflow id", () => {
     const bench = started();
     const run = bench.machine.activeRun("order-1");
     expect(run).toBeDefined();

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { pause, resume, start, timerSet } from "./support/commands.ts";
 import { Replica } from "./support/replica.ts";
 
-test("every timer is set again when its run goes on, due or not: its leader may have passed over it", () => {
+test("resuming a run sets every timer again, due or not, because the leader may have skipped it", () => {
   const replica = new Replica();
   replica.apply(10, start({ runTimeoutMs: 100 }), timerSet("sleep#0", 5), timerSet("sleep#1", 50));
   replica.apply(20, pause({ request: 7 }));

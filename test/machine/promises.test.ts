@@ -33,7 +33,7 @@ describe("promises", () => {
     expect(bench.machine.activeRun("order-1")?.lastSeq).toBe(1);
   });
 
-  test("the same call again gets its first answer", () => {
+  test("a repeated call gets its first result", () => {
     const bench = new Bench();
     bench.apply(10, start(), promiseSettled(KEY, { request: 1 }));
     const again = bench.apply(20, promiseSettled(KEY, { request: 1 }));
@@ -41,7 +41,7 @@ describe("promises", () => {
     expect(bench.machine.activeRun("order-1")?.lastSeq).toBe(1);
   });
 
-  test("a settled promise has no timer any more, and takes none", () => {
+  test("a settled promise loses its timer, and accepts no new one", () => {
     const bench = new Bench();
     bench.apply(10, start(), timerSet(KEY, 50));
     bench.apply(20, promiseSettled(KEY));
@@ -50,7 +50,7 @@ describe("promises", () => {
     expect(bench.state.keys().filter((key) => key.startsWith("timer/"))).toEqual([]);
   });
 
-  test("a promise whose time is over takes no settlement", () => {
+  test("a promise that has timed out cannot be settled", () => {
     const bench = new Bench();
     bench.apply(10, start(), timerSet(KEY, 50));
     bench.apply(100, timerFired(KEY, { settles: true }));
@@ -59,7 +59,7 @@ describe("promises", () => {
     expect(late.results.map(outcomeOf)).toEqual(["promise repeated"]);
   });
 
-  test("what lets go of a promise that is settled by now leaves that known", () => {
+  test("cancelling the timer of a settled promise leaves it settled", () => {
     const bench = new Bench();
     bench.apply(10, start(), timerSet(KEY, 50), promiseSettled(KEY, { request: 1 }));
     bench.apply(20, timerCancelled(KEY));
@@ -67,7 +67,7 @@ describe("promises", () => {
     expect(late.results.map(outcomeOf)).toEqual(["promise repeated"]);
   });
 
-  test("a run that has ended takes no settlement, and leaves no row of its promises", () => {
+  test("an ended run accepts no settlement, and leaves no promise rows", () => {
     const bench = new Bench();
     bench.apply(10, start(), promiseSettled(KEY, { request: 1 }), cancel({ request: 2 }));
     bench.apply(20, complete());

@@ -17,11 +17,14 @@ const SEEDS = Number(process.env["SEEDS"] ?? 6);
 const BATCHES = 80;
 const OTHERS = 4;
 
-test.each(seeds(SEEDS, SEED))("it does not show when replicas save (SEED=%d)", async (seed) => {
-  const expected = await makeCalmLog(seed, BATCHES);
-  const dice = diceFor(seed, "replicas");
-  for (let other = 0; other < OTHERS; other += 1) await saveByChance(dice, expected);
-});
+test.each(seeds(SEEDS, SEED))(
+  "replicas agree regardless of when they save (SEED=%d)",
+  async (seed) => {
+    const expected = await makeCalmLog(seed, BATCHES);
+    const dice = diceFor(seed, "replicas");
+    for (let other = 0; other < OTHERS; other += 1) await saveByChance(dice, expected);
+  },
+);
 
 async function saveByChance(dice: Dice, expected: CalmLog): Promise<void> {
   const { batches, told, runsAt } = expected;

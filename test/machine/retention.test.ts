@@ -36,7 +36,7 @@ function rowsOf(bench: Bench): Record<string, number> {
 }
 
 describe("a retired run", () => {
-  test("is gone with its history, its places in the indexes and its workflow id", () => {
+  test("is deleted with its history, its index entries and its workflow id", () => {
     const bench = ended();
     expect(bench.machine.endedRuns).toBe(1);
     const { results, effects } = bench.apply(2000, retire({ runs: [{ through: 2 }] }));
@@ -52,7 +52,7 @@ describe("a retired run", () => {
     expect(again.changes.keys).toEqual(["machine"]);
   });
 
-  test("leaves the outcome of its requests known", () => {
+  test("keeps the outcomes of its requests", () => {
     const bench = ended();
     const { results } = bench.apply(2000, retire({ runs: [{ through: 2 }] }), start());
     expect(results[1]).toEqual({ type: "start", outcome: "started", runNumber: 1, existing: null });
@@ -68,7 +68,7 @@ describe("a retired run", () => {
     { name: "of another run id", before: [], runs: [{ run: 2, through: 2 }] },
     { name: "of another number", before: [], runs: [{ runNumber: 2, through: 2 }] },
     { name: "named from the middle", before: [], runs: [{ from: 1, through: 2 }] },
-  ])("stays when it is $name", ({ before, runs = [] }) => {
+  ])("is retained when it is $name", ({ before, runs = [] }) => {
     const bench = ended();
     bench.apply(1001, ...before);
     const digest = bench.state.digest();
@@ -78,7 +78,7 @@ describe("a retired run", () => {
     expect(bench.state.digest()).toBe(digest);
   });
 
-  test("goes in parts when its history is long, in order, and is readable until the last", () => {
+  test("is deleted in ordered parts when its history is long, and is readable until the last part", () => {
     const bench = new Bench();
     bench.apply(1000, start(), checkpoint("step:a#0"));
     bench.apply(1501, complete());
@@ -92,7 +92,7 @@ describe("a retired run", () => {
     expect(rowsOf(bench)).toEqual({ machine: 1, request: 1, requestTime: 1 });
   });
 
-  test("goes at once when its history is one row, whatever part is named", () => {
+  test("is deleted at once when its history is one row, whichever part is specified", () => {
     const bench = ended();
     expect(bench.state.rows(historyOf(RUN))).toHaveLength(1);
     const { effects } = bench.apply(2000, retire({ runs: [{ through: 0 }] }));
@@ -100,7 +100,7 @@ describe("a retired run", () => {
     expect(rowsOf(bench)).toEqual({ machine: 1, request: 1, requestTime: 1 });
   });
 
-  test("leaves the number of its workflow id to count on while another one is kept", () => {
+  test("does not free its run number while another run of the workflow id is retained", () => {
     const bench = ended();
     const second = { run: 2, ifClosed: "startNew" } as const;
     bench.apply(1001, start(second), terminate({ run: 2 }));
@@ -121,7 +121,7 @@ describe("a retired run", () => {
 });
 
 describe("a retired request", () => {
-  test("is forgotten when it is older than the time named, and not when it is younger", () => {
+  test("is deleted if it is older than the cutoff, and not if it is newer", () => {
     const bench = ended(1000);
     bench.apply(3000, signal("x", { request: 7 }));
     const requests = [{ request: 101 }, { request: 7 }, { request: 99 }];
@@ -135,7 +135,7 @@ describe("a retired request", () => {
     expect(rowsOf(bench)["requestTime"]).toBeUndefined();
   });
 
-  test("can come again in the same batch, as a new one", () => {
+  test("can be repeated in the same batch, as a new request", () => {
     const bench = ended(1000);
     const forgotten = retire({ requests: [{ request: 101 }], before: 1001 });
     const again = start({ run: 2, request: 101, ifClosed: "startNew" });
@@ -145,7 +145,7 @@ describe("a retired request", () => {
     });
   });
 
-  test("that came again after it was forgotten is a new one", () => {
+  test("that is repeated after its deletion is a new request", () => {
     const bench = ended(1000);
     bench.apply(2000, retire({ requests: [{ request: 101 }], before: 1001 }), start());
     const named = bench.apply(2001, retire({ requests: [{ request: 101 }], before: 1001 }));
@@ -155,13 +155,13 @@ describe("a retired request", () => {
 
 const ALL_KEPT: Retention = { ageMs: Number.MAX_SAFE_INTEGER, endedRunsMax: 1e9 };
 
-describe("a plan", () => {
-  test("names nothing when nothing is over", () => {
+describe("a retention plan", () => {
+  test("selects nothing when nothing has expired", () => {
     const bench = ended();
     expect(forget(bench, 1000 + DEDUPE_WINDOW_MS, { ageMs: 1e9, endedRunsMax: 1 })).toEqual([]);
   });
 
-  test("names a run when its age is reached, not before", () => {
+  test("selects a run when it reaches the maximum age, not before", () => {
     const retention: Retention = { ageMs: 500, endedRunsMax: 10 };
     expect(forget(ended(1000), 1499, retention)).toEqual([]);
     expect(forget(ended(1000), 1500, retention)).toEqual([
@@ -174,7 +174,7 @@ describe("a plan", () => {
     ]);
   });
 
-  test("names a run with a retention of its own by that", () => {
+  test("uses a run's own retention if it has one", () => {
     const bench = new Bench();
     bench.apply(1000, start({ retentionMs: 50 }), complete());
     bench.apply(1000, start({ workflowId: "long", run: 2, retentionMs: 5000 }));
@@ -186,7 +186,7 @@ describe("a plan", () => {
     expect(forget(bench, 6000, retention)).toMatchObject([{ runs: [{ workflowId: "long" }] }]);
   });
 
-  test("names those that ended first when too many are kept, own retentions last", () => {
+  test("selects the earliest ended runs when too many are retained, those with their own retention last", () => {
     const bench = new Bench();
     const run = (at: number, run: number, retentionMs?: number): void => {
       const workflowId = `w${run}`;
@@ -211,7 +211,7 @@ describe("a plan", () => {
     expect(bench.machine.endedRuns).toBe(0);
   });
 
-  test("names in one command those whose time is over and those that are too many", () => {
+  test("selects expired and surplus runs in one command", () => {
     const bench = new Bench();
     for (const [run, at] of [10, 20, 30, 40, 50].entries()) {
       const workflowId = `w${run}`;
@@ -223,7 +223,7 @@ describe("a plan", () => {
     ]);
   });
 
-  test("forgets requests once they cannot be repeated any more", () => {
+  test("deletes requests once they can no longer be repeated", () => {
     const bench = ended(1000);
     expect(forget(bench, 1000 + DEDUPE_WINDOW_MS, ALL_KEPT)).toEqual([]);
     const commands = forget(bench, 1001 + DEDUPE_WINDOW_MS, ALL_KEPT);
@@ -233,7 +233,7 @@ describe("a plan", () => {
     expect(rowsOf(bench)["request"]).toBeUndefined();
   });
 
-  test("cuts a history of many rows into commands of a bounded size", () => {
+  test("splits a history of many rows into commands of bounded size", () => {
     const bench = new Bench();
     bench.apply(1, start());
     const rows = 2 * RETIRE_ROWS_MAX + 5;
@@ -251,7 +251,7 @@ describe("a plan", () => {
     expect(bench.state.keys().filter((key) => !key.startsWith("request"))).toEqual(["machine"]);
   });
 
-  test("names at most 256 runs and 256 requests in a command, and all of them in the end", () => {
+  test("selects at most 256 runs and 256 requests per command, and eventually all of them", () => {
     const bench = new Bench();
     for (let run = 0; run < 600; run += 1) {
       const workflowId = `w${run}`;
@@ -265,7 +265,7 @@ describe("a plan", () => {
   });
 });
 
-test("what a plan leaves is what may be kept (SEED=87)", () => {
+test("leaves exactly what may be retained (SEED=87)", () => {
   const run = fc.record({
     at: fc.nat({ max: 100 }),
     lasts: fc.option(fc.nat({ max: 100 })),

@@ -18,7 +18,7 @@ const APPLIED = { type: "applied" };
 const ignored = (reason: string): object => ({ type: "ignored", reason });
 
 describe("a run timeout", () => {
-  test("is a timer of the run from its start on", () => {
+  test("is a timer that is set when the run starts", () => {
     const bench = new Bench();
     const { effects } = bench.apply(1000, start({ runTimeoutMs: 500 }));
     expect(effects).toMatchObject([
@@ -29,7 +29,7 @@ describe("a run timeout", () => {
     expect([...bench.machine.pendingOperations(RUN)]).toMatchObject([{ key: TIMEOUT_KEY }]);
   });
 
-  test("ends the run as timed out when it fires, with all that was pending", () => {
+  test("ends the run as timed out when it fires, and removes all pending operations", () => {
     const bench = new Bench();
     bench.apply(1000, start({ runTimeoutMs: 500 }), timerSet("sleep#0", 9000));
     expect(bench.apply(1500, timerFired(TIMEOUT_KEY)).results).toEqual([ignored("notPending")]);
@@ -42,7 +42,7 @@ describe("a run timeout", () => {
     expect(bench.state.keys().filter((key) => /^(timer|operation)\//.test(key))).toEqual([]);
   });
 
-  test("and a result race: the first in the log is the end", () => {
+  test("races with the result: the first in the log ends the run", () => {
     const first = new Bench();
     first.apply(1000, start({ runTimeoutMs: 500 }));
     const { results } = first.apply(2000, complete(), timerFired(TIMEOUT_KEY));
@@ -54,7 +54,7 @@ describe("a run timeout", () => {
     expect(second.machine.findRun("order-1")?.status).toBe("timedOut");
   });
 
-  test("counts as failed where a new run is asked for after a failure", () => {
+  test("counts as a failure for startNewIfFailed", () => {
     const bench = new Bench();
     bench.apply(1000, start({ runTimeoutMs: 1 }));
     const { results } = bench.apply(
@@ -67,7 +67,7 @@ describe("a run timeout", () => {
 });
 
 describe("a start delay", () => {
-  test("is a timer whose firing is the event by which the function is called", () => {
+  test("is a timer whose firing is the event that starts the function", () => {
     const bench = new Bench();
     const { effects } = bench.apply(1000, start({ startDelayMs: 2000 }));
     expect(effects).toMatchObject([
@@ -85,7 +85,7 @@ describe("a start delay", () => {
     expect(bench.machine.activeRun("order-1")?.lastSeq).toBe(1);
   });
 
-  test("does not count for the run timeout", () => {
+  test("does not count towards the run timeout", () => {
     const bench = new Bench();
     bench.apply(1000, start({ startDelayMs: 2000, runTimeoutMs: 500 }));
     const deadlines = [...bench.machine.pendingOperations(RUN)].map((one) => [
@@ -98,7 +98,7 @@ describe("a start delay", () => {
     ]);
   });
 
-  test("of a run that is there already does nothing", () => {
+  test("is ignored if the run already exists", () => {
     const bench = new Bench();
     bench.apply(1000, start());
     bench.apply(1001, start({ run: 2, startDelayMs: 5, runTimeoutMs: 5 }));
@@ -106,8 +106,8 @@ describe("a start delay", () => {
   });
 });
 
-describe("what a start brings along", () => {
-  test("is in the first event, and its own retention in the record", () => {
+describe("the options of a start", () => {
+  test("are stored in the first event, and the run's own retention in its record", () => {
     const bench = new Bench();
     const command = start({
       attributes: payload({ region: "eu" }),
@@ -123,7 +123,7 @@ describe("what a start brings along", () => {
   });
 });
 
-test("no operation has the key of a timer of the run itself (SEED=86)", () => {
+test("no operation key collides with the key of a run's own timer (SEED=86)", () => {
   const name = fc.oneof(
     fc.constantFrom("$timeout", "$start", "timeout", "$"),
     fc.string({ minLength: 1, maxLength: 9 }),

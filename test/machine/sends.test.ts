@@ -44,7 +44,7 @@ function rows(bench: Bench, family: string): string[] {
 }
 
 describe("a send", () => {
-  test("is carried out and answered in one batch, and a second time it does nothing", () => {
+  test("is applied and answered in one batch, and ignored when repeated", () => {
     const bench = begun();
     const { results, effects } = bench.apply(1001, child("terminate"), child("terminate"));
     expect(results).toEqual([{ type: "applied" }, { type: "ignored", reason: "repeated" }]);
@@ -60,7 +60,7 @@ describe("a send", () => {
     });
   });
 
-  test("that is refused says why to its sender, and leaves no child behind", () => {
+  test("that is refused reports the reason to its sender, and creates no child", () => {
     const bench = begun();
     bench.apply(1001, start({ workflowId: "child", run: 9 }));
     const { effects } = bench.apply(1002, child("terminate"));
@@ -70,7 +70,7 @@ describe("a send", () => {
     expect([...(bench.machine.activeRun("parent")?.pendingOperations() ?? [])]).toEqual([]);
   });
 
-  test("to its own run comes before its answer", () => {
+  test("to its own run is delivered before its answer", () => {
     const bench = begun();
     const { effects } = bench.apply(1001, send("send:x#0", signal("x", { workflowId: "parent" })));
     expect(effects).toMatchObject([
@@ -79,7 +79,7 @@ describe("a send", () => {
     ]);
   });
 
-  test("of a run that has ended does nothing", () => {
+  test("from an ended run is ignored", () => {
     const bench = begun();
     const { results } = bench.apply(
       1001,
@@ -92,7 +92,7 @@ describe("a send", () => {
 });
 
 describe("the end", () => {
-  test("of a child is the next event of its parent, and no row is left of the two", () => {
+  test("of a child is the next event of its parent, and removes the rows that link them", () => {
     const bench = begun();
     bench.apply(1001, child("terminate"));
     bench.restart();
@@ -166,7 +166,7 @@ describe("a fork with an open child", () => {
       }),
     });
 
-  test("keeps the child alive if the close policy has not been carried out yet", () => {
+  test("keeps the child alive if the close policy has not been applied yet", () => {
     const bench = forkedWith("terminate");
     bench.apply(1003, adopt("terminate"), DELIVER);
     expect(bench.machine.activeRun("child")?.runNumber).toBe(1);
@@ -207,7 +207,7 @@ describe("a fork with an open child", () => {
     { onClose: "terminate", isRestarted: true },
     { onClose: "abandon", isRestarted: false },
   ] as const)(
-    "restarts a forgotten child with $onClose: $isRestarted",
+    "restarts a deleted child with $onClose: $isRestarted",
     ({ onClose, isRestarted }) => {
       const bench = forkedWith(onClose);
       bench.apply(1003, DELIVER, complete(CHILD));

@@ -3,7 +3,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { StartTimes } from "../../src/machine/queues.ts";
 
-test("says how many may begin, and when the next one may, as a list of all starts does (SEED=91)", () => {
+test("the number of allowed starts and the time of the next match a list of all starts (SEED=91)", () => {
   const steps = fc.array(fc.record({ after: fc.nat({ max: 9 }), count: fc.nat({ max: 3 }) }), {
     maxLength: 200,
   });

@@ -23,15 +23,18 @@ describe("a start call for a workflow id", () => {
     { ifRunning: "useExisting", outcome: "existing", runNumber: 1 },
     { ifRunning: "fail", outcome: "alreadyRunning", runNumber: 1 },
     { ifRunning: "terminateExisting", outcome: "started", runNumber: 2 },
-  ])("that runs, with ifRunning $ifRunning: $outcome", ({ ifRunning, outcome, runNumber }) => {
-    for (const ifClosed of CLOSED) {
-      const bench = new Bench();
-      bench.apply(5, start());
-      const { results } = bench.apply(6, start({ run: 2, ifRunning, ifClosed }));
-      expect(results).toMatchObject([{ type: "start", outcome, runNumber }]);
-      expect(bench.machine.activeRun("order-1")?.runNumber).toBe(runNumber);
-    }
-  });
+  ])(
+    "that is running, with ifRunning $ifRunning: $outcome",
+    ({ ifRunning, outcome, runNumber }) => {
+      for (const ifClosed of CLOSED) {
+        const bench = new Bench();
+        bench.apply(5, start());
+        const { results } = bench.apply(6, start({ run: 2, ifRunning, ifClosed }));
+        expect(results).toMatchObject([{ type: "start", outcome, runNumber }]);
+        expect(bench.machine.activeRun("order-1")?.runNumber).toBe(runNumber);
+      }
+    },
+  );
 
   test.each<{ end: (run: { run: number }) => Command; ifClosed: IfClosed; outcome: string }>([
     { end: complete, ifClosed: "useExisting", outcome: "existing" },
@@ -63,7 +66,7 @@ describe("a start call for a workflow id", () => {
     { status: "cancelled", isFailed: true },
     { status: "terminated", isFailed: true },
     { status: "timedOut", isFailed: true },
-  ])("startNewIfFailed takes $status as failed: $isFailed", ({ status, isFailed }) => {
+  ])("startNewIfFailed treats $status as failed: $isFailed", ({ status, isFailed }) => {
     const definition = { workflowName: "w", workflowVersion: 1 };
     const asked = {
       ...definition,
@@ -105,7 +108,7 @@ describe("a start call for a workflow id", () => {
     { name: "another name", other: { workflowName: "refund" } },
     { name: "another name under the newest rules", other: { workflowName: "refund", rules: 1 } },
     { name: "another version under the rules of version 0.1", other: { workflowVersion: 2 } },
-  ])("with $name is a conflict, unless it asks for a new run anyway", ({ other }) => {
+  ])("with $name is a conflict, unless it requests a new run anyway", ({ other }) => {
     const conflict = {
       outcome: "idConflict",
       runNumber: 1,
@@ -132,7 +135,7 @@ describe("a start call for a workflow id", () => {
     expect(again).toMatchObject([{ outcome: "started", runNumber: 3 }]);
   });
 
-  test("tells what is there already, and nothing of it when it started a run", () => {
+  test("returns details of an existing run, and none when it starts a run", () => {
     const bench = new Bench();
     expect(bench.apply(5, start()).results).toEqual([
       { type: "start", outcome: "started", runNumber: 1, existing: null },
@@ -149,7 +152,7 @@ describe("a start call for a workflow id", () => {
 });
 
 describe("a new run", () => {
-  test("is state, history and an effect", () => {
+  test("produces state, history and an effect", () => {
     const bench = new Bench();
     const { effects } = bench.apply(50, start());
     const run = { workflowId: "order-1", runNumber: 1, workflowName: "process_order", lastSeq: 0 };
@@ -174,7 +177,7 @@ describe("a new run", () => {
     });
   });
 
-  test("in the place of another one ends that one first, with all of its timers", () => {
+  test("that replaces another ends that run first, with all its timers", () => {
     const bench = new Bench();
     bench.apply(5, start(), checkpoint("step:a#0"), timerSet("sleep#0", 100));
     const { effects } = bench.apply(6, start({ run: 2, ifRunning: "terminateExisting" }));
@@ -196,7 +199,7 @@ describe("a new run", () => {
     ]);
   });
 
-  test("counts up over ends, within one batch as well", () => {
+  test("gets the next run number after each end, also within one batch", () => {
     const bench = new Bench();
     const again = { ifClosed: "startNew" } as const;
     const { results } = bench.apply(
@@ -219,7 +222,7 @@ describe("a new run", () => {
 });
 
 describe("definitions in use", () => {
-  test("are counted from a run's start to its end, over restarts", () => {
+  test("are counted from a run's start to its end, across restarts", () => {
     const bench = new Bench();
     const inUse = (): unknown => [...bench.machine.workflowsInUse()];
     expect(inUse()).toEqual([]);
@@ -242,7 +245,7 @@ describe("definitions in use", () => {
   });
 });
 
-describe("a request id that comes again", () => {
+describe("a repeated request id", () => {
   test("gets the first outcome, whatever has happened since", () => {
     const first = start();
     const bench = new Bench();
@@ -270,7 +273,7 @@ describe("a request id that comes again", () => {
     expect(again).toEqual(first);
   });
 
-  test("is another one under another workflow id", () => {
+  test("is a different request under another workflow id", () => {
     const bench = new Bench();
     const other = start({ workflowId: "order-2", run: 2, request: 7 });
     expect(bench.apply(5, start({ request: 7 }), other).results).toMatchObject([
@@ -280,7 +283,7 @@ describe("a request id that comes again", () => {
   });
 });
 
-test("starts of one key that do not fit into a history begin another run, and each run begins once", () => {
+test("starts of one key that overflow a history start another run, and each run starts once", () => {
   const bench = new Bench();
   const asked = { debounceMs: 100, debounceKey: "acme", historyEventsMax: 3 };
   const results = Array.from({ length: 8 }, (_, at) => {

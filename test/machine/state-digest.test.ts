@@ -22,7 +22,7 @@ describe("Fnv1a64", () => {
     { text: "", hex: "cbf29ce484222325" },
     { text: "a", hex: "af63dc4c8601ec8c" },
     { text: "foobar", hex: "85944171f73967e8" },
-  ])("of $text is what its authors publish", ({ text, hex }) => {
+  ])("of $text matches the published test vector", ({ text, hex }) => {
     const hash = new Fnv1a64();
     hash.addBytes(Buffer.from(text));
     expect(hash.hex()).toBe(hex);
@@ -39,7 +39,7 @@ describe("Fnv1a64", () => {
 });
 
 describe("a state's digest", () => {
-  test("does not show how the rows were cut into pages (SEED=92)", () => {
+  test("does not depend on how the rows are split into pages (SEED=92)", () => {
     const property = fc.property(rows, fc.nat(), (all, place) => {
       const at = place % (all.length + 1);
       expect(digestState([all.slice(0, at), [], all.slice(at)])).toBe(digestState([all]));

@@ -60,7 +60,7 @@ function running(): Bench {
   return bench;
 }
 
-test("a write that comes twice, late or too early adds nothing", () => {
+test("a duplicate, late or early write adds nothing", () => {
   const bench = running();
   const results = bench.apply(
     2,
@@ -88,7 +88,7 @@ test("a write that comes twice, late or too early adds nothing", () => {
   expect(parts(bench, "s")).toEqual(["a", "b", "c", "reset step:x#0", "A"]);
 });
 
-test("what is past the limit of a run is not taken", () => {
+test("writes beyond the run's limit are refused", () => {
   const bench = running();
   const full = write({ first: 1, bytesMax: 30, texts: ["s 0123456789"] });
   bench.apply(2, write({ bytesMax: 30, texts: ["s 0123456789"] }), full);
@@ -100,7 +100,7 @@ test("what is past the limit of a run is not taken", () => {
   expect(bench.machine.streamedResult(full)).toBe("over");
 });
 
-test("all of it goes with the run, a bounded number of rows at a time", () => {
+test("streams are deleted with their run, a bounded number of rows at a time", () => {
   const bench = running();
   const large = "x".repeat(4096);
   for (let first = 0; first < 4500; first += 500) {
@@ -191,7 +191,7 @@ class NaiveStep {
   }
 }
 
-test("any mixture of writes gives chunks of one attempt in order, resets between (SEED=36)", () => {
+test("any mix of writes yields each attempt's chunks in order, with resets between attempts (SEED=36)", () => {
   const property = fc.property(fc.array(event, { maxLength: 40 }), fc.boolean(), (events, cut) => {
     const bench = running();
     const streams = new Map([

@@ -1,4 +1,4 @@
-// Runs a leader's retention on a bench.
+// Runs the leader's retention on a Bench.
 import { expect } from "vitest";
 import { RetentionPlan } from "../../../src/machine/retention.ts";
 import type { Retire } from "../../../src/model/command.ts";

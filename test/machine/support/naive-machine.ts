@@ -1,4 +1,4 @@
-// The oracle: the same rules over lists that are searched from end to end, without keys, rows or memory.
+// The oracle: the machine's rules implemented with linear searches over lists, without keys, rows or caches.
 import type { CommandResult } from "../../../src/machine/effects.ts";
 import type { AttributeValue } from "../../../src/model/attribute.ts";
 import {
