@@ -1,4 +1,5 @@
-// Goal: attributes are found by their keys exactly as by their values. Method: any values, compared by themselves and as LevelDB compares keys.
+// Goal: a search by attribute keys finds the same as a search by values. Method: arbitrary values are compared directly, and their
+// keys in LevelDB's order.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError } from "../../src/errors/index.ts";
@@ -40,8 +41,8 @@ function isIn(key: string, { gte, lt }: KeyRange): boolean {
   return compare(key, gte) >= 0 && compare(key, lt) < 0;
 }
 
-describe("keys of attributes", () => {
-  test("are ordered as the values are, and give them back (SEED=95)", () => {
+describe("attribute keys", () => {
+  test("sort like their values, and decode to them (SEED=95)", () => {
     const check = <T extends SingleValue>(one: T, other: T, order: number): void => {
       expect(compare(runsWithValue("x", one), runsWithValue("x", other))).toBe(order);
       expect(parseAttributeKey(keyOf(one)).value).toEqual(typeof one === "number" ? one + 0 : one);
@@ -59,7 +60,7 @@ describe("keys of attributes", () => {
     fc.assert(property, { seed: 95, numRuns: cases(3000) });
   });
 
-  test("lie in the ranges of what is asked for, and in no others (SEED=96)", () => {
+  test("lie in the ranges of matching filters, and in no others (SEED=96)", () => {
     const property = fc.property(text, text, figure, figure, (one, other, least, value) => {
       const key = keyOf(one);
       expect(isIn(key, runsBetween("x", { prefix: other }))).toBe(one.startsWith(other));
@@ -73,7 +74,7 @@ describe("keys of attributes", () => {
     fc.assert(property, { seed: 96, numRuns: cases(3000) });
   });
 
-  test("are one for each text of a list, and none for what is hidden", () => {
+  test("are created for each string of a list, and not for hidden attributes", () => {
     const keys = keysOfAttribute(RUN, { name: "tags", value: ["b", "a", "b"] });
     expect(keys.map((key) => parseAttributeKey(key).value)).toEqual(["b", "a"]);
     expect(keysOfAttribute(RUN, { name: "tags", value: null })).toEqual([]);
@@ -82,7 +83,7 @@ describe("keys of attributes", () => {
 });
 
 describe("attributes", () => {
-  test("come back from their row as they were (SEED=97)", () => {
+  test("survive a round trip through their row (SEED=97)", () => {
     const property = fc.property(fc.array(attribute, { maxLength: 5 }), (all) => {
       expect(decodeAttributes(encodeAttributes(all))).toEqual(all);
     });
@@ -99,11 +100,11 @@ describe("attributes", () => {
     { value: Array(2), expected: "a list of strings" },
     { value: { a: 1 }, expected: expect.stringContaining("a string, a finite number") as string },
     { value: 5n, expected: expect.stringContaining("a string, a finite number") as string },
-  ])("are not $value", ({ value, expected }) => {
+  ])("cannot be $value", ({ value, expected }) => {
     expect(attributeProblem(value)).toMatchObject({ expected });
   });
 
-  test("of a start are those by which runs can be found, as many as there may be", () => {
+  test("of a start are limited to searchable ones, up to the maximum count", () => {
     const given = { a: 1, "\n": 1, b: { c: 1 }, d: null, e: ["x"] };
     expect(searchableOf(given).map(({ name }) => name)).toEqual(["a", "e"]);
     const many = Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`a${at}`, at]));

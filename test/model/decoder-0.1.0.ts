@@ -1,6 +1,6 @@
 /**
- * How version 0.1.0 reads payloads: its decoder, without the checks for damaged bytes. Nodes of that version may stand beside newer ones, so
- * what is written has to mean something to it. This file stays as it is.
+ * The payload decoder of version 0.1.0, without its checks for damaged bytes. Nodes of that version may share a cluster with newer
+ * ones, so it must be able to read what they write. Do not change this file.
  */
 import { SuperJSON, type SuperJSONResult } from "superjson";
 

@@ -34,9 +34,9 @@ function sizeOf(failure: Failure): number {
   return raftwork.Failure.encode(failureToWire(failure)).finish().length;
 }
 
-describe("an error comes back", () => {
+describe("an error is restored", () => {
   test.each([Error, TypeError, RangeError, SyntaxError, ReferenceError, EvalError, URIError])(
-    "as itself when it is built in: %o",
+    "with its class when it is built in: %o",
     (built) => {
       const error = Object.assign(new built("no", { cause: new Error("why") }), { detail: 1 });
       const back = there(error);
@@ -47,14 +47,14 @@ describe("an error comes back", () => {
     },
   );
 
-  test("as Error with its name when its class is the user's", () => {
+  test("as Error with its name when its class is user-defined", () => {
     const back = there(new CardDeclined("declined"));
     expect(Object.getPrototypeOf(back)).toBe(Error.prototype);
     expect(back.name).toBe("CardDeclined");
     expect(back).toMatchObject({ code: 402, card: { last4: "4242", at: new Date(0) } });
   });
 
-  test("as itself when it is Raftwork's", () => {
+  test("with its class when it is a Raftwork error", () => {
     const error = new errors.StepFailedError({
       stepName: "charge",
       attempts: 3,
@@ -68,7 +68,7 @@ describe("an error comes back", () => {
     expect(back.stack).toBe(error.stack);
   });
 
-  test("as Error when it only has the name of one of Raftwork's", () => {
+  test("as Error when it only has the name of a Raftwork error", () => {
     const back = there(Object.assign(new Error("mine"), { name: "StepFailedError" }));
     expect(back).not.toBeInstanceOf(errors.RaftworkError);
     expect(back.name).toBe("StepFailedError");
@@ -85,14 +85,14 @@ describe("an error comes back", () => {
     expect(back.cause).toEqual(new Error("c"));
   });
 
-  test("from its bytes as from itself", () => {
+  test("the same from its bytes as from the object", () => {
     const failure = failureOf(new CardDeclined("declined", { cause: new TypeError("t") }));
     expect(failure.code).toBe("402");
     expect(failure.errors).toBeNull();
     expect(decodePayload(failure.fields, "fields")).toMatchObject({ code: 402 });
   });
 
-  test("every one of Raftwork's classes has the code that its name says", () => {
+  test("every Raftwork error class has the code that matches its name", () => {
     // reviveError relies on this: the code distinguishes our class from a user's class of the same name.
     const made: errors.RaftworkError[] = [
       new errors.PayloadTooLargeError({ field: "x", limitBytes: 1, actualBytes: 2 }),
@@ -117,7 +117,7 @@ describe("an error comes back", () => {
   });
 });
 
-describe("what was thrown and is no error becomes one", () => {
+describe("a thrown non-error becomes an error", () => {
   test.each<{ thrown: unknown; message: string; kept: unknown }>([
     { thrown: "out of stock", message: "out of stock", kept: "out of stock" },
     { thrown: 42, message: "42", kept: 42 },
@@ -140,7 +140,7 @@ describe("what was thrown and is no error becomes one", () => {
   });
 });
 
-describe("the size", () => {
+describe("a stored failure", () => {
   test.each<{ name: string; error: () => Error }>([
     { name: "a long message", error: () => new Error("é".repeat(1_000_000)) },
     {
@@ -201,7 +201,7 @@ describe("the size", () => {
     expect(failureOf(new AggregateError(many, "many")).errors).toHaveLength(ERRORS_MAX);
   });
 
-  test("drops only the fields that cannot be written", () => {
+  test("drops only the fields that cannot be encoded", () => {
     const error = Object.assign(new Error("x"), {
       status: 500,
       request: () => 1,
@@ -212,14 +212,14 @@ describe("the size", () => {
     expect(Object.keys(there(error))).toEqual(["status", "when"]);
   });
 
-  test("cuts between characters and says so", () => {
+  test("is truncated at a character boundary, and marked as truncated", () => {
     const { message } = failureOf(new Error("😀".repeat(5000)));
     expect(message.endsWith("😀…")).toBe(true);
     expect(Buffer.byteLength(message)).toBeLessThanOrEqual(4096);
   });
 });
 
-describe("taking an error apart never throws", () => {
+describe("serializing an error never throws", () => {
   const loud = (): never => {
     throw new Error("loud");
   };
@@ -278,7 +278,7 @@ describe("taking an error apart never throws", () => {
     expect(/\p{Surrogate}/u.test(failure.message)).toBe(false);
   });
 
-  test("nor does it for anything else (SEED=51)", () => {
+  test("for arbitrary values (SEED=51)", () => {
     const property = fc.property(fc.anything({ withBigInt: true, withMap: true }), (thrown) => {
       expect(errorOf(failureOf(thrown))).toBeInstanceOf(Error);
       const error = Object.assign(new Error("x", { cause: thrown }), { thrown });
@@ -287,7 +287,7 @@ describe("taking an error apart never throws", () => {
     fc.assert(property, { seed: 51, numRuns: cases(1000) });
   });
 
-  test("nor where Object.prototype is frozen", () => {
+  test("when Object.prototype is frozen", () => {
     const shared: object = Object.prototype;
     const before = Object.getOwnPropertyDescriptor(shared, "toString") ?? {};
     const fields = { toString: "text", other: 1 };
@@ -303,7 +303,7 @@ describe("taking an error apart never throws", () => {
       expect(Object.entries(errorOf(failure))).toEqual(Object.entries(fields));
   });
 
-  test("and fields that cannot be read are left out", () => {
+  test("and omits fields that cannot be read", () => {
     const failure = { ...failureOf(new Error("x")), fields: Uint8Array.of(9, 9) };
     expect(errorOf(failure)).toEqual(new Error("x"));
   });
@@ -313,7 +313,7 @@ describe("matchesError", () => {
   const declined = new CardDeclined("no");
   const wrapped = new Error("outer", { cause: new TypeError("inner", { cause: declined }) });
 
-  test("finds class and name, also among causes, also after the log", () => {
+  test("matches by class and name, also among causes and after serialization", () => {
     for (const error of [declined, wrapped, there(declined), there(wrapped)]) {
       expect(matchesError(error, CardDeclined)).toBe(true);
       expect(matchesError(error, "CardDeclined")).toBe(true);
@@ -324,7 +324,7 @@ describe("matchesError", () => {
     expect(matchesError(there(wrapped), Error)).toBe(true);
   });
 
-  test("finds classes that set no name, and those above them, as well behind the log as before it", () => {
+  test("matches classes that set no name, and their superclasses, before and after serialization", () => {
     class PaymentError extends Error {}
     class DeclinedError extends PaymentError {}
     const thrown = new DeclinedError("no");
@@ -344,7 +344,7 @@ describe("matchesError", () => {
     }
   });
 
-  test("finds built-in classes below the user's own", () => {
+  test("matches the built-in base classes of a user's class", () => {
     class BadConfig extends TypeError {
       override readonly name = "BadConfig";
     }
@@ -352,7 +352,7 @@ describe("matchesError", () => {
     expect(matchesError(there(new BadConfig("x")), BadConfig)).toBe(true);
   });
 
-  test("finds a class that a minifier has renamed, by the class and by the name it gives to its errors", () => {
+  test("matches a class that a minifier has renamed, by the class and by the name of its errors", () => {
     // biome-ignore format: as a minifier writes it
     const t=class t extends Error{constructor(r:string){super(r);this.name="DeclinedError"}},n=class n extends Error{};
     for (const error of [new t("no"), there(new t("no"))]) {
@@ -365,7 +365,7 @@ describe("matchesError", () => {
     expect(matchesError(there(new n("no")), n)).toBe(true);
   });
 
-  test("does not take classes without a name for each other", () => {
+  test("does not confuse anonymous classes", () => {
     const [one, other] = [0, 1].map(() => class extends Error {});
     expect(one?.name).toBe("");
     expect(matchesError(there(Object.assign(new Error("x"), { name: "" })), other ?? "")).toBe(
@@ -373,7 +373,7 @@ describe("matchesError", () => {
     );
   });
 
-  test("knows what is built in of every realm", () => {
+  test("matches built-in classes of any realm", () => {
     const error = runInNewContext(
       'new RangeError("x", { cause: new AggregateError([1], "y") })',
     ) as Error;
@@ -384,7 +384,7 @@ describe("matchesError", () => {
     expect((there(error).cause as AggregateError).errors).toHaveLength(1);
   });
 
-  test("ends on causes that go round, and on what is no error", () => {
+  test("terminates on cyclic causes and on non-errors", () => {
     const cyclic = new Error("x");
     cyclic.cause = cyclic;
     expect(matchesError(cyclic, "Other")).toBe(false);

@@ -20,13 +20,13 @@ test.each<{ events: number; bytes: number; added: number | null; standing: strin
   expect(historyStanding(size, LIMITS, row.added)).toBe(row.standing);
 });
 
-test("a limit of 0 is none", () => {
+test("a limit of 0 means no limit", () => {
   const size = { historyLength: 1e9, historyBytes: 1e15 };
   const none = { historyEventsMax: 0, historyBytesMax: 0 };
   expect(historyStanding(size, none, 1)).toBe("fine");
   expect(historyStanding(size, { ...none, historyEventsMax: 5 }, 1)).toBe("full");
 });
 
-test("the defaults are those of the contract", () => {
+test("the defaults match the contract", () => {
   expect(HISTORY_LIMITS).toEqual({ historyEventsMax: 50_000, historyBytesMax: 52_428_800 });
 });

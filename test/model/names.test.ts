@@ -11,7 +11,7 @@ describe("assertWellFormed", () => {
     { text: "x".repeat(256) },
     { text: "é".repeat(128) },
     { text: "😀".repeat(64) },
-  ])("takes $text", ({ text }) => {
+  ])("accepts $text", ({ text }) => {
     expect(() => assertWellFormed(text, "workflowId")).not.toThrow();
   });
 
@@ -35,14 +35,14 @@ describe("assertWellFormed", () => {
     expect(check).toThrow(found);
   });
 
-  test("counts bytes as UTF-8 has them (SEED=11)", () => {
+  test("counts UTF-8 bytes (SEED=11)", () => {
     const property = fc.property(fc.string({ unit: "binary", maxLength: 100 }), (text) => {
       expect(utf8Size(text)).toBe(Buffer.byteLength(text));
     });
     fc.assert(property, { seed: 11, numRuns: 500 });
   });
 
-  test("agrees with the bytes at the limit (SEED=12)", () => {
+  test("agrees with the byte length at the limit (SEED=12)", () => {
     const character = fc.constantFrom("a", "é", "注", "😀");
     const property = fc.property(fc.array(character, { minLength: 50, maxLength: 260 }), (list) => {
       const text = list.join("");

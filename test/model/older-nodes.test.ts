@@ -27,11 +27,11 @@ describe("version 0.1.0 reads", () => {
     { name: "rich data", value: new Map([["a", { at: new Date(5), n: 5n, u: undefined }]]) },
     { name: "errors", value: new RangeError("no", { cause: new AggregateError([1n], "many") }) },
     { name: "an error with another name", value: Object.assign(new TypeError("x"), { name: "Y" }) },
-  ])("$name as it is", ({ value }) => {
+  ])("$name unchanged", ({ value }) => {
     expect(isDeepStrictEqual(there(value), value)).toBe(true);
   });
 
-  test("errors of a class of the user's as errors with their name", () => {
+  test("errors of a user-defined class as errors with their name", () => {
     class DeclinedError extends RangeError {
       override readonly name = "DeclinedError";
       readonly request = new Request("http://a/");

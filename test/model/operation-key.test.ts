@@ -101,7 +101,7 @@ describe("operationKey", () => {
     expect(() => parseOperationKey(key)).toThrow(MalformedBytesError);
   });
 
-  test("refuses any text with that error or reads it (SEED=23)", () => {
+  test("parses any string or refuses it with the same error (SEED=23)", () => {
     const property = fc.property(
       fc.string({ unit: fc.constantFrom("s", "/", ":", "#", "%", "0", "2", "F", "\n") }),
       (text) => {

@@ -104,8 +104,8 @@ const rich = fc.letrec((tie) => ({
   ),
 })).value;
 
-describe("values come back equal", () => {
-  test("plain ones, as JSON behind a byte 0 (SEED=41)", () => {
+describe("values survive the round trip", () => {
+  test("plain values, as a 0 byte followed by JSON (SEED=41)", () => {
     const property = fc.property(plain, (value) => {
       const bytes = encodePayload(value, options);
       expect(bytes[0]).toBe(0);
@@ -115,14 +115,14 @@ describe("values come back equal", () => {
     fc.assert(property, { seed: 41, numRuns: cases(1500) });
   });
 
-  slowTest("rich ones (SEED=42)", () => {
+  slowTest("rich values (SEED=42)", () => {
     const property = fc.property(rich, (value) => {
       expect(isDeepStrictEqual(roundTrip(value), value)).toBe(true);
     });
     fc.assert(property, { seed: 42, numRuns: cases(3000) });
   });
 
-  test("the quick walk and the exact one agree on what is plain (SEED=43)", () => {
+  test("the fast and the exact traversal agree on which values are plain (SEED=43)", () => {
     const property = fc.property(rich, (value) => {
       const exact = exactCopy(value, options);
       const copy = plainCopy(value, options.limitBytes);
@@ -134,7 +134,7 @@ describe("values come back equal", () => {
     fc.assert(property, { seed: 43, numRuns: cases(1500) });
   });
 
-  test("a proxy is written as the walk saw it, whatever it shows later", () => {
+  test("a proxy is encoded as the traversal saw it, even if it changes later", () => {
     let reads = 0;
     const counting = new Proxy({ a: 0 }, { get: () => (reads += 1) });
     const { payload, value } = encodeChecked(counting, options);
@@ -143,7 +143,7 @@ describe("values come back equal", () => {
     expect(reads).toBe(1);
   });
 
-  test("a key of Object.prototype is a key, also where that is frozen or has a setter", () => {
+  test("a key named like a property of Object.prototype is preserved, even if that is frozen or has a setter", () => {
     const shared: object = Object.prototype;
     const key = "settable";
     const value = { toString: 1, [key]: 2, list: [{ valueOf: null }] };
@@ -186,19 +186,19 @@ describe("values come back equal", () => {
     expect(decodePayload(bytes, "result")).toEqual(value);
   });
 
-  test("a part of an ArrayBuffer comes back as that part", () => {
+  test("a view of an ArrayBuffer is decoded as only the viewed bytes", () => {
     const whole = new Float64Array([1, Number.NaN, 3]);
     expect(roundTrip(whole.subarray(1))).toEqual(new Float64Array([Number.NaN, 3]));
   });
 
-  test("every decoding gives a copy of its own", () => {
+  test("every decoding returns a separate copy", () => {
     const bytes = encodePayload({ list: [1] }, options);
     const first = decodePayload(bytes, "result") as { list: number[] };
     first.list.push(2);
     expect(decodePayload(bytes, "result")).toEqual({ list: [1] });
   });
 
-  test("an object that stands in the value twice comes back as two", () => {
+  test("an object that is referenced twice is decoded as two objects", () => {
     const shared = { at: new Date(0) };
     const value = roundTrip([shared, shared]) as { at: Date }[];
     expect(value).toEqual([shared, shared]);
@@ -241,7 +241,7 @@ describe("values come back equal", () => {
     expect(isDeepStrictEqual(value.error, error)).toBe(true);
   });
 
-  test("errors of all settled promises come back, Raftwork's own too", async () => {
+  test("errors in Promise.allSettled results are restored, including Raftwork errors", async () => {
     const failed = new StepFailedError({ stepName: "charge", attempts: 3, cause: new Error("no") });
     const settled = await Promise.allSettled([Promise.reject(failed), Promise.resolve(5)]);
     const value = roundTrip(settled) as [{ reason: StepFailedError }, unknown];
@@ -268,7 +268,7 @@ const holed = [1, , 3]; // oxlint-disable-line no-sparse-arrays -- that is what 
 const holedAndNamed = Object.assign([1, ,], { extra: 2 }); // oxlint-disable-line no-sparse-arrays
 const throwing = new Proxy({}, { ownKeys: () => { throw new Error("trap"); } }); // biome-ignore format: one line
 
-describe("values that would not come back equal are refused with their path", () => {
+describe("values that would not survive the round trip are refused with their path", () => {
   test.each<{ name: string; value: unknown; path: string; reason: string }>([
     { name: "a function", value: { f: () => 1 }, path: "result.f", reason: "function" },
     { name: "a method", value: { toJSON: () => 1 }, path: "result.toJSON", reason: "function" },
@@ -398,13 +398,13 @@ describe("typed arrays of a class that this codec does not read", () => {
   });
 });
 
-describe("the limit", () => {
+describe("the size limit", () => {
   test.each<{ name: string; value: unknown; size: number }>([
     { name: "plain", value: "x".repeat(97), size: 100 },
     { name: "plain of two bytes each", value: "é".repeat(48), size: 99 },
     { name: "rich", value: [1n], size: 56 },
     { name: "undefined", value: undefined, size: 52 },
-  ])("is on the encoded bytes: $name", ({ value, size }) => {
+  ])("applies to the encoded bytes: $name", ({ value, size }) => {
     expect(encodePayload(value, { field: "input", limitBytes: size })).toHaveLength(size);
     expect(() => encodePayload(value, { field: "input", limitBytes: size - 1 })).toThrow(
       new PayloadTooLargeError({ field: "input", limitBytes: size - 1, actualBytes: size }).message,
@@ -414,7 +414,7 @@ describe("the limit", () => {
   test.each<{ name: string; core: unknown }>([
     { name: "plain", core: "x" },
     { name: "rich", core: 1n },
-  ])("is met early by a small value that is a huge tree: $name", ({ core }) => {
+  ])("is detected early for a small value that expands to a huge tree: $name", ({ core }) => {
     const encode = (): Uint8Array =>
       encodePayload(doubled(core), { ...options, limitBytes: 10_000 });
     expect(encode).toThrow(PayloadTooLargeError);
@@ -441,7 +441,7 @@ describe("the limit", () => {
         Object.assign(new Error("x"), { stack: [longKey] }),
       ),
     },
-  ])("is met before a long text is made: $name", ({ value }) => {
+  ])("is detected before a long string is built: $name", ({ value }) => {
     const stringify = vi.spyOn(JSON, "stringify");
     try {
       expect(() => encodePayload(value, options)).toThrow(PayloadTooLargeError);
@@ -459,13 +459,13 @@ describe("the limit", () => {
     fc.assert(property, { seed: 45, numRuns: cases(1500) });
   });
 
-  test("counts a large typed array before it is turned into text", () => {
+  test("counts a large typed array before it is converted to text", () => {
     const encode = (): Uint8Array => encodePayload(new Uint8Array(2_000_000), options);
     expect(encode).toThrow(PayloadTooLargeError);
   });
 });
 
-describe("bytes that are no payload", () => {
+describe("bytes that are not a payload", () => {
   const text = (format: number, body: string): Uint8Array =>
     Buffer.concat([Uint8Array.of(format), Buffer.from(body)]);
 
@@ -494,7 +494,7 @@ describe("bytes that are no payload", () => {
     expect(() => decodePayload(bytes, "history")).toThrow(/expected history to be a payload/);
   });
 
-  test("are refused with that error whatever they are (SEED=44)", () => {
+  test("are always refused with the same error (SEED=44)", () => {
     const noise = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc.tuple(rich, fc.nat(), fc.nat({ max: 255 })).map(([value, at, byte]) => {

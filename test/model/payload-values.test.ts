@@ -29,7 +29,7 @@ function hide<T extends object>(value: T, key: PropertyKey, hidden: unknown): T 
   return Object.defineProperty(value, key, { value: hidden, enumerable: false });
 }
 
-describe("fields that are not enumerable are left out, whatever they hold", () => {
+describe("non-enumerable fields are omitted, whatever they hold", () => {
   const response = { headers: new Headers(), request: () => 1 };
   test.each<{ name: string; value: object; back: unknown }>([
     {
@@ -60,7 +60,7 @@ describe("fields that are not enumerable are left out, whatever they hold", () =
     expect(isDeepStrictEqual(roundTrip([{ value }]), [{ value: back }])).toBe(true);
   });
 
-  test("and so are those whose key is a symbol", () => {
+  test("and so are fields with a symbol key", () => {
     const inspect = Symbol.for("nodejs.util.inspect.custom");
     expect(roundTrip({ id: 1, [inspect]: () => "shown" })).toEqual({ id: 1 });
     expect(roundTrip({ at: 1n, [inspect]: () => "shown" })).toEqual({ at: 1n });
@@ -109,8 +109,8 @@ describe("getters and proxies are read as data", () => {
   });
 });
 
-describe("bytes keep their class", () => {
-  test("what readFile gives is still text for who asks for text", async () => {
+describe("binary values keep their class", () => {
+  test("a Buffer from readFile can still be converted to text", async () => {
     const file = await readFile(new URL(import.meta.url));
     const back = roundTrip(file) as Buffer;
     expect(back.toString("utf8")).toBe(file.toString("utf8"));
@@ -133,7 +133,7 @@ describe("bytes keep their class", () => {
   });
 });
 
-describe("what is built in is so in every realm, as under Jest and in node:vm", () => {
+describe("built-in classes are recognized in every realm, as under Jest and in node:vm", () => {
   const elsewhere = (code: string): unknown => runInNewContext(code);
   test.each<{ code: string; back: unknown }>([
     { code: '[{ a: [1, "x"] }, null]', back: [{ a: [1, "x"] }, null] },
@@ -155,7 +155,7 @@ describe("what is built in is so in every realm, as under Jest and in node:vm", 
     expect(back.cause).toMatchObject({ message: "many", errors: [1] });
   });
 
-  test("a class of the user's is none there, either", () => {
+  test("a user-defined class of another realm is not treated as built in", () => {
     const money = elsewhere("class Money { cents = 1; add() {} }; new Money()");
     expect(refusal({ money }).message).toContain("result.money: it is an instance of class Money");
   });
@@ -166,7 +166,7 @@ describe("classes that extend a built-in one", () => {
     vi.useRealTimers();
   });
 
-  test("come back as that when they add no methods: rows of a database driver", () => {
+  test("are decoded as the built-in class if they add no methods: rows of a database driver", () => {
     class Rows extends Array<object> {
       get count(): number {
         return this.length;
@@ -176,7 +176,7 @@ describe("classes that extend a built-in one", () => {
     expect(isDeepStrictEqual(roundTrip(rows), [{ id: 1, at: new Date(5) }])).toBe(true);
   });
 
-  test("so do entities of an object mapper and checked inputs, as plain data", () => {
+  test("are decoded as plain data: entities of an object mapper and validated inputs", () => {
     class Entity {
       readonly id = 7n;
     }
@@ -200,14 +200,14 @@ describe("classes that extend a built-in one", () => {
     );
   });
 
-  test("so do dates that fake timers make", () => {
+  test("are decoded as the built-in class: dates created by fake timers", () => {
     vi.useFakeTimers({ now: 5 });
     const value = { at: new Date() };
     vi.useRealTimers();
     expect(isDeepStrictEqual(roundTrip(value), { at: new Date(5) })).toBe(true);
   });
 
-  test("are refused when something could be called on them that would be gone", () => {
+  test("are refused if they have methods that would be lost", () => {
     class Stack extends Array<number> {
       top(): number | undefined {
         return this.at(-1);
@@ -249,7 +249,7 @@ class Rows {
   addRow(): void {}
 }
 
-describe("what would lose its class is refused, and the message says what to keep", () => {
+describe("a value that would lose its class is refused, and the message suggests what to store", () => {
   test.each<{ name: string; value: unknown; hint: string }>([
     {
       name: "a decimal",
@@ -274,13 +274,13 @@ describe("what would lose its class is refused, and the message says what to kee
   });
 });
 
-describe("errors in values come back as thrown ones do", () => {
+describe("errors inside values are restored like thrown errors", () => {
   class ServiceError extends TypeError {
     readonly status = 402;
   }
   class DeclinedError extends ServiceError {}
 
-  test("of a class of the user's, what several calls at once came to", async () => {
+  test("errors of a user-defined class in Promise.allSettled results", async () => {
     const results = await Promise.allSettled([
       Promise.reject(new DeclinedError("no")),
       Promise.resolve(5),
@@ -297,7 +297,7 @@ describe("errors in values come back as thrown ones do", () => {
     expect(paid).toEqual({ status: "fulfilled", value: 5 });
   });
 
-  test("one that Node makes of a class that only it has", () => {
+  test("an error of a class that is internal to Node", () => {
     const { reason } = AbortSignal.abort();
     const back = roundTrip([reason]) as [Error];
     expect(back[0]).toMatchObject({ name: "AbortError", message: "This operation was aborted" });
@@ -329,7 +329,7 @@ describe("errors in values come back as thrown ones do", () => {
     expect(beside).toEqual({ at: new Date(5) });
   });
 
-  test("what is left out counts, so that no value costs more than its limit", () => {
+  test("omitted fields count towards the size limit, which bounds the cost of any value", () => {
     const large = ["x".repeat(100_000), () => 1];
     const fields = Object.fromEntries(Array.from({ length: 100 }, (_, at) => [`f${at}`, large]));
     const encode = (): unknown => encodePayload(Object.assign(new Error("x"), fields), options);
@@ -337,7 +337,7 @@ describe("errors in values come back as thrown ones do", () => {
   });
 });
 
-test("an error that came back from the log is known by its class in values, too", () => {
+test("an error restored from the log still matches its class inside a value", () => {
   class PaymentError extends Error {}
   class DeclinedError extends PaymentError {}
   const reason = errorOf(failureOf(new DeclinedError("no")));

@@ -30,7 +30,7 @@ function fails(reason: string): RetryDecision {
 }
 
 describe("resolveRetryPolicy", () => {
-  test("fills in the defaults of the documentation", () => {
+  test("fills in the documented defaults", () => {
     const expected: ResolvedRetryPolicy = {
       maximumAttempts: 10,
       initialIntervalMs: 200,
@@ -47,7 +47,7 @@ describe("resolveRetryPolicy", () => {
     expect(resolveRetryPolicy({ maximumAttempts: undefined }, "retry")).toEqual(expected);
   });
 
-  test("reads durations, and lets a longer first pause raise the longest", () => {
+  test("parses durations, and raises the maximum interval to a longer initial interval", () => {
     const policy = resolveRetryPolicy({ initialInterval: "1m", maximumDuration: "1d" }, "retry");
     expect(policy).toMatchObject({
       initialIntervalMs: 60_000,
@@ -86,7 +86,7 @@ describe("resolveRetryPolicy", () => {
     expect(resolve).toThrow(`Expected ${field} to be `);
   });
 
-  test("is not changed by changing what it was made of", () => {
+  test("is not affected by later changes to its input", () => {
     const given = { nonRetryableErrors: ["A"] };
     const policy = resolveRetryPolicy(given, "retry");
     given.nonRetryableErrors.push("B");
@@ -100,11 +100,11 @@ describe("retryDecision", () => {
     { attempt: 2, delayMs: 400 },
     { attempt: 8, delayMs: 25_600 },
     { attempt: 9, delayMs: 30_000 },
-  ])("pauses $delayMs ms after attempt $attempt without jitter", ({ attempt, delayMs }) => {
+  ])("waits $delayMs ms after attempt $attempt without jitter", ({ attempt, delayMs }) => {
     expect(decide({ jitter: "none" }, { attempt })).toEqual({ type: "retry", delayMs });
   });
 
-  test("ends with the attempts", () => {
+  test("stops when the attempts are exhausted", () => {
     expect(decide({ maximumAttempts: 3 }, { attempt: 2 }).type).toBe("retry");
     expect(decide({ maximumAttempts: 3 }, { attempt: 3 })).toEqual(fails("maximumAttempts"));
     expect(decide({ maximumAttempts: 1 })).toEqual(fails("maximumAttempts"));
@@ -112,7 +112,7 @@ describe("retryDecision", () => {
     expect(decide(forever, { attempt: 1_000_000 })).toEqual({ type: "retry", delayMs: 30_000 });
   });
 
-  test("ends when the next attempt would start after maximumDuration", () => {
+  test("stops when the next attempt would start after maximumDuration", () => {
     const policy: RetryPolicy = { maximumDuration: "1s", initialInterval: 400, jitter: "none" };
     expect(decide(policy, { elapsedMs: 600 })).toEqual({ type: "retry", delayMs: 400 });
     expect(decide(policy, { elapsedMs: 601 })).toEqual(fails("maximumDuration"));
@@ -130,7 +130,7 @@ describe("retryDecision", () => {
     expect(decide(policy, { error: new TypeError("x") }).type).toBe("retry");
   });
 
-  test("asks shouldRetry, with an error whatever was thrown", () => {
+  test("calls shouldRetry with an Error, whatever was thrown", () => {
     const asked: [Error, number][] = [];
     const policy: RetryPolicy = {
       shouldRetry: (error, attempt) => {
@@ -155,7 +155,7 @@ describe("retryDecision", () => {
     expect(decide(policy)).toEqual({ type: "fail", reason: "shouldRetryThrew", thrown });
   });
 
-  test("RetryAfter sets the pause, past pauses and kinds, within attempts and duration", () => {
+  test("RetryAfter overrides intervals and error kinds, but not the limits on attempts and duration", () => {
     const error = new RetryAfter("45s", { cause: new CardDeclined("x") });
     expect(error).toBeInstanceOf(RaftworkError);
     expect(error).toMatchObject({ code: "ERR_RETRY_AFTER", delayMs: 45_000, name: "RetryAfter" });
@@ -167,7 +167,7 @@ describe("retryDecision", () => {
     expect(() => new RetryAfter("soon" as never)).toThrow(InvalidArgumentError);
   });
 
-  test("jitter stays in its bounds and is the seed's (SEED=61)", () => {
+  test("jitter stays within its bounds and is determined by the seed (SEED=61)", () => {
     const property = fc.property(
       fc.nat({ max: 9 }),
       fc.nat({ max: 5000 }),
@@ -193,7 +193,7 @@ describe("retryDecision", () => {
     fc.assert(property, { seed: 61, numRuns: 500 });
   });
 
-  test("a pause of 0 stays 0 however often it has grown", () => {
+  test("an interval of 0 stays 0 after any amount of backoff", () => {
     const policy: RetryPolicy = { initialInterval: 0, maximumAttempts: Infinity };
     expect(decide(policy, { attempt: 5000 })).toEqual({ type: "retry", delayMs: 0 });
   });

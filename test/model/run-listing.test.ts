@@ -245,7 +245,7 @@ function runsOf(rows: readonly Row[]): Runs {
 }
 
 describe("a listing", () => {
-  test("is all that the filter asks for, once, newest first, in full pages (SEED=91)", () => {
+  test("returns every matching run once, newest first, in full pages (SEED=91)", () => {
     const property = fc.property(fc.array(row, { maxLength: 40 }), query, (rows, asked) => {
       const runs = runsOf(rows);
       const { runs: listed, pages } = runs.all(asked);
@@ -255,7 +255,7 @@ describe("a listing", () => {
     fc.assert(property, { seed: 91, numRuns: 400 });
   });
 
-  slowTest("leaves no run out and tells none twice while runs end and start (SEED=92)", () => {
+  slowTest("omits and duplicates no run while runs end and start (SEED=92)", () => {
     const changes = fc.infiniteStream(fc.tuple(fc.nat(), fc.boolean()));
     const given = [fc.array(row, { maxLength: 30 }), fc.integer({ min: 1, max: 4 })] as const;
     const property = fc.property(...given, changes, (rows, limit, stream) => {
@@ -282,7 +282,7 @@ describe("a listing", () => {
     fc.assert(property, { seed: 92, numRuns: 300 });
   });
 
-  test("tells how a run stands now, and not one that has left the filter meanwhile", () => {
+  test("returns a run's current status, and omits a run that no longer matches the filter", () => {
     const runs = new Runs();
     const one: Row = {
       workflowId: "a",
@@ -300,7 +300,7 @@ describe("a listing", () => {
     expect(runs.page(ALL, ends).runs).toEqual([{ ...one, status: "failed" }]);
   });
 
-  slowTest("finds rare runs among many, in the order of all, whatever their status", () => {
+  slowTest("finds rare runs among many, in the overall order, whatever their status", () => {
     // One scan of the running runs ends far above where one of the completed ones does.
     const rows = Array.from({ length: 4000 }, (_, at): Row => {
       const status = at % 2 === 0 || at > 2400 ? "running" : "completed";
@@ -335,7 +335,7 @@ describe("a listing", () => {
     expect(second.next).toBeNull();
   });
 
-  test("gives a short page with a cursor rather than looking at all runs for one", () => {
+  test("returns a short page with a cursor instead of scanning all runs", () => {
     const placeAt = (at: number): string => `${orderedNumber(at)}/w${at}\0${orderedNumber(1)}`;
     const ask = { ...ALL, statuses: ["completed"] as const, workflowName: "rare" };
     const listing = listRuns<Row>(ask, NOBODY);
@@ -351,7 +351,7 @@ describe("a listing", () => {
     expect(again.value).toMatchObject({ range: { lt: `status/completed/${placeAt(at)}` } });
   });
 
-  test("reads what it finds when few runs have a workflow id or a value, and not all others", () => {
+  test("reads only the matching runs when few have a workflow id or a value", () => {
     const runs = new Runs();
     for (let at = 0; at < 3000; at += 1) {
       const isRare = at % 500 === 0;
@@ -386,7 +386,7 @@ describe("a listing", () => {
   });
 });
 
-test("a count of runs whose ids begin alike reads hardly more rows than there are of them", () => {
+test("a count by id prefix reads few more rows than there are matching runs", () => {
   const names = Array.from(
     { length: 100_000 },
     (_, at) => `${at % 7 === 0 ? "some" : "other"}-${at}`,
@@ -425,7 +425,7 @@ test("a count of runs whose ids begin alike reads hardly more rows than there ar
 const NOBODY = { find: () => undefined, attributesOf: () => [] };
 
 describe("a cursor", () => {
-  test("gives its place back for its filter, and for no other (SEED=93)", () => {
+  test("decodes to its position with its own filter, and is refused with any other (SEED=93)", () => {
     const text = fc.string({ unit: "grapheme", minLength: 1 });
     const property = fc.property(text, text, text, (place, filter, other) => {
       const cursor = encodeCursor(place, filter);
@@ -436,7 +436,7 @@ describe("a cursor", () => {
     fc.assert(property, { seed: 93, numRuns: 300 });
   });
 
-  test("that was made up or changed is refused (SEED=94)", () => {
+  test("that was forged or modified is refused (SEED=94)", () => {
     const refused = (cursor: string): void => {
       expect(() => decodeCursor(cursor, "f"), cursor).toThrow(InvalidArgumentError);
     };

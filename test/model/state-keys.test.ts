@@ -67,7 +67,7 @@ function isSame(one: RunName, other: RunName): boolean {
 }
 
 describe("orderedNumber", () => {
-  test("orders texts as numbers are ordered (SEED=31)", () => {
+  test("returns strings that sort like the numbers (SEED=31)", () => {
     const property = fc.property(number, number, (one, other) => {
       const order = Math.sign(compare(orderedNumber(one), orderedNumber(other)));
       expect(order).toBe(Math.sign(one - other));
@@ -76,7 +76,7 @@ describe("orderedNumber", () => {
   });
 
   test.each([{ value: -1 }, { value: 0.5 }, { value: 2 ** 53 }, { value: Number.NaN }])(
-    "does not take $value",
+    "refuses $value",
     ({ value }) => {
       expect(() => orderedNumber(value)).toThrow(InvariantError);
     },
@@ -107,7 +107,7 @@ describe("state keys", () => {
     fc.assert(property, { seed: 32, numRuns: cases(3000) });
   });
 
-  test("hold a run's own rows in its ranges and no others (SEED=33)", () => {
+  test("of a run lie in that run's ranges and in no others (SEED=33)", () => {
     const property = fc.property(runName, runName, number, operation, (one, other, seq, key) => {
       const isSameRun = isSame(one, other);
       expect(isIn(historyKey(other, seq), historyOf(one))).toBe(isSameRun);
@@ -127,7 +127,7 @@ describe("state keys", () => {
     fc.assert(property, { seed: 34, numRuns: cases(2000) });
   });
 
-  test("order timers by deadline, whoever they belong to (SEED=35)", () => {
+  test("order timers by deadline, across runs (SEED=35)", () => {
     const timer = fc.tuple(runName, number, operation);
     const property = fc.property(timer, timer, number, (one, other, through) => {
       const [run, deadline, key] = one;
@@ -190,7 +190,7 @@ describe("state keys", () => {
     fc.assert(property, { seed: 38, numRuns: cases(1000) });
   });
 
-  test("of a status hold a span of starts, below a place that does not depend on it (SEED=39)", () => {
+  test("of a status are selected by a range of start times, below a position that is independent of the status (SEED=39)", () => {
     const bound = fc.option(number);
     const given = [runName, number, bound, bound, fc.option(fc.tuple(runName, number))] as const;
     const property = fc.property(...given, (run, startedAt, from, before, place) => {
@@ -220,7 +220,7 @@ describe("state keys", () => {
     { key: "timer/10/a\u000011" },
     { key: "history/a\u000011/" },
     { key: "operation/a\u000001/x" },
-  ])("that are none of ours are refused: $key", ({ key }) => {
+  ])("that are malformed are refused: $key", ({ key }) => {
     const parsers = [
       parseStatusKey,
       parseTimerKey,

@@ -27,8 +27,8 @@ const ends: ReportedEnd[] = [
   { type: "lasts" },
 ];
 
-describe("messages about steps", () => {
-  test("assignments come as they were sent", () => {
+describe("step messages", () => {
+  test("assignments survive the round trip", () => {
     const sent = {
       group: 1,
       term: 3,
@@ -45,12 +45,12 @@ describe("messages about steps", () => {
     expect(decodeStepAssignments(encodeStepAssignments(sent))).toEqual(sent);
   });
 
-  test.each([null, 4])("an answer with a bound of %s comes as it was sent", (concurrency) => {
+  test.each([null, 4])("a response with a bound of %s survives the round trip", (concurrency) => {
     const sent = { quote: payload, life: runId, labels: ["gpu"], concurrency, isDraining: true };
     expect(decodeAssignmentsAnswer(encodeAssignmentsAnswer(sent))).toEqual(sent);
   });
 
-  test.each(ends)("a report comes as it was sent: %o", (what) => {
+  test.each(ends)("a report survives the round trip: %o", (what) => {
     const sent = { group: 1, replicaId: 2, reports: [{ ...name, term: 3, what, tookMs: 12 }] };
     expect(decodeStepReports(encodeStepReports(sent))).toEqual(sent);
   });
@@ -66,7 +66,7 @@ describe("messages about steps", () => {
     expect(second?.what).toMatchObject({ outcome: { failure: { name: "RangeError" } } });
   });
 
-  test("whatever is no message is refused", () => {
+  test("malformed messages are refused", () => {
     const reports = [{ ...name, attempt: 0, term: 3, what: ends[0] as ReportedEnd, tookMs: 1 }];
     const wrong = encodeStepReports({ group: 1, replicaId: 2, reports });
     const decoders = [decodeStepAssignments, decodeAssignmentsAnswer, decodeStepReports];

@@ -1,4 +1,5 @@
-// What version 0.1.0 wrote is read, and written again as the same bytes: its nodes and newer ones have one log, and equal states.
+// Data written by version 0.1.0 is decoded and re-encoded to the same bytes, so its nodes and newer ones share one log and have equal
+// states.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decodeCommand, encodeCommand } from "../../src/model/command.ts";
@@ -18,11 +19,14 @@ const again: Readonly<Record<Family, (bytes: Uint8Array) => Uint8Array>> = {
   machine: (bytes) => records.encodeMachineRecord(records.decodeMachineRecord(bytes)),
 };
 
-test.each(Object.keys(again) as Family[])("its bytes stay what they are: %s", (family) => {
-  const written = WRITTEN[family];
-  expect(written.length).toBeGreaterThan(10);
-  const found = written.map((text) =>
-    Buffer.from(again[family](Buffer.from(text, "base64"))).toString("base64"),
-  );
-  expect(found).toEqual(written);
-});
+test.each(Object.keys(again) as Family[])(
+  "the bytes of version 0.1.0 are re-encoded unchanged: %s",
+  (family) => {
+    const written = WRITTEN[family];
+    expect(written.length).toBeGreaterThan(10);
+    const found = written.map((text) =>
+      Buffer.from(again[family](Buffer.from(text, "base64"))).toString("base64"),
+    );
+    expect(found).toEqual(written);
+  },
+);

@@ -68,7 +68,7 @@ describe("commands", () => {
     fc.assert(property, { seed: 71, numRuns: cases(2000) });
   });
 
-  slowTest("of checkpoints are what the generated code writes (SEED=70)", () => {
+  slowTest("of checkpoints are encoded as the generated code encodes them (SEED=70)", () => {
     const name = fc.string({ unit: "binary", minLength: 1, maxLength: 300 });
     const payload = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 200 }), largePayload);
     const took = fc.option(fc.integer({ min: 1, max: 2 ** 40 }), { nil: undefined });
@@ -82,7 +82,7 @@ describe("commands", () => {
     fc.assert(property, { seed: 70, numRuns: cases(500) });
   });
 
-  test("of checkpoints are read by hand as the generated code reads them, or are left to it (SEED=77)", () => {
+  test("of checkpoints are decoded by the hand-written decoder as by the generated code, or fall back to it (SEED=77)", () => {
     const ascii = fc.string({ unit: "binary-ascii", minLength: 1, maxLength: 200 });
     const value = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 200 }), largePayload);
     const own = fc
@@ -116,7 +116,7 @@ describe("commands", () => {
     expect(read).toBeGreaterThan(1500);
   });
 
-  test("that are none are refused with one of two errors (SEED=72)", () => {
+  test("that are malformed are refused with one of two errors (SEED=72)", () => {
     const property = fc.property(mangled(command.map(encodeCommand)), (bytes) => {
       try {
         decodeCommand(bytes, at);
@@ -129,7 +129,7 @@ describe("commands", () => {
     fc.assert(property, { seed: 72, numRuns: cases(5000) });
   });
 
-  test("are read beside fields that a newer version has added (SEED=79)", () => {
+  test("are decoded despite fields that a newer version has added (SEED=79)", () => {
     const property = fc.property(command, fc.boolean(), (given, isFirst) => {
       const added = raftwork.Command.encode({})
         .uint32((99 << 3) | 2)
@@ -142,14 +142,14 @@ describe("commands", () => {
     fc.assert(property, { seed: 79, numRuns: cases(500) });
   });
 
-  test("end where they say they do: what follows is not read as a part of them", () => {
+  test("end at their declared length: the following bytes are not read as part of them", () => {
     const own = encodeCommand({ type: "TimerFired", ...REFERENCE, key: "sleep#0" });
     // Inside of a TimerFired this would be another key; beside it, it is a broken command.
     const followed = Buffer.concat([own, Uint8Array.of((3 << 3) | 2, 1, 0x78)]);
     expect(() => decodeCommand(followed, at)).toThrow(MalformedBytesError);
   });
 
-  test("have a number of their own, and a level that they came in", () => {
+  test("have a unique number, and the level that introduced them", () => {
     const numbers = fc.sample(command, { seed: 80, numRuns: cases(1500) }).map((given) => {
       const [tag = 0, more = 0] = encodeCommand(given);
       return (tag >= 0x80 ? tag - 0x80 + more * 0x80 : tag) >> 3;
@@ -167,7 +167,7 @@ describe("commands", () => {
     expect([...known]).toEqual(Array.from({ length: COMMAND_LEVEL }, (_, at) => at + 1));
   });
 
-  test("are of the level of the newest field that they have", () => {
+  test("have the level of their newest field", () => {
     const call = { workflowId: "a", runNumber: 70_000, requestId: new Uint8Array(16) };
     const signal = {
       ...call,
@@ -186,7 +186,7 @@ describe("commands", () => {
     expect(levelOf({ type: "TimerFired", ...REFERENCE, key: "sleep#0" })).toBe(1);
   });
 
-  test("of a newer version are named by group and index", () => {
+  test("of a newer version are reported with group and index", () => {
     const newer = raftwork.Command.encode({})
       .uint32((99 << 3) | 2)
       .string("new")
@@ -311,7 +311,7 @@ describe("commands", () => {
     expect(() => decodeCommand(encoded, at)).toThrow("TimerSet.durationMs");
   });
 
-  test("with a failure that nests without end are refused", () => {
+  test("with an excessively nested failure are refused", () => {
     let nested: raftwork.Failure.$Properties = { name: "Error" };
     for (let depth = 0; depth < 40; depth += 1) nested = { name: "Error", cause: nested };
     const encoded = raftwork.Command.encode({
@@ -324,7 +324,7 @@ describe("commands", () => {
 describe("batches", () => {
   const batch = fc.tuple(anyNumber, fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 6 }));
 
-  test("are what the generated code writes, and are read back (SEED=73)", () => {
+  test("are encoded as the generated code encodes them, and are read back (SEED=73)", () => {
     const property = fc.property(batch, ([machineTime, commands]) => {
       const encoded = encodeBatch(machineTime, commands);
       const generated = raftwork.Batch.encode({ machineTime, commands }).finish();
@@ -343,7 +343,7 @@ describe("batches", () => {
     fc.assert(property, { seed: 73, numRuns: cases(1000) });
   });
 
-  test("that are none are refused, as the generated code would (SEED=74)", () => {
+  test("that are malformed are refused, as by the generated code (SEED=74)", () => {
     const valid = batch.map(([machineTime, commands]) => encodeBatch(machineTime, commands));
     const property = fc.property(mangled(valid), (bytes) => {
       try {
@@ -461,7 +461,7 @@ describe("records", () => {
     fc.assert(property, { seed: 75, numRuns: cases(1000) });
   });
 
-  test("of history are what the generated code writes (SEED=76)", () => {
+  test("of history are encoded as the generated code encodes them (SEED=76)", () => {
     const property = fc.property(history, (record) => {
       const encoded = records.encodeHistoryRecord(record);
       const generated = raftwork.HistoryRecord.encode(record).finish();
@@ -477,7 +477,7 @@ describe("records", () => {
     fc.assert(property, { seed: 76, numRuns: cases(500) });
   });
 
-  test("of history give the event back (SEED=77)", () => {
+  test("of history decode to their event (SEED=77)", () => {
     const property = fc.property(command, anyNumber, anyNumber, (given: Command, time, seq) => {
       const record = { machineTime: time, command: encodeCommand(given), historyBytes: 7 };
       const event = records.decodeRunEvent(seq, records.encodeHistoryRecord(record), at);
@@ -486,7 +486,7 @@ describe("records", () => {
     fc.assert(property, { seed: 77, numRuns: cases(500) });
   });
 
-  test("of whole histories give all events back, and the last one alone (SEED=79)", () => {
+  test("of whole histories decode to all events, or to the last one alone (SEED=79)", () => {
     const events = fc.array(fc.tuple(command, anyNumber), { minLength: 1, maxLength: 70 });
     const property = fc.property(events, fc.nat({ max: 1000 }), (given, before) => {
       const rows = given.map(([one, machineTime], historyBytes) =>
@@ -514,7 +514,7 @@ describe("records", () => {
     expect(records.decodeLastEvent(4, row, at)).toEqual(event);
   });
 
-  test("of more events than came before the last are refused", () => {
+  test("with more events than their last seq allows are refused", () => {
     const row = records.encodeHistoryRecord({
       machineTime: 1,
       command: encodeCommand({ type: "MemberLeave", nodeId: "n", replicaId: 3 }),
@@ -535,14 +535,17 @@ describe("records", () => {
       records.decodeHead,
     ],
   ];
-  test.each(all)("that are none are refused with one error: %s (SEED=78)", (_, valid, decode) => {
-    const property = fc.property(mangled(valid), (bytes) => {
-      try {
-        decode(bytes);
-      } catch (error) {
-        expect(error, String(error)).toBeInstanceOf(MalformedBytesError);
-      }
-    });
-    fc.assert(property, { seed: 78, numRuns: cases(1500) });
-  });
+  test.each(all)(
+    "that are malformed are refused with one error: %s (SEED=78)",
+    (_, valid, decode) => {
+      const property = fc.property(mangled(valid), (bytes) => {
+        try {
+          decode(bytes);
+        } catch (error) {
+          expect(error, String(error)).toBeInstanceOf(MalformedBytesError);
+        }
+      });
+      fc.assert(property, { seed: 78, numRuns: cases(1500) });
+    },
+  );
 });

@@ -1,4 +1,4 @@
-// Commands by fast-check, for the tests of the wire and of the machine.
+// fast-check generators of commands, for the wire format and machine tests.
 import * as fc from "fast-check";
 import type { Attribute } from "../../../src/model/attribute.ts";
 import type {
