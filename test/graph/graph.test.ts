@@ -20,7 +20,7 @@ interface Nodes {
 const EMPTY: Doc = { url: "", pages: 0, text: [] };
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
-  test("a document: nodes side by side, with keys, delays, a join, and one that waits for a person", async () => {
+  test("a document graph: parallel nodes with keys, delays, a join, and a node that waits for a person", async () => {
     const ran: string[] = [];
     const doc = defineGraph<Doc, Nodes>({
       name: "doc",
@@ -65,7 +65,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(runtime.executions("ocr")).toBe(3);
   });
 
-  test("a join whose other nodes never come begins when nothing else is left", async () => {
+  test("a join whose other inputs never arrive starts when nothing else is left to run", async () => {
     const some = defineGraph<{ joined: number }, { a: void; b: void; both: void }>({
       name: "some",
       version: 1,
@@ -81,7 +81,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(await runtime.runWorkflow(some, { initialState: { joined: 0 } })).toEqual({ joined: 1 });
   });
 
-  test("a cancelled graph undoes what was done, the newest first, and what a node does meanwhile", async () => {
+  test("a cancelled graph compensates completed nodes, newest first, including one that completes meanwhile", async () => {
     const undone: string[] = [];
     const compensate = (_step: object, { data }: { data: unknown }) => {
       undone.push(String(data));
@@ -114,7 +114,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(undone).toEqual(["flight", "hotel"]);
   });
 
-  test("functions start graphs, and graphs functions", async () => {
+  test("workflow functions start graphs, and graphs start workflow functions", async () => {
     const double = defineWorkflow({ name: "double", version: 1 }, async (ctx, n: number) =>
       ctx.step("double", () => 2 * n),
     );
@@ -138,7 +138,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
   });
 });
 
-test("the status of a graph has what ran, runs, waits and has failed; and a drawing of it", async () => {
+test("a graph's status lists completed, running, waiting and failed nodes, and can be drawn", async () => {
   const graph = defineGraph<{ n: number }, { split: void; part: number; late: void; ask: void }>({
     name: "told",
     version: 1,
@@ -210,7 +210,7 @@ test("the status of a graph has what ran, runs, waits and has failed; and a draw
 `);
 });
 
-test("a key that two nodes change side by side is told as a conflict", async () => {
+test("a key that two parallel nodes change is reported as a conflict", async () => {
   const graph = defineGraph<{ n: number }, { a: void; b: void }>({
     name: "conflict",
     version: 1,
@@ -248,7 +248,7 @@ test.each<[string, object]>([
   ["defineGraph.concurrency", { concurrency: 1.5 }],
   ["defineGraph.onNodeFailure", { onNodeFailure: "ignore" }],
   ["defineGraph.executionsMax", { executionsMax: 0 }],
-])("a wrong %s is refused where the graph is defined: %j", (field, wrong) => {
+])("an invalid %s is refused when the graph is defined: %j", (field, wrong) => {
   const message = expect.stringContaining(field) as string;
   expect(() => defineGraph({ ...FINE, ...wrong })).toThrow(
     expect.objectContaining({ code: "ERR_INVALID_ARGUMENT", message }),
@@ -266,7 +266,7 @@ test.each<[string, object]>([
   ["onNodeFailure", { initialNodes: [{ nodeName: "a" }], onNodeFailure: "ignore" }],
   ["metadata", { initialNodes: [{ nodeName: "a" }], metadata: { a: 7 } }],
   ["state", { state: {} }],
-])("a wrong %s is refused where the run is started: %j", async (field, wrong) => {
+])("an invalid %s is refused when the run is started: %j", async (field, wrong) => {
   const graph = defineGraph<object, { a: void }>(FINE);
   await using runtime = await TestRuntime.open({ workflows: [graph] });
   const message = expect.stringContaining(field) as string;
@@ -298,7 +298,7 @@ test("Graft's quick start: nodes registered one by one", async () => {
   expect(await run.waitForCompletion()).toEqual({ input: "Hello", result: "processed: Hello" });
 });
 
-test("F4: a registered node waits for canStart, and is asked when the state changes", async () => {
+test("F4: a registered node waits for canStart, which is evaluated when the state changes", async () => {
   const asked: number[] = [];
   await using runtime = await TestRuntime.open({});
   runtime.graph.registerNode({

@@ -160,7 +160,7 @@ function modelOf(plan: Plan): NaiveGraph {
 describe.each(Array.from({ length: IS_FULL ? 100 : 30 }, (_, at) => at + 1))("SEED=%d", (seed) => {
   const plan = planOf(seed);
 
-  test("each execution begins when the naive model says, and no earlier or later", async () => {
+  test("each execution starts exactly when the reference model predicts", async () => {
     const begins = new Map<string, number>();
     const graph = graphOf(plan, begins, () => runtime.now());
     await using runtime = await TestRuntime.open({ workflows: [graph], seed });
@@ -191,7 +191,7 @@ describe.each(Array.from({ length: IS_FULL ? 100 : 30 }, (_, at) => at + 1))("SE
     expect(end.last).toBe(ended.at(-1));
   });
 
-  test("its node may die and its function be replayed: it ends with all that followed", async () => {
+  test("a graph completes with all its executions despite node crashes and replays", async () => {
     const graph = graphOf(plan, new Map(), () => 0);
     await using runtime = await TestRuntime.open({ workflows: [graph], seed, replay: "always" });
     const run = await runtime.startWorkflow(graph, INPUT);

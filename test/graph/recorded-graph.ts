@@ -1,4 +1,4 @@
-/** A graph that uses everything, whose recorded histories every later version must be able to replay. Leave it as it is. */
+/** A graph that uses every feature. Every later version must replay its recorded histories, so do not change it. */
 import { defineGraph, type GraphDefinition } from "raftwork";
 
 export interface Paper {

@@ -73,7 +73,7 @@ class Add {
 }
 
 slowTest(
-  "F13, F8: all members tell of each node that has run, each runs where it is to, and others go on when the leader is gone",
+  "F13, F8: all members report each executed graph node, each runs on the right member, and the others continue without the leader",
   async () => {
     const first = await open("n1");
     const known = await addressOf(first);
@@ -113,7 +113,7 @@ slowTest(
   },
 );
 
-test("F7: a name that no member has is refused at the start, and when a node returns it", async () => {
+test("F7: a name that no member has registered is refused at the start, and when a node returns it", async () => {
   const runtime = await open("n1");
   runtime.graph.registerNode({
     name: "add",
@@ -128,7 +128,7 @@ test("F7: a name that no member has is refused at the start, and when a node ret
   expect((await run.getStatus()).executed).toEqual([]);
 });
 
-test("F21: a node that closes lets its graph nodes end, and its next life goes on without a failed attempt", async () => {
+test("F21: a closing node lets its graph nodes finish, and resumes after a restart without a failed attempt", async () => {
   const attempts: number[] = [];
   let release = (): void => {};
   const released = new Promise<void>((resolve) => {
@@ -160,7 +160,7 @@ test("F21: a node that closes lets its graph nodes end, and its next life goes o
   expect(attempts).toEqual([1, 1, 1]);
 });
 
-test("what belongs in defineGraph, a name that is taken and a node without execute are refused", async () => {
+test("options that belong in defineGraph, a duplicate name and a node without execute are refused", async () => {
   const { graph } = await open("n1");
   const execute = () => ({});
   graph.registerNode({ name: "add", execute });

@@ -17,7 +17,7 @@ interface Nodes {
 }
 
 describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
-  test("loops, delays, keys, joins, dead letters and compensations go on", async () => {
+  test("loops, delays, keys, joins, dead letters and compensations survive continue-as-new", async () => {
     const undone: number[] = [];
     const attempts: string[] = [];
     let mayPass = false;
@@ -85,7 +85,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(undone).toEqual([]);
   });
 
-  test("what the runs before have done is undone when the last one fails", async () => {
+  test("the work of earlier runs is compensated when the last run fails", async () => {
     const undone: unknown[] = [];
     const graph = defineGraph<{ ran: number }, { loop: void }>({
       name: "failing",
