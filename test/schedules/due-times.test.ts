@@ -73,7 +73,7 @@ test.each([
 });
 
 test.each(["skip", "bufferOne", "bufferAll"] as const)(
-  "%s: each time of an outage gets its run, one after the other",
+  "%s: each time missed in an outage gets its run, in sequence",
   (overlap) => {
     const starts = played(overlap, { lastsMs: 10, from: 20_500, until: 21_500 });
     expect(starts.map(([time]) => time / 1000)).toEqual(
@@ -83,7 +83,7 @@ test.each(["skip", "bufferOne", "bufferAll"] as const)(
   },
 );
 
-test("what is older than the window gets none, however much that is", () => {
+test("times older than the catch-up window get no run, however many there are", () => {
   const [from, windowMs] = [604_800_500, 3000];
   const starts = played("skip", { lastsMs: 10, from, until: from + 1000, windowMs });
   expect(starts.map(([time]) => time)).toEqual([
@@ -91,7 +91,7 @@ test("what is older than the window gets none, however much that is", () => {
   ]);
 });
 
-test("the one that bufferOne keeps gets its run, however long the other one has taken", () => {
+test("the time that bufferOne holds gets its run, however long the previous run takes", () => {
   const starts = played("bufferOne", { lastsMs: 60_500, from: 0, until: 70_000, windowMs: 10_000 });
   expect(starts).toEqual([
     [1000, 1000],

@@ -23,7 +23,7 @@ async function timesOf(
   return times.map((time) => new Date(time).toISOString().replace(/:00\.000Z$/, "Z"));
 }
 
-describe("on the days on which clocks change", () => {
+describe("on the days when clocks change", () => {
   test.each([
     {
       name: "Berlin leaves out 02:30: it is the end of the gap, 03:00",
@@ -109,7 +109,7 @@ test.each([
   expect(await timesOf({ cron: [cron] }, "2026-01-20T00:00Z", times.length)).toEqual(times);
 });
 
-test("several expressions are one list without doubles", async () => {
+test("several expressions merge into one list without duplicates", async () => {
   const cron = ["0 6 * * *", "0 6,18 * * MON"];
   expect(await timesOf({ cron }, "2026-01-04T12:00Z", 4)).toEqual([
     "2026-01-05T06:00Z",
@@ -131,7 +131,7 @@ test("an interval counts from startAt, or from 1970", async () => {
   ]);
 });
 
-test("startAt and endAt are times themselves", async () => {
+test("startAt and endAt are inclusive", async () => {
   const [startAt, endAt] = [Date.parse("2026-01-01T06:00Z"), Date.parse("2026-01-01T08:00Z")];
   expect(await timesOf({ startAt, endAt }, "2025-12-31T00:00Z", 9)).toEqual([
     "2026-01-01T06:00Z",
@@ -150,7 +150,7 @@ test.each([
   expect(await countTimes({ ...HOURLY, ...timing }, range)).toBe(count);
 });
 
-test("jitter is the same each time it is asked for, and passes no next time", async () => {
+test("jitter is deterministic, and never passes the next time", async () => {
   const timing = { ...HOURLY, jitterMs: 7_200_000 };
   const asked = { after: Date.parse("2026-01-01T00:30Z"), count: 100 };
   const due = await dueTimes(timing, "daily", asked);
@@ -168,6 +168,6 @@ test.each([
   ["0 0 30 2 *", "no day is ever like that"],
   ["2030-01-01T00:00:00", "1 fields"],
   ["@often", "@often"],
-])("%j is no expression", async (expression, reason) => {
+])("%j is not a valid expression", async (expression, reason) => {
   expect(await cronProblem(expression)).toContain(reason);
 });

@@ -34,7 +34,7 @@ async function errorOf(promise: Promise<unknown>): Promise<Error & { readonly co
   );
 }
 
-test("each wrong option is named with its value, and nothing is written", async () => {
+test("each invalid option is reported with its value, and nothing is written", async () => {
   const runtime = await open();
   const cron = "0 6 * * *";
   const wrong: ReadonlyArray<readonly [field: string, found: string, options: object]> = [
@@ -70,7 +70,7 @@ test("each wrong option is named with its value, and nothing is written", async 
   expect(runs).toEqual([]);
 });
 
-test("a workflow that nobody has and an input that does not fit are refused", async () => {
+test("an unregistered workflow and an invalid input are refused", async () => {
   const runtime = await open();
   const options = { scheduleId: "daily", every: "1h" } as const;
   const unknown = await errorOf(runtime.schedule("reprot", options));
@@ -82,7 +82,7 @@ test("a workflow that nobody has and an input that does not fit are refused", as
   expect((await runtime.listSchedules()).schedules).toEqual([]);
 });
 
-test("a schedule that is not there is told by each call of its handle", async () => {
+test("every call on the handle of a missing schedule reports it as missing", async () => {
   const runtime = await open();
   const none = runtime.getSchedule("none");
   const calls = [

@@ -48,7 +48,7 @@ afterEach(() => {
 });
 
 describe("a backfill", () => {
-  test("fills the gaps of pauses, outages and overlaps once, though the runs are forgotten", async () => {
+  test("fills the gaps of pauses, outages and overlaps once, even after the runs were deleted", async () => {
     await using runtime = await open({ historyEventsMax: 40 });
     const schedule = await runtime.schedule(work, { ...HOURLY, catchUp: 0 });
     await runtime.sleep("2.5h");
@@ -91,7 +91,7 @@ describe("a backfill", () => {
     expect(await backfilled(runtime)).toEqual([2, 4]);
   });
 
-  test("does not double a time that waits for its jitter", async () => {
+  test("does not duplicate a time that waits for its jitter", async () => {
     await using runtime = await open();
     await runtime.schedule(work, {
       scheduleId: "s",
@@ -116,7 +116,7 @@ describe("a change of options", () => {
     { change: { cron: "30 * * * *", endAt: at(4) }, expected: [1, 2, 3, 3.5] },
     { change: { overlap: "skip" }, expected: [1, 2, 3] },
     { change: { catchUp: 0 }, expected: [1, 2, 3] },
-  ] as const)("to $change keeps the times that wait", async ({ change, expected }) => {
+  ] as const)("to $change keeps the pending times", async ({ change, expected }) => {
     await using runtime = await open();
     const options = {
       scheduleId: "s",
@@ -209,7 +209,7 @@ describe("a run that does not end", () => {
   );
 
   test.each(["pause", "delete"] as const)(
-    "needs no look after %s of its schedule",
+    "needs no attention after %s of its schedule",
     async (call) => {
       await using runtime = await open();
       const schedule = await runtime.schedule(work, { ...HOURLY, input: 99 });

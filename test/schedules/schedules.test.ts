@@ -30,7 +30,7 @@ async function timesOf(runtime: TestRuntime): Promise<string[]> {
   return runs.map(({ workflowId }) => workflowId).toReversed();
 }
 
-test("a time at which an earlier run is under way gets none; one that is asked for does not count", async () => {
+test("a time that overlaps an earlier run is skipped; a manually triggered run does not count", async () => {
   await using runtime = await TestRuntime.open({ workflows: [report] });
   const options = { scheduleId: "hourly", cron: "0 * * * *", input: "90m" } as const;
   const hourly = await runtime.schedule(report, options);
@@ -47,7 +47,7 @@ test("a time at which an earlier run is under way gets none; one that is asked f
   expect((await timesOf(runtime)).at(-1)).toBe("hourly/2026-01-01T05:00:00Z");
 });
 
-test("runs have their attributes, and a schedule its own run, which lists leave out", async () => {
+test("scheduled runs have their attributes, and the schedule's own run is omitted from listings", async () => {
   await using runtime = await TestRuntime.open({ workflows: [report] });
   const start = { attributes: { by: "schedule" }, runTimeout: "30s" } as const;
   const options = { scheduleId: "once", every: "1m", jitter: "10s", start } as const;
@@ -68,7 +68,7 @@ test("runs have their attributes, and a schedule its own run, which lists leave 
   expect(await runtime.countRuns({ workflowName: "raftwork:schedule" })).toBe(1);
 });
 
-test("a schedule that is made again at once after it was deleted is there", async () => {
+test("a schedule can be recreated immediately after it was deleted", async () => {
   await using runtime = await TestRuntime.open({ workflows: [report] });
   const options = { scheduleId: "s", every: "1m", input: "0m" } as const;
   for (let round = 0; round < 3; round += 1) {
@@ -82,7 +82,7 @@ test("a schedule that is made again at once after it was deleted is there", asyn
   }
 });
 
-test("a start that fails is told, and the schedule goes on", async () => {
+test("a failed start is reported, and the schedule continues", async () => {
   const strict = defineWorkflow(
     {
       name: "report",

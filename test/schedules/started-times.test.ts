@@ -42,7 +42,7 @@ test(`times in any order merge into one range (SEED=${SEED})`, () => {
   expect(record.flatMap(({ ranges }) => ranges)).toHaveLength(1);
 });
 
-test("the oldest ranges are forgotten at the size limit", () => {
+test("the oldest ranges are dropped at the size limit", () => {
   let record: StartedTimes = [];
   for (let range = 0; range < 200; range += 1) record = add(record, 2 * range);
   expect(JSON.stringify(record).length).toBeLessThanOrEqual(4096);
