@@ -9,8 +9,8 @@ import { TestCluster } from "../support/cluster.ts";
 /** No handler here does real I/O, so one that waits need not be given real time. */
 const NO_GRACE = { stepGrace: 0 };
 
-describe("a node that is alone", () => {
-  test("carries a command out, gives its result with all that it can hold, and its error", async () => {
+describe("a single node", () => {
+  test("executes a command and returns its result, including rich values, or its error", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const day = new Date(0);
     runtime.registerCommandHandler<{ by: number }>("add", ({ by }, { nodeId }) => {
@@ -28,7 +28,7 @@ describe("a node that is alone", () => {
     expect(failed).not.toHaveProperty("result");
   });
 
-  test("says when it has no handler, after the time that its program has to register one", async () => {
+  test("reports a missing handler after the grace period for registering one", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     runtime.registerCommandHandler("known", () => {});
     const [outcome] = await runtime.broadcastCommand({ command: "unknown" });
@@ -36,14 +36,14 @@ describe("a node that is alone", () => {
     expect(outcome?.error).toMatchObject({ command: "unknown", known: ["known"] });
   });
 
-  test("a handler that is registered a moment after the node has opened is waited for", async () => {
+  test("waits for a handler that is registered shortly after the node opens", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const asked = runtime.broadcastCommand({ command: "late" });
     runtime.registerCommandHandler("late", () => "here");
     expect(await asked).toEqual([{ nodeId: "test-node", result: "here" }]);
   });
 
-  test("a handler that takes longer than the timeout is told to stop", async () => {
+  test("a handler that exceeds the timeout is aborted", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     let reason: unknown;
     runtime.registerCommandHandler("hang", (_params, { abortSignal }) => {
@@ -62,7 +62,7 @@ describe("a node that is alone", () => {
     expect(reason).toBeInstanceOf(Error);
   });
 
-  test("a handler that does not stop when its time is over holds up the next command, and is not overtaken", async () => {
+  test("a handler that ignores its timeout delays the next command, which does not overtake it", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const done: string[] = [];
     let end = (): void => {};
@@ -86,7 +86,7 @@ describe("a node that is alone", () => {
     expect(done).toEqual(["old", "new"]);
   });
 
-  test("a command that its death has interrupted is carried out by the next life", async () => {
+  test("a command that a crash interrupted is executed again after the restart", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const keys: string[] = [];
     let isStuck = true;
@@ -120,7 +120,7 @@ describe("a node that is alone", () => {
     ]);
   });
 
-  test("a second handler for a command is refused until the first one is taken away", async () => {
+  test("a second handler for a command is refused until the first is unregistered", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const remove = runtime.registerCommandHandler("x", () => 1);
     expect(() => runtime.registerCommandHandler("x", () => 2)).toThrow(
@@ -131,7 +131,7 @@ describe("a node that is alone", () => {
     expect(await runtime.broadcastCommand({ command: "x" })).toMatchObject([{ result: 2 }]);
   });
 
-  test("what cannot be sent is refused by name", async () => {
+  test("invalid arguments are refused by name", async () => {
     await using runtime = await TestRuntime.open(NO_GRACE);
     const send = (given: object): Promise<unknown> => runtime.broadcastCommand(given as never);
     await expect(send({})).rejects.toThrow("Expected broadcastCommand.command to be");
@@ -172,7 +172,7 @@ describe("three nodes", () => {
     });
   }
 
-  test("each node carries a command out by itself, whoever sends it", async () => {
+  test("every node executes a command, whichever node sends it", async () => {
     const { at, seen } = await open();
     for (const [number, sender] of nodes.entries()) {
       const sent = at.node(sender).broadcastCommand({ command: "note", params: number });
@@ -181,7 +181,7 @@ describe("three nodes", () => {
     expect([...seen.values()]).toEqual(nodes.map(() => [0, 1, 2]));
   });
 
-  test("all nodes carry out in one order what several send at the same time", async () => {
+  test("all nodes execute concurrently sent commands in the same order", async () => {
     const { at, seen } = await open();
     const sent = nodes.flatMap((sender, from) =>
       [0, 1, 2].map((number) =>
@@ -194,7 +194,7 @@ describe("three nodes", () => {
     for (const other of others) expect(other).toEqual(first);
   });
 
-  test("a node that is down holds up nobody else, and has its order when it is back", async () => {
+  test("a node that is down delays no other node, and executes commands in order when it returns", async () => {
     const { at, seen } = await open();
     at.kill("cedar");
     const send = (params: number, timeout: string): Promise<unknown> =>
@@ -217,7 +217,7 @@ describe("three nodes", () => {
     expect(seen.get("cedar")).toEqual([2, 3]);
   });
 
-  test("the order holds when the leader dies", async () => {
+  test("the order is preserved when the leader dies", async () => {
     const { at, seen } = await open();
     const leader = await at.waitForLeader();
     const [sender = ""] = nodes.filter((nodeId) => nodeId !== leader);
