@@ -1,6 +1,6 @@
 /**
- * Goal: agents of the AI SDK run as workflows: each call of a model or a tool is made once, whatever is replayed. Method: both versions of
- * the SDK with mock models, and with functions that are thrown away after every event.
+ * Goal: AI SDK agents run as workflows: each model or tool call is made once, regardless of replays. Method: both SDK versions with
+ * mock models, also with a replay after every event.
  */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -45,7 +45,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     execute: ({ of }: { of: number }) => of * 2,
   });
 
-  test("a loop of tools calls the model once for each round", async () => {
+  test("a tool loop calls the model once per round", async () => {
     const model = mock((call) =>
       rounds(call) < 2
         ? [calls("double", { of: rounds(call) + 1 })]
@@ -69,7 +69,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     expect(model.doGenerateCalls).toHaveLength(3);
   });
 
-  test("streamText gives the whole text, and the history keeps it in one piece", async () => {
+  test("streamText returns the whole text, and the history stores it in one piece", async () => {
     const model = mock(() => says("tea for two"));
     const text = await run(async (ctx) => {
       const answer = streamText({ model: durable(ctx).model(model), prompt: "?" });
@@ -81,7 +81,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     expect(model.doStreamCalls).toHaveLength(1);
   });
 
-  test("an agent gives what a schema asks for, with parallel calls of tools", async () => {
+  test("an agent with parallel tool calls returns output that matches its schema", async () => {
     const model = mock((call) =>
       rounds(call) === 0
         ? [calls("double", { of: 1 }, "a"), calls("double", { of: 2 }, "b")]
@@ -100,7 +100,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     expect(model.doGenerateCalls).toHaveLength(2);
   });
 
-  test("agents within agents and side by side, each in a scope of its own", async () => {
+  test("nested and parallel agents each run in their own scope", async () => {
     const model = mock((call) =>
       says(JSON.stringify(call.prompt[0]?.content).replace(/.*(about \w+).*/, "$1")),
     );
@@ -136,7 +136,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     expect(model.doGenerateCalls).toHaveLength(4);
   });
 
-  test("response ids and times that no provider has given are the same in each replay", async () => {
+  test("response ids and timestamps that the provider omits are the same in each replay", async () => {
     const model = mock(() => says("tea"));
     await run(async (ctx) => {
       const agent = durable(ctx);
@@ -180,7 +180,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
       return { text, seconds: Math.round((ctx.now() - from) / 1000) };
     });
 
-  test("retry-after: 30 is a pause of 30 s", async () => {
+  test("retry-after: 30 delays the retry by 30 s", async () => {
     let tries = 0;
     const model = mock(() => {
       tries += 1;
@@ -193,7 +193,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(tries).toBe(2);
   });
 
-  test("a 401 is tried once, and the conversation is not in its error", async () => {
+  test("a 401 is not retried, and its error does not contain the conversation", async () => {
     const model = mock(() => {
       throw failing({ statusCode: 401 });
     });
@@ -209,7 +209,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(JSON.stringify(events)).toContain("401");
   });
 
-  test("a provider that stays busy is asked as often as the options say", async () => {
+  test("a provider that stays busy is retried as often as the options allow", async () => {
     const model = mock(() => {
       throw failing({ statusCode: 503, retryAfter: "1" });
     });
@@ -223,7 +223,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(model.doGenerateCalls).toHaveLength(4);
   });
 
-  test("a timeout of the SDK is refused, the signal of the context is not", async () => {
+  test("the SDK's timeout option is refused, the context's abort signal is accepted", async () => {
     const model = mock(() => says("tea"));
     const right = asking(model, (ctx) => ({ abortSignal: ctx.abortSignal }));
     const wrong = defineWorkflow({ name: "wrong", version: 1 }, async (ctx) => {
@@ -236,7 +236,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(model.doGenerateCalls).toHaveLength(1);
   });
 
-  test("an answer that stops in the middle is tried again after heartbeatTimeout", async () => {
+  test("a response that stalls is retried after heartbeatTimeout", async () => {
     const model = mock(() => says("tea"));
     const whole = model.doStream.bind(model);
     let tries = 0;
@@ -259,7 +259,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(tries).toBe(2);
   });
 
-  test("every attempt of a call has the same key, and a signal that the cancellation aborts", async () => {
+  test("every attempt of a call has the same key, and a signal that cancellation aborts", async () => {
     const seen: MockCall[] = [];
     const model = mock((call) => {
       seen.push(call);
@@ -281,7 +281,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(second).toBe(first);
   });
 
-  test("the SDK loads files when nothing else is said, and none from inside of the network", async () => {
+  test("by default the SDK downloads files, but none from a private address", async () => {
     let requests = 0;
     const server = createServer((_request, response) => {
       requests += 1;
@@ -305,7 +305,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect([requests, model.doGenerateCalls.length]).toEqual([0, 0]);
   });
 
-  test("what streamText tells onError ends a cancelled run as cancelled, and a failed one with its reason", async () => {
+  test("an error that streamText passes to onError ends a cancelled run as cancelled, and a failed run with its cause", async () => {
     const model = mock(({ abortSignal }) => {
       if (abortSignal === undefined) throw new Error("expected a signal");
       return new Promise((_resolve, reject) => {
@@ -344,7 +344,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(failed.message).toContain("401");
   });
 
-  test("a file that the provider cannot load is loaded once, within the step", async () => {
+  test("a file that the provider cannot download is downloaded once, within the step", async () => {
     const loaded: string[] = [];
     const model = mock((call) => {
       const parts = call.prompt[0]?.content as readonly { data?: unknown; mediaType?: string }[];
@@ -367,7 +367,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(loaded).toEqual(["https://example.com/a"]);
   });
 
-  test("what the SDK makes up in each replay is told of, and its timers are found", async () => {
+  test("values that the SDK generates anew in each replay are reported, and its timers are detected", async () => {
     const model = mock(() => says("tea for two"));
     const keeping = defineWorkflow({ name: "keeping", version: 1 }, async (ctx) => {
       const { steps } = await generateText({ model: durable(ctx).model(model), prompt: "?" });
@@ -393,7 +393,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(stalled.message).toContain("NonDurableAwaitError");
   });
 
-  test("100 calls with 5 KB from each tool, and requests that are echoed, are a history of 1 MB", async () => {
+  test("100 calls with 5 KB per tool result and echoed requests fit a history of 1 MB", async () => {
     const read = tool({ inputSchema: z.object({}), execute: () => "x".repeat(5000) });
     const model = mock((call) => (rounds(call) < 100 ? [calls("read", {})] : says("done")));
     const answer = model.doGenerate.bind(model);
@@ -415,7 +415,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(bytes).toBeLessThan(1_200_000);
   });
 
-  test("mockStep answers for a model", async () => {
+  test("mockStep replaces a model call", async () => {
     const workflow = asking(mock(() => says("not asked")));
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     const finishReason = { unified: "stop", raw: "stop" };
@@ -429,7 +429,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(runtime.executions("model")).toBe(1);
   });
 
-  test("a tool gets its key and its step, and the model reads why it failed", async () => {
+  test("a tool receives its key and step context, and the model sees why it failed", async () => {
     const keys = new Set<string | undefined>();
     const broken = tool({
       inputSchema: z.object({}),

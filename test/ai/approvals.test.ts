@@ -1,4 +1,4 @@
-/** Goal: a tool that needs a person's yes runs after a clear yes to its own question, and never otherwise. Method: mock models, both SDKs. */
+/** Goal: a tool that needs approval runs only after its own request was explicitly approved. Method: mock models, both SDK versions. */
 import { defineWorkflow } from "raftwork";
 import { type Approval, durable, type OpenApproval } from "raftwork/ai";
 import { TestRuntime } from "raftwork/testing";
@@ -55,7 +55,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     return Object.fromEntries(open.map(([id, { input }]) => [(input as { id: string }).id, id]));
   }
 
-  test("two questions are answered in reverse, with a restart between", async () => {
+  test("two approval requests are answered in reverse order, with a restart in between", async () => {
     const { workflow, bought, open } = buying([
       [
         { id: "report", dollars: 11 },
@@ -83,7 +83,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     expect(await questions(run)).toEqual({});
   });
 
-  test("one yes buys once, also when the provider repeats the ids of its calls", async () => {
+  test("one approval runs the tool once, even if the provider reuses tool call ids", async () => {
     const { workflow, bought, open } = buying([
       [{ id: "first", dollars: 50 }],
       [{ id: "second", dollars: 50 }],
@@ -114,7 +114,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
   });
 });
 
-describe("a question that nobody answers", () => {
+describe("an unanswered approval request", () => {
   const { ai, mock } = SDKS[0] as Sdk;
   const buy = ai.tool({ inputSchema: z.object({}), execute: () => "bought" });
   const model = mock((call) => (rounds(call) === 0 ? [calls("buy", {})] : says("done")));
@@ -134,7 +134,7 @@ describe("a question that nobody answers", () => {
     return text;
   });
 
-  test("goes with its scope", async () => {
+  test("ends with its scope", async () => {
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     const run = await runtime.startWorkflow(workflow);
     await runtime.sleep("1h");
@@ -147,7 +147,7 @@ describe("a question that nobody answers", () => {
     expect(runtime.executions("buy")).toBe(0);
   });
 
-  test("goes with its run", async () => {
+  test("ends with its run", async () => {
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     const run = await runtime.startWorkflow(workflow);
     await runtime.sleep("1h");
@@ -179,13 +179,13 @@ describe("options", () => {
     ["tools options.aproval", (agent) => agent.tools({ buy }, { aproval: {} } as object)],
     ["model", (agent) => agent.model("gpt-5" as never)],
   ] as [string, (agent: ReturnType<typeof durable>) => unknown][])(
-    "a wrong %s is named",
+    "an invalid %s is named in the error",
     async (field, fn) => {
       expect(await thrown(fn)).toContain(`Expected ${field} to be`);
     },
   );
 
-  test("a tool may need a yes for every call, and a run that asks nobody has its signals for itself", async () => {
+  test("a tool may require approval of every call, and a run without approvals keeps its own signals", async () => {
     const model = mock((call) => (rounds(call) === 0 ? [calls("buy", {})] : says("done")));
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx, asks: boolean) => {
       const agent = durable(ctx);

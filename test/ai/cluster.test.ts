@@ -10,7 +10,7 @@ const ROUNDS = 20;
 const { ai, mock } = SDKS[0] as Sdk;
 
 describe.each(MODES)("$mode", (mode) => {
-  scenario(mode, "an agent with twenty rounds of tools pays for each answer once", async () => {
+  scenario(mode, "an agent with twenty tool rounds requests each model response once", async () => {
     const count = ai.tool({ inputSchema: z.object({}), execute: () => 1 });
     const model = mock((call) => (rounds(call) < ROUNDS ? [calls("count", {})] : says("done")));
     const workflow = defineWorkflow({ name: "counting", version: 1 }, async (ctx) => {

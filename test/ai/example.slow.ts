@@ -1,4 +1,4 @@
-/** Goal: the example of the guide does what it says. Method: it runs as a user runs it. */
+/** Goal: the guide's example works as described. Method: it is run as a user would run it. */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 
-test("20: the agent asks before it buys, and its next process pays nothing again", async () => {
+test("20: the agent asks for approval before it buys, and repeats no paid call after a restart", async () => {
   const args = ["--import", "tsx", "examples/20-agent.ts"];
   const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: root });
   expect(stdout.trim().split("\n")).toEqual([

@@ -45,7 +45,7 @@ describe.each(SDKS)("$name", (sdk) => {
   const { ai, mock } = sdk;
 
   test.each(MODES)(
-    "a response that is too large is paid once, and its error names the remedy (%j)",
+    "an oversized response is requested once, and its error names the remedy (%j)",
     async (options) => {
       const model = mock(() => [file(sdk, LARGE)]);
       const error = await errorOf(
@@ -161,7 +161,7 @@ describe("a file that the model returns as a URL", () => {
     expect([...saved.files]).toEqual([["store:0.png", PNG]]);
   });
 
-  test("is left to the SDK if the history has no room for it", async () => {
+  test("is left to the SDK if it does not fit into the history", async () => {
     const download: Download = async () => ({ data: Buffer.alloc(450_000) });
     const found = await files([linked("store:a"), linked("store:b")], { download });
     expect(found.map((base64) => String(base64).length)).toEqual([600_000, 4]);

@@ -1,6 +1,6 @@
 /**
- * Goal: an agent whose process is killed goes on where it was: what was answered is not asked again. Method: processes of the built package
- * (agent-process.mjs) that are killed by SIGKILL within a call of the model, within a tool, and while a person is asked.
+ * Goal: an agent resumes after its process is killed, and repeats no completed call. Method: processes of the built package
+ * (agent-process.mjs) get SIGKILL during a model call, during a tool call, and while an approval is pending.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -28,7 +28,7 @@ async function life(dataDir: string, place: string): Promise<string[]> {
   return said;
 }
 
-test("SIGKILL within a model call, a tool and an open question: only what had no answer is done again", async () => {
+test("after SIGKILL during a model call, a tool call and a pending approval, only unfinished calls are repeated", async () => {
   const parent = await mkdtemp(join(tmpdir(), "raftwork-agent-"));
   onTestFinished(() => rm(parent, { recursive: true, force: true }));
   const dataDir = join(parent, "data");

@@ -96,7 +96,7 @@ describe.each(SDKS)("$name", ({ ai, mock }) => {
     });
   });
 
-  test("an error within a stream is final if the provider says so", async () => {
+  test("an error within a stream is not retried if the provider marks it as final", async () => {
     const model = streaming([
       { type: "error", error: { message: "no credit", isRetryable: false } },
     ]);

@@ -1,6 +1,6 @@
 /**
- * Goal: a page sees what an agent writes, whole and once, whenever it comes. Method: the SDK's own chat client, which is given the responses of
- * `uiResponse` without a network between, and models that stand still until a test lets them go on.
+ * Goal: a page receives an agent's output completely and once, whenever it connects. Method: the SDK's own chat client reads the
+ * responses of `uiResponse` directly; the models block until the test releases them.
  */
 import type { ChatState, UIMessage } from "ai";
 import { defineWorkflow, type WorkflowRun } from "raftwork";
@@ -56,7 +56,7 @@ function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
 describe.each(SDKS)("$name", (sdk) => {
   const { ai, mock } = sdk;
 
-  test("a page that comes in the middle, and one that comes behind the end, have the whole answer once", async () => {
+  test("pages that connect mid-stream or after the end receive the whole answer once", async () => {
     const half = gate();
     const model = mock(() => says("tea for two"));
     const whole = model.doStream.bind(model);
@@ -96,7 +96,7 @@ describe.each(SDKS)("$name", (sdk) => {
     expect(late.state.messages.map(textOf)).toEqual(["?", "tea for two"]);
   });
 
-  test("an answer that broke off is taken back, and tools show what they gave", async () => {
+  test("an interrupted answer is retracted, and tools show their output", async () => {
     let tries = 0;
     const model = mock((call) => (rounds(call) === 0 ? [calls("add", {})] : says("three")));
     const whole = model.doStream.bind(model);
@@ -221,7 +221,7 @@ describe.each(SDKS)("$name", (sdk) => {
     ]);
   });
 
-  test("a tool whose output cannot be shown runs once, and the page gets what the model reads", async () => {
+  test("a tool whose output cannot be displayed runs once, and the page gets what the model gets", async () => {
     const count = ai.tool({
       inputSchema: z.object({}),
       execute: () => 3n,
@@ -246,7 +246,7 @@ describe.each(SDKS)("$name", (sdk) => {
   });
 });
 
-test("without a run there is nothing to show, and a failed one says no more than that", async () => {
+test("a missing run has no output, and a failed run reveals only that it failed", async () => {
   const workflow = defineWorkflow({ name: "w", version: 1 }, async () => {
     throw new Error("secret");
   });
@@ -272,7 +272,7 @@ test("without a run there is nothing to show, and a failed one says no more than
   );
 });
 
-test("a page that leaves ends the reading, and not the run", async () => {
+test("a page that disconnects stops the reader, but not the run", async () => {
   const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
     await ctx.step("write", ({ stream }) => stream("answer").write({ type: "start-step" }));
     return ctx.waitForSignal("go");

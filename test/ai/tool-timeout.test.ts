@@ -12,7 +12,7 @@ import { calls, lastResults, rounds, SDKS, type Sdk, says } from "./support/sdks
 const { ai, mock } = SDKS[0] as Sdk;
 
 test.each([{ approval: false }, { approval: true }])(
-  "each attempt times out, and the model reads why (%j)",
+  "each attempt times out, and the model sees why (%j)",
   async ({ approval }) => {
     const abortedAtStart: boolean[] = [];
     const slow = ai.tool({

@@ -1,4 +1,4 @@
-/** Both versions of the AI SDK, with mock models that answer as a function says. No test calls a provider. */
+/** Both versions of the AI SDK, with mock models whose responses come from a function. No test calls a provider. */
 import * as ai7 from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import * as ai6 from "ai-6";
