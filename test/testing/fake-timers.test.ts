@@ -13,7 +13,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test("a test runtime and a replay go on under fake timers", async () => {
+test("a test runtime and a replay work under fake timers", async () => {
   vi.useFakeTimers();
   await using runtime = await TestRuntime.open({ workflows: [trial] });
   const run = await runtime.startWorkflow(trial);

@@ -48,7 +48,7 @@ async function recorded(definition: AnyWorkflow = order()): Promise<string> {
 }
 
 describe("replayHistory", () => {
-  test("takes what history() gives and what was recorded; no step is run", async () => {
+  test("accepts the output of history() and recorded histories, and runs no step", async () => {
     await using runtime = await TestRuntime.open({ workflows: [order()] });
     const run = await runtime.startWorkflow(order(), "o-1");
     await runtime.sleep("2h");
@@ -80,14 +80,14 @@ describe("replayHistory", () => {
     await expect(replayHistory(order(), text)).rejects.toThrow("UTF-16 that was read as UTF-8");
   });
 
-  test.each([5, null, {}, [5]])("what is no history is refused: %j", async (given) => {
+  test.each([5, null, {}, [5]])("input that is not a history is refused: %j", async (given) => {
     await expect(recordHistory(given as never)).rejects.toMatchObject({ field: "the history" });
     await expect(replayHistory(order(), given as never)).rejects.toMatchObject({
       field: "the history",
     });
   });
 
-  test("tells another path with what was expected and where", async () => {
+  test("reports divergence with the expected operation and its position", async () => {
     const error = await errorOf(replayHistory(order({ charge: "bill" }), await recorded()));
     expect(error).toMatchObject({
       code: "ERR_NON_DETERMINISM",
@@ -98,7 +98,7 @@ describe("replayHistory", () => {
     expect(error.message).toContain("replay-history.test.ts");
   });
 
-  test("tells a function that does not return where the run completed, and one that awaits foreign things", async () => {
+  test("reports a function that does not return where the run completed, and a non-durable await", async () => {
     const text = await recorded();
     expect(await errorOf(replayHistory(order({ returns: false }), text))).toMatchObject({
       code: "ERR_NON_DETERMINISM",
@@ -110,12 +110,12 @@ describe("replayHistory", () => {
     );
   });
 
-  test("tells values and results that come out otherwise", async () => {
+  test("reports values and results that differ", async () => {
     const { mismatches } = await replayHistory(order({ price: 7 }), await recorded());
     expect(mismatches.map(({ key, path }) => `${key} ${path}`)).toEqual(["var:state#0 .price"]);
   });
 
-  test("ends of other kinds replay too: failed, cancelled, terminated, timed out", async () => {
+  test("also replays failed, cancelled, terminated and timed out runs", async () => {
     const waiter = defineWorkflow({ name: "waiter", version: 1 }, async (ctx, fails: boolean) => {
       if (fails) throw new TypeError("no luck");
       await ctx.waitForSignal("never");
@@ -143,7 +143,7 @@ describe("replayHistory", () => {
     expect(statuses).toEqual(["failed", "cancelled", "terminated", "timedOut"]);
   });
 
-  test("takes the history of a run that has continued as new", async () => {
+  test("accepts the history of a run that has continued as new", async () => {
     const life = defineWorkflow({ name: "life", version: 1 }, async (ctx, n: number) => {
       await ctx.sleep("1h");
       if (n < 1) await ctx.continueAsNew(n + 1);
@@ -158,7 +158,7 @@ describe("replayHistory", () => {
     await expect(replayHistory(mortal, first.history())).rejects.toThrow(NonDeterminismError);
   });
 
-  test("refuses what is no history of the definition", async () => {
+  test("refuses a history that does not belong to the definition", async () => {
     const text = await recorded();
     const other = defineWorkflow({ name: "order", version: 2 }, async () => 1);
     const wrong: [unknown, unknown, string][] = [

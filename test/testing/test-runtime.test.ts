@@ -1,4 +1,4 @@
-/** Goal: the test runtime does what its documentation says. Method: as users would use it. */
+/** Goal: the test runtime works as documented. Method: it is used as users would use it. */
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { runInNewContext } from "node:vm";
@@ -32,7 +32,7 @@ describe("time", () => {
     expect(runtime.now() - from).toBeLessThan(2 * 3_600_000 + 5000);
   });
 
-  test("stands still while nothing is awaited", async () => {
+  test("does not advance while nothing is awaited", async () => {
     await using runtime = await TestRuntime.open({ workflows: ALL });
     await runtime.startWorkflow(sleeper, 2);
     const from = runtime.now();
@@ -42,7 +42,7 @@ describe("time", () => {
     expect(runtime.now()).toBe(from + 600_000);
   });
 
-  test("a call that nothing can answer any more says what the runs wait for", async () => {
+  test("a call that can never complete reports what the runs are waiting for", async () => {
     await using runtime = await TestRuntime.open({ workflows: ALL });
     const run = await runtime.startWorkflow(order, 1, { workflowId: "o-1" });
     const error = await errorOf(run.waitForCompletion());
@@ -52,7 +52,7 @@ describe("time", () => {
     expect(await run.waitForCompletion()).toMatchObject({ approved: true });
   });
 
-  test("and says of those that are blocked or lack their definition that they are", async () => {
+  test("that report identifies runs that are blocked or missing their definition", async () => {
     let calls = 0;
     const fickle = defineWorkflow({ name: "fickle", version: 1 }, async (ctx) => {
       calls += 1;
@@ -69,7 +69,7 @@ describe("time", () => {
     expect(waiting.message).toContain('"f-1" waits for its definition to be registered');
   });
 
-  test("events.once lets time pass until it comes", async () => {
+  test("events.once advances time until the event occurs", async () => {
     await using runtime = await TestRuntime.open({ workflows: ALL });
     await runtime.startWorkflow(sleeper, 5, { workflowId: "s" });
     expect(await runtime.events.once("workflowCompleted")).toMatchObject({ workflowId: "s" });
@@ -96,7 +96,7 @@ describe("time", () => {
   });
 });
 
-describe("a step that takes longer than its grace", () => {
+describe("a step that exceeds its grace period", () => {
   const SLOW_MS = 60;
 
   /** A step with a timeout of a second of virtual time. */
@@ -118,14 +118,14 @@ describe("a step that takes longer than its grace", () => {
     onTestFinished(() => clock.mockRestore());
   }
 
-  test("is waited for while a timer of its own is under way", async () => {
+  test("is waited for while it has a pending timer", async () => {
     stopClockPastGrace();
     const slow = (): Promise<string> =>
       new Promise((resolve) => setTimeout(() => resolve("done"), SLOW_MS));
     expect(await outcomeOf(slow)).toBe("done");
   });
 
-  test("is waited for while a request of its own is under way", async () => {
+  test("is waited for while it has a request in flight", async () => {
     stopClockPastGrace();
     const server = createServer((_request, response) => {
       setTimeout(() => response.end("answer"), SLOW_MS).unref();
@@ -141,13 +141,13 @@ describe("a step that takes longer than its grace", () => {
     }
   });
 
-  test("reaches its timeout when it has nothing under way", async () => {
+  test("reaches its timeout when it has nothing in flight", async () => {
     expect(await outcomeOf(() => new Promise(() => {}))).toBe("timed out");
   });
 });
 
 describe("steps", () => {
-  test("one that calls the runtime between two waits of its own is waited for", async () => {
+  test("a step that calls the runtime between two of its own waits is waited for", async () => {
     const pause = (): Promise<unknown> => new Promise((resolve) => setTimeout(resolve, 5));
     const asked = defineWorkflow({ name: "asked", version: 1 }, async (ctx) =>
       ctx.waitForSignal<string>("answer"),
@@ -170,7 +170,7 @@ describe("steps", () => {
     expect(await run.waitForCompletion()).toBe("at 1");
   });
 
-  test("one that returns what is no promise of this realm, but can be awaited, is waited for, and asked once", async () => {
+  test("a thenable or a promise of another realm that a step returns is awaited, once", async () => {
     let queries = 0;
     const query = {
       // biome-ignore lint/suspicious/noThenProperty: query builders have one.
@@ -192,7 +192,7 @@ describe("steps", () => {
     expect(queries).toBe(1);
   });
 
-  test("mockStep replaces steps and computed variables until it is taken back; executions counts both", async () => {
+  test("mockStep replaces steps and computed variables until it is removed; executions counts both", async () => {
     await using runtime = await TestRuntime.open({ workflows: ALL });
     const takeBack = runtime.mockStep("charge", ({ attempt }) => ({ id: `mock-${attempt}` }));
     runtime.mockStep("rate", () => 7);
@@ -223,7 +223,7 @@ describe("steps", () => {
 });
 
 describe("restart", () => {
-  test("a sleep of the test goes on over it", async () => {
+  test("a sleep of the test continues across it", async () => {
     await using runtime = await TestRuntime.open({ workflows: ALL });
     const from = runtime.now();
     const sleeping = runtime.sleep("2h");
@@ -232,7 +232,7 @@ describe("restart", () => {
     expect(runtime.now()).toBe(from + 7_200_000);
   });
 
-  test("runs go on, steps whose checkpoint is there do not run again, handles and listeners go on working", async () => {
+  test("runs resume, checkpointed steps do not run again, and handles and listeners keep working", async () => {
     await using runtime = await TestRuntime.open({ workflows: ALL });
     const completed: string[] = [];
     runtime.events.on("workflowCompleted", ({ workflowId }) => completed.push(workflowId));
@@ -245,7 +245,7 @@ describe("restart", () => {
     expect(completed).toEqual(["o"]);
   });
 
-  test("a step that the life before left under way ends none of this life", async () => {
+  test("a step left in flight before the restart does not complete the new attempt", async () => {
     const ends: Array<(value: string) => void> = [];
     const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) =>
       ctx.step("slow", () => {
@@ -265,7 +265,7 @@ describe("restart", () => {
     expect(runtime.executions("slow")).toBe(2);
   });
 
-  test("calls under way reject; what was acknowledged is there", async () => {
+  test("calls in flight reject; acknowledged calls are preserved", async () => {
     await using runtime = await TestRuntime.open({ workflows: ALL });
     const run = await runtime.startWorkflow(order, 3, { workflowId: "o" });
     const waiting = errorOf(run.waitForCompletion());
@@ -284,7 +284,7 @@ describe("restart", () => {
   });
 });
 
-test("one seed gives the same ids and the same time, another one others", async () => {
+test("the same seed gives the same ids and time, and another seed different ones", async () => {
   const life = async (seed: number): Promise<unknown> => {
     await using runtime = await TestRuntime.open({ workflows: ALL, seed });
     runtime.mockStep("charge", ({ attempt, idempotencyKey }) => {
