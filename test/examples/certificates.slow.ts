@@ -1,6 +1,6 @@
 /**
- * Goal: the certificates that the guide has one make are good for what it says, and a node that cannot use them says why. Method: the commands are
- * taken from the page and run by a shell; two nodes talk over real TLS.
+ * Goal: certificates created as in the guide work as described, and a node that cannot use them reports why. Method: a shell runs the
+ * commands from the page; two nodes connect over real TLS.
  */
 import { execFile, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -26,7 +26,7 @@ function commands(): [authority: string, node: string] {
   return [authority, node];
 }
 
-test("certificates made as the guide says let nodes in; a wrong address in one is named, and mended while they run", async () => {
+test("certificates created as in the guide admit nodes; a wrong address in one is reported, and fixed without a restart", async () => {
   if (spawnSync("openssl", ["version"]).status !== 0) {
     process.stdout.write("this machine has no openssl: the guide's commands are not tested\n");
     return;

@@ -1,10 +1,10 @@
-// Goal: the example with a thousand children does what it says. Method: as in small.slow.ts; it takes longer.
+// Goal: the example with a thousand children works as described. Method: as in small.slow.ts, but it takes longer.
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 
-test("12: a thousand children are asked once each, over a restart", async () => {
+test("12: a thousand children run once each, across a restart", async () => {
   const { stdout } = await promisify(execFile)(
     process.execPath,
     ["--import", "tsx", "examples/12-children.ts"],

@@ -1,6 +1,6 @@
 /**
- * Goal: what the clients of well-known services give can be the result of a step as it is, and means the same after a restart. Method: a
- * shop on a real data directory; its runtime is closed in the middle of each order, and another one finishes it.
+ * Goal: a step can return the responses of well-known service clients unchanged, and they mean the same after a restart. Method: a
+ * shop on a real data directory; its runtime is closed in the middle of each order, and another one finishes the order.
  */
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -45,8 +45,8 @@ async function overRestart(workflow: AnyWorkflow): Promise<unknown> {
   return await run.waitForCompletion();
 }
 
-describe("an order over a restart", () => {
-  test("has what the payment, the model and the database answered", async () => {
+describe("an order across a restart", () => {
+  test("keeps the responses of the payment service, the model and the database", async () => {
     const payments = new Payments();
     const models = new Models("key");
     const shop = defineWorkflow({ name: "shop", version: 1 }, async (ctx) => {
@@ -87,7 +87,7 @@ describe("an order over a restart", () => {
     expect([payments.charged.size, models.calls]).toEqual([1, 1]);
   });
 
-  test("knows a declined card by its class, and tries it once", async () => {
+  test("recognizes a declined card by its error class, and does not retry it", async () => {
     const payments = new Payments();
     let attempts = 0;
     const shop = defineWorkflow({ name: "shop", version: 1 }, async (ctx) => {
@@ -117,7 +117,7 @@ describe("an order over a restart", () => {
     expect(attempts).toBe(1);
   });
 
-  test("does not ask again with a wrong key, by a class above that of the error", async () => {
+  test("does not retry an invalid key, matched by a superclass of the error", async () => {
     const models = new Models("");
     const shop = defineWorkflow({ name: "shop", version: 1 }, async (ctx) => {
       const retry = { nonRetryableErrors: [ModelsError] };
@@ -132,7 +132,7 @@ describe("an order over a restart", () => {
   });
 });
 
-test("a row with a decimal in it is refused, and the message says where it is and what to keep", async () => {
+test("a row that contains a decimal is refused, and the message names its path and what to store instead", async () => {
   const shop = defineWorkflow({ name: "shop", version: 1 }, async (ctx) =>
     ctx.step("order", () => findOrder(7n)),
   );

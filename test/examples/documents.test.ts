@@ -1,6 +1,6 @@
 /**
- * Goal: the code of the documents is true. Method: every program is compiled against the source and run. A node that it opens is one in
- * memory and on virtual time, or, when it listens, a real one on a temporary directory. What is said behind a `console.log` is printed.
+ * Goal: the code in the docs works. Method: every program is compiled against the source and run. Its node is in memory and on virtual
+ * time or, if it listens, a real one in a temporary directory. A comment after a `console.log` is the expected output.
  */
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
@@ -172,7 +172,7 @@ function promised({ runs }: Program): string[] {
   return [...runs.matchAll(/console\.log\(.*\); \/\/ (.+)$/gm)].map(([, text = ""]) => text);
 }
 
-slowTest("every program compiles, and one that does not is found", async () => {
+slowTest("every program compiles, and a compile error is detected", async () => {
   const code =
     'import { WorkflowRuntime } from "raftwork";\nawait WorkflowRuntime.open({ dataDirectory: "x" });\n';
   const wrong = programsIn("wrong.md", `\`\`\`ts\n${code}\`\`\`\n`);
@@ -186,7 +186,7 @@ test.each(programs.filter(({ runs }) => runs !== ""))("$name runs", async (progr
   for (const text of promised(program)) expect(printed).toContain(text);
 });
 
-test("a program that fails is found", async () => {
+test("a failing program is detected", async () => {
   const [program] = programsIn("wrong.md", '```ts body\nawait ctx.sleep("soon" as "1s");\n```\n');
   if (program === undefined) throw new Error("expected a program");
   await expect(run(program)).rejects.toMatchObject({ code: "ERR_WORKFLOW_FAILED" });

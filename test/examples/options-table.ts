@@ -1,4 +1,4 @@
-/** Tables of options, made of what stands in the source beside each option: its type, its comment and its `@defaultValue`. */
+/** Generates the option tables from the source: each option's type, comment and `@defaultValue`. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";

@@ -1,6 +1,6 @@
 /**
- * Goal: docs/guide/options.md has every option as the code has it. Method: its tables are made of the source (`UPDATE=1` writes them), and
- * a default that is given must mean the same as nothing.
+ * Goal: docs/guide/options.md matches the options in the code. Method: its tables are generated from the source (`UPDATE=1` writes
+ * them), and passing a default must be the same as omitting the option.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ import { root } from "./programs.ts";
 const page = join(root, "docs/guide/options.md");
 const TABLE = /(<!-- options: (\S+) (\w+) -->\n)(.*?)(<!-- end -->)/gs;
 
-test("the tables of docs/guide/options.md are those of the source (UPDATE=1 writes them)", () => {
+test("the tables of docs/guide/options.md match the source (UPDATE=1 writes them)", () => {
   const text = readFileSync(page, "utf8");
   const made = text.replace(
     TABLE,
@@ -26,14 +26,14 @@ test("the tables of docs/guide/options.md are those of the source (UPDATE=1 writ
 
 const rows = optionRows("src/runtime/options.ts", "RuntimeOptions");
 
-test("every option that is taken is in the table, and no other", () => {
+test("the table lists exactly the accepted options", () => {
   const named = rows.map(({ name }) => name).filter((name) => !name.includes("."));
   const options = { dataDir: "x", unknown: 1 } as RuntimeOptions;
   const taken = /the options are (.+), got/.exec(thrownBy(() => checkOptions(options, {})));
   expect(named.toSorted()).toEqual(taken?.[1]?.split(", ").toSorted());
 });
 
-test("a default that is given means the same as nothing", () => {
+test("passing a default is the same as omitting the option", () => {
   const compared = rows.filter(({ defaultValue }) => valueOf(defaultValue) !== undefined);
   expect(compared.length).toBeGreaterThan(15);
   for (const { name, defaultValue } of compared) {

@@ -1,6 +1,6 @@
 /**
- * Goal: what the first example promises holds with real processes: killed with SIGKILL and started again it goes on
- * from its last checkpoints, charges nobody twice, and prints the same receipts ever after.
+ * Goal: the first example keeps its promises with real processes: after SIGKILL and a restart it resumes from its last checkpoints,
+ * charges no customer twice, and prints the same receipts on every later start.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtemp, readFile, rm } from "node:fs/promises";
@@ -89,7 +89,7 @@ test("the example ends with a receipt for each order", async () => {
 });
 
 slowTest(
-  "killed three times it goes on each time, charges nobody twice, and prints the same receipts again",
+  "after each of three kills it resumes, charges no customer twice, and prints the same receipts",
   async () => {
     const committed = new Set<string>();
     for (const more of [25, 22, 23]) {

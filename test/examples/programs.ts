@@ -1,8 +1,8 @@
 /**
- * The programs of the documents, put together from their blocks of TypeScript as a reader would.
+ * Assembles the programs in the docs from their TypeScript blocks, as a reader would.
  *
- * A block that imports something begins a program; one that imports nothing goes on with the program above it. Words behind `ts` in the
- * fence: `body` is the inside of a workflow's function, `no-run` is compiled and not run.
+ * A block with an import starts a program; a block without one continues the program above it. Flags after `ts` in the fence: `body`
+ * is the body of a workflow function, `no-run` is compiled but not run.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

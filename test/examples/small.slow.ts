@@ -1,4 +1,4 @@
-// Goal: the short examples do what they say. Method: each runs as a user runs it, as a process of its own.
+// Goal: the short examples work as described. Method: each is run as a user would run it, in its own process.
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -31,7 +31,7 @@ test("03: the fan-out counts every document and keeps their order", async () => 
   expect(output).toContain("counts: 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12\ntotal: 78");
 });
 
-test("05: graph nodes that are registered one by one follow each other", async () => {
+test("05: individually registered graph nodes run in sequence", async () => {
   const output = await example("05-graph.ts");
   expect(output).toContain("executed: processor, counter");
   expect(output).toContain("result: processed: Hello, World! (24 characters)");
@@ -45,7 +45,7 @@ test("06: the pages of a document are read once each, joined, reviewed and publi
   expect(output).toMatch(/published 6 pages at .*report\.pdf$/m);
 });
 
-test("07: what clients gave is the same in the next process, which calls none of them", async () => {
+test("07: client responses are the same after a restart, and no client is called again", async () => {
   const parent = await mkdtemp(join(tmpdir(), "raftwork-clients-"));
   onTestFinished(() => rm(parent, { recursive: true, force: true }));
   const environment = { CLIENTS_EXAMPLE_DIR: join(parent, "data") };
@@ -65,7 +65,7 @@ test("07: what clients gave is the same in the next process, which calls none of
   ]);
 });
 
-test("09: orders that fail or are cancelled are refunded, and their goods are back", async () => {
+test("09: failed and cancelled orders are refunded, and their goods restocked", async () => {
   const output = await example("09-order-saga.ts");
   expect(output.trim().split("\n")).toEqual([
     "order-1: shipped",
@@ -79,7 +79,7 @@ test("09: orders that fail or are cancelled are refunded, and their goods are ba
   ]);
 });
 
-test("11: a customer's points are kept over a thousand purchases, several runs and a restart", async () => {
+test("11: a customer's points survive a thousand purchases, several runs and a restart", async () => {
   const output = await example("11-loyalty.ts");
   expect(output.trim().split("\n")).toEqual([
     "2000 points after 1000 purchases",
@@ -89,7 +89,7 @@ test("11: a customer's points are kept over a thousand purchases, several runs a
   ]);
 });
 
-test("10: a cart is changed by updates and shown by queries, over a restart", async () => {
+test("10: a cart is changed by updates and read by queries, across a restart", async () => {
   const output = await example("10-cart.ts");
   expect(output.trim().split("\n")).toEqual([
     "total: 420",
@@ -102,7 +102,7 @@ test("10: a cart is changed by updates and shown by queries, over a restart", as
   ]);
 });
 
-test("13: expenses wait for a click on a link in a mail, over a restart; the first answer counts", async () => {
+test("13: expenses wait for a click on an emailed link, across a restart; the first answer wins", async () => {
   const output = await example("13-approval.ts");
   expect(output.trim().split("\n")).toEqual([
     "mail: May I buy a chair?",
@@ -116,7 +116,7 @@ test("13: expenses wait for a click on a link in a mail, over a restart; the fir
   ]);
 });
 
-test("18: each night has its report, also those in which the program did not run", async () => {
+test("18: each night gets its report, including nights when the program was down", async () => {
   const output = await example("18-nightly-report.ts");
   expect(output.trim().split("\n")).toEqual([
     "next: 2026-03-28T01:30:00.000Z",
@@ -133,7 +133,7 @@ test("18: each night has its report, also those in which the program did not run
   ]);
 });
 
-test("15: failed orders go on at the failed step when the program is corrected", async () => {
+test("15: failed orders resume at the failed step after the program is fixed", async () => {
   const output = await example("15-repair.ts");
   expect(output.trim().split("\n")).toEqual([
     "12 of 20 orders have failed",
@@ -143,7 +143,7 @@ test("15: failed orders go on at the failed step when the program is corrected",
   ]);
 });
 
-test("14: a run whose step has used up its attempts is paused, and goes on when somebody says so", async () => {
+test("14: a run whose step has exhausted its attempts is paused, and continues when it is resumed", async () => {
   const output = await example("14-pausing.ts");
   expect(output.trim().split("\n")).toEqual([
     "invoice-1 is paused: Error: the mail server does not answer",
@@ -151,7 +151,7 @@ test("14: a run whose step has used up its attempts is paused, and goes on when 
   ]);
 });
 
-test("16: orders are found by what they say of themselves, and counted", async () => {
+test("16: orders are searched and counted by their attributes", async () => {
   const output = await example("16-search.ts");
   expect(output.trim().split("\n")).toEqual([
     "of ada: order-3, order-1",
@@ -162,7 +162,7 @@ test("16: orders are found by what they say of themselves, and counted", async (
   ]);
 });
 
-test("19: all servers read the prices again; the one that cannot says why", async () => {
+test("19: all servers reload the prices; the one that fails reports why", async () => {
   const output = await example("19-reload.ts");
   expect(output.trim().split("\n")).toEqual([
     "amber: 2 prices",
@@ -172,7 +172,7 @@ test("19: all servers read the prices again; the one that cannot says why", asyn
   ]);
 });
 
-test("21: a letter is read while another server writes it, also when that begins again", async () => {
+test("21: a letter is read while another server writes it, also when the writer starts over", async () => {
   const output = await example("21-progress.ts");
   expect(output.trim().split("\n")).toEqual([
     "Dear Ada, your tea …",
@@ -181,7 +181,7 @@ test("21: a letter is read while another server writes it, also when that begins
   ]);
 });
 
-test("17: each shop sends as many letters as it may, and none waits for another", async () => {
+test("17: each shop sends letters up to its limit, and none waits for another", async () => {
   const output = (await example("17-mail-queue.ts")).trim().split("\n");
   expect(output[0]).toBe("6 letters of 2 shops wait");
   expect(output[1]).toBe("tea: an urgent letter");

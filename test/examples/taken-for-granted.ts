@@ -1,4 +1,4 @@
-/** What the documents take for granted: services of the reader's own and an order. Here they answer at once. */
+/** Stubs for what the docs assume: the reader's own services and an order. The services respond immediately. */
 import { simulateReadableStream } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { defineWorkflow, type WorkflowDefinition } from "raftwork";
