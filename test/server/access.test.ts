@@ -71,19 +71,19 @@ describe.each(guarded)("$method $path", ({ method, path, role: needed }) => {
     }
   });
 
-  test("as nobody", async () => {
+  test("as an anonymous caller", async () => {
     const init = { method, body, headers };
     const { status, headers: answered } = await fetch(url(), init);
     expect([status, answered.get("www-authenticate")]).toEqual([401, "Bearer"]);
   });
 });
 
-test("a token that has expired is none", async () => {
+test("an expired token is refused", async () => {
   const headers = { authorization: `Bearer ${expired.token}` };
   expect((await served.get("/me", headers)).body).toMatchObject({ code: "ERR_NOT_SIGNED_IN" });
 });
 
-test("a token holds on the last day that it is given", async () => {
+test("a token is valid through its expiry day", async () => {
   const file = join(directory, "days.yaml");
   const made = ["2030-01-30", "2030-01-31", "2030-01-31T22:00Z"].map((expires) => {
     return newToken({ name: expires, role: "read", expires });
@@ -99,7 +99,7 @@ test("a token holds on the last day that it is given", async () => {
   }
 });
 
-test("a file of tokens may be in UTF-16, as PowerShell writes it", async () => {
+test("a tokens file may be in UTF-16, as PowerShell writes it", async () => {
   const file = join(directory, "wide.yaml");
   writeFileSync(file, `\ufeff${tokens.read.line}\r\n`, "utf16le");
   const known = await Tokens.open(file, silentLogger);
@@ -168,7 +168,7 @@ test("a token whose name is not UTF-8 stays valid, with a warning", async () => 
   expect(warn).toHaveBeenCalledWith(expect.anything(), "the name of a token is not UTF-8");
 });
 
-test("who may not see values sees none", async () => {
+test("a caller without permission to see values gets none", async () => {
   const input = { secret: "s3cret" };
   const start = { workflow: "waits", workflowId: "w-1", input, memo: input };
   await served.post("/runs", start, bearer("operate"));
@@ -181,7 +181,7 @@ test("who may not see values sees none", async () => {
   expect(text).toContain("s3cret");
 });
 
-test("a token is traded for a cookie, which says who one is until it is taken back", async () => {
+test("a token is exchanged for a cookie, which identifies the caller until it is revoked", async () => {
   const { token } = tokens.read;
   const signedIn = await served.post("/session", { token });
   expect(signedIn.body).toMatchObject({ name: "read token", role: "read", hasSession: true });
@@ -198,22 +198,19 @@ test("a token is traded for a cookie, which says who one is until it is taken ba
   expect(out.headers.get("set-cookie")).toContain("Max-Age=0");
 });
 
-slowTest(
-  "a token that is taken out of the file is known no more, and neither is its cookie",
-  async () => {
-    const file = join(directory, "changing.yaml");
-    writeFileSync(file, tokens.admin.line);
-    await using other = await openServed([waits], { auth: { tokensFile: file } });
-    const { headers } = await other.post("/session", { token: tokens.admin.token });
-    const cookie = { cookie: headers.get("set-cookie")?.split(";")[0] ?? "" };
-    expect((await other.get("/me", cookie)).status).toBe(200);
-    writeFileSync(file, tokens.read.line);
-    await expect.poll(async () => (await other.get("/me", cookie)).status, EVENTUALLY).toBe(401);
-    expect((await other.get("/me", bearer("read"))).status).toBe(200);
-  },
-);
+slowTest("removing a token from the file invalidates it and its cookie", async () => {
+  const file = join(directory, "changing.yaml");
+  writeFileSync(file, tokens.admin.line);
+  await using other = await openServed([waits], { auth: { tokensFile: file } });
+  const { headers } = await other.post("/session", { token: tokens.admin.token });
+  const cookie = { cookie: headers.get("set-cookie")?.split(";")[0] ?? "" };
+  expect((await other.get("/me", cookie)).status).toBe(200);
+  writeFileSync(file, tokens.read.line);
+  await expect.poll(async () => (await other.get("/me", cookie)).status, EVENTUALLY).toBe(401);
+  expect((await other.get("/me", bearer("read"))).status).toBe(200);
+});
 
-test("ten wrong tokens from one address are enough for a minute", async () => {
+test("ten invalid tokens from one address rate-limit it for a minute", async () => {
   await using other = await openServed([waits], { auth: { tokensFile } });
   const wrong = { authorization: "Bearer rw_wrong" };
   for (let attempt = 0; attempt < 10; attempt += 1) {
@@ -223,7 +220,7 @@ test("ten wrong tokens from one address are enough for a minute", async () => {
   expect([status, Number(headers.get("retry-after")) > 0]).toEqual([429, true]);
 });
 
-test("a function of one's own says who sends a request", async () => {
+test("a custom function authenticates requests", async () => {
   const authenticate: NonNullable<ServeOptions["auth"]>["authenticate"] = (asked) => {
     const name = asked.headers.get("x-user");
     return name === null ? null : { name, role: "read" };
@@ -292,12 +289,12 @@ test.each<[string, ServeOptions, string]>([
   expect(() => checkServeOptions(options)).toThrow(expect.objectContaining({ field }));
 });
 
-test("another host is fine when nobody gets in: probes are answered", () => {
+test("a non-loopback host is accepted when anonymous callers have no access, for probes", () => {
   const options = { host: "0.0.0.0", auth: { anonymous: "none" } } as const;
   expect(checkServeOptions(options)).toMatchObject(options);
 });
 
-test("another host is fine with tokens, and a proxy that speaks TLS", () => {
+test("a non-loopback host is accepted with tokens and a TLS proxy", () => {
   const options = { host: "0.0.0.0", auth: { tokensFile }, tls: "terminatedElsewhere" } as const;
   expect(checkServeOptions(options)).toMatchObject(options);
 });

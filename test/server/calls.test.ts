@@ -39,7 +39,7 @@ async function start(workflowId: string, input?: unknown): Promise<void> {
   expect(status).toBe(201);
 }
 
-test("a start is answered with 201, and with 200 when the run was there", async () => {
+test("a start returns 201, or 200 if the run already exists", async () => {
   const body = { workflow: "cart", workflowId: "c-1", input: { cents: 9 }, memo: { by: "test" } };
   const first = await served.post<StartedAnswer>("/runs", body);
   expect([first.status, first.body]).toEqual([
@@ -52,7 +52,7 @@ test("a start is answered with 201, and with 200 when the run was there", async 
   expect(run.body["memo"]).toEqual({ by: "test" });
 });
 
-test("a start without an id is found again by its idempotency key", async () => {
+test("a start without an id is deduplicated by its idempotency key", async () => {
   const key = { "idempotency-key": "k-1" };
   const first = await served.post("/runs", { workflow: "cart" }, key);
   const second = await served.post("/runs", { workflow: "cart" }, key);
@@ -74,7 +74,7 @@ test("signals, queries and updates reach the run, repeated ones once", async () 
   expect(result).toEqual({ input: "x", payment: new Date(0) });
 });
 
-test("cancel and terminate end a run, and say why", async () => {
+test("cancel and terminate end a run, and record the reason", async () => {
   await start("c-3");
   await start("c-4");
   expect((await served.post("/runs/c-3/cancel", { reason: "changed mind" })).status).toBe(204);
@@ -85,7 +85,7 @@ test("cancel and terminate end a run, and say why", async () => {
   expect(terminated.body).toMatchObject({ status: "terminated", error: { message: "by mistake" } });
 });
 
-test("a run that has ended starts again with what it had", async () => {
+test("an ended run is started again with its original input", async () => {
   await start("c-5", { cents: 12 });
   const early = await served.post("/runs/c-5/rerun");
   expect([early.status, early.body["code"]]).toEqual([409, "ERR_WORKFLOW_ALREADY_STARTED"]);
@@ -102,7 +102,7 @@ test("a run that has ended starts again with what it had", async () => {
   expect(result.body["value"]).toEqual({ input: { cents: 12 }, payment: "good" });
 });
 
-test("a paused run stands still until it is resumed", async () => {
+test("a paused run makes no progress until it is resumed", async () => {
   await start("c-paused");
   const paused = await served.post("/runs/c-paused/pause", { reason: "stocktaking" });
   expect(paused.status).toBe(204);
@@ -112,7 +112,7 @@ test("a paused run stands still until it is resumed", async () => {
   expect((await served.get("/runs/c-paused")).body["waitingFor"]).toBe("operation");
 });
 
-test("a run that is not blocked takes a retry without harm", async () => {
+test("retrying a run that is not blocked is harmless", async () => {
   await start("c-6");
   expect((await served.post("/runs/c-6/retry")).status).toBe(204);
 });
@@ -135,7 +135,7 @@ test.each([
   ["/runs/c-7/queries/none", {}, 404, "ERR_HANDLER_NOT_FOUND"],
   ["/runs/c-7/cancel", { why: "x" }, 400, "ERR_INVALID_ARGUMENT"],
   ["/runs/c-7/signals/paid", { payload: "x".repeat(2 ** 20) }, 413, "ERR_PAYLOAD_TOO_LARGE"],
-])("POST %s is refused when it is wrong (%#)", async (path, body, status, code) => {
+])("an invalid POST %s is refused (%#)", async (path, body, status, code) => {
   await served.post("/runs", { workflow: "cart", workflowId: "c-7" });
   const answer = await served.post(path, body);
   expect(answer.body).toMatchObject({ status, code });

@@ -11,7 +11,7 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-test("who reads of a quiet run gets a sign of life while others are at work", async () => {
+test("a reader of an idle run gets heartbeats while other runs are active", async () => {
   let watcher: Pick<RunWatcher, "runBlocked"> = {};
   const group = {
     watchers: {

@@ -23,7 +23,7 @@ async function* changes(served: Served, path: string): AsyncGenerator<ChangesEve
   }
 }
 
-test("the first event says that anything may have changed, the next ones name runs", async () => {
+test("the first event means that anything may have changed; later events name runs", async () => {
   await using served = await openServed([echo]);
   const events = changes(served, "/changes");
   expect((await events.next()).value).toMatchObject({ runs: [], more: true, cluster: true });
@@ -31,7 +31,7 @@ test("the first event says that anything may have changed, the next ones name ru
   expect((await events.next()).value).toMatchObject({ runs: ["a"], more: false });
 });
 
-test("a reader of one run hears of no other", async () => {
+test("a reader of one run is not notified of other runs", async () => {
   await using served = await openServed([echo]);
   const events = changes(served, "/changes?run=b");
   await events.next();

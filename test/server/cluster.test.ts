@@ -13,7 +13,7 @@ import { EVENTUALLY } from "../support/waiting.ts";
 import { got } from "./support/served.ts";
 
 slowTest(
-  "leadership moves, a node is removed and the last one stays, each with a line",
+  "leadership is transferred, a node is removed and the last one stays, each with an audit line",
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "raftwork-members-"));
     const lines: LogLine[] = [];
@@ -79,7 +79,7 @@ slowTest(
   },
 );
 
-test("who has changed what is written at every level but silent, and by a logger of one's own", () => {
+test("audit lines are written at every level except silent, and to a custom logger", () => {
   const isWritten = (options: object): unknown => {
     const { auditLogger, logger } = checkOptions({ dataDir: "x", ...options }, {});
     return auditLogger === logger ? "as all else" : (auditLogger as { level?: string }).level;

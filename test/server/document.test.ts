@@ -5,7 +5,7 @@ import { apiDocument } from "../../src/server/api-document.ts";
 import { ROUTES } from "../../src/server/routes.ts";
 import { openServed } from "./support/served.ts";
 
-test("it is valid OpenAPI 3.1 and has every route", async () => {
+test("the document is valid OpenAPI 3.1 and has every route", async () => {
   await using served = await openServed([]);
   const { body } = await served.get("/openapi.json");
   const validator = new Validator();

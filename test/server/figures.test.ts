@@ -41,7 +41,7 @@ function ended(status: string, lengthMs: number, closedAt: number) {
   };
 }
 
-test("runs are counted by how they ended, and half of them were as quick as the median", () => {
+test("runs are counted by outcome, with their median duration", () => {
   const figures = new WorkflowFigures(0);
   for (let ms = 1; ms <= 100; ms += 1) figures.runEnded(ended("completed", ms, 1000));
   for (const status of ["failed", "timedOut", "cancelled"]) {
@@ -59,7 +59,7 @@ test("runs are counted by how they ended, and half of them were as quick as the 
   expect(figures.runsOf("order", 1)).toMatchObject({ completed: 0, medianMs: null });
 });
 
-test("what ended more than a day ago is forgotten", () => {
+test("runs that ended more than a day ago are dropped", () => {
   const figures = new WorkflowFigures(0);
   figures.runEnded(ended("completed", 1, HOUR_MS));
   figures.runEnded(ended("completed", 1, 13 * HOUR_MS));
@@ -72,7 +72,7 @@ test("what ended more than a day ago is forgotten", () => {
   expect(figures.runsOf("order", 2).completed).toBe(0);
 });
 
-test("a server knows the runs that ended before it opened, once", async () => {
+test("a server counts the runs that ended before it opened, once", async () => {
   await using served = await openServed([hello]);
   const { runtime } = served;
   await runtime.runWorkflow(hello);
@@ -90,7 +90,7 @@ test("a server knows the runs that ended before it opened, once", async () => {
   }
 });
 
-test("the run, the figures and the metrics have the same wait and execution time", async () => {
+test("the run, the statistics and the metrics report the same wait and execution time", async () => {
   await using served = await openServed([hello]);
   const { runtime, server } = served;
   const end = runtime.events.once("workflowCompleted");
@@ -112,7 +112,7 @@ test("the run, the figures and the metrics have the same wait and execution time
   }
 });
 
-test("a node notes commits, who is behind and who is gone", async () => {
+test("a node records commits, lagging nodes and unreachable nodes", async () => {
   const nodes = ["amber", "birch", "cedar"];
   const cluster = await TestCluster.open({ nodes, seed: 11, workflows: [hello] });
   const core = cluster.core("birch");
@@ -139,7 +139,7 @@ test("a node notes commits, who is behind and who is gone", async () => {
   await cluster.close();
 });
 
-test("the node that leads knows how long commits took since the last look", () => {
+test("the leader reports commit latency since the last sample", () => {
   const clock = { now: 1000, leads: true };
   const lengths = new CommitLengths({ leads: () => clock.leads, now: () => clock.now });
   for (let ms = 1; ms <= 100; ms += 1) lengths.applied(1000 - ms);
@@ -150,7 +150,7 @@ test("the node that leads knows how long commits took since the last look", () =
   expect(lengths.take()).toBeNull();
 });
 
-test("no more than 15 minutes are kept", async () => {
+test("at most 15 minutes are retained", async () => {
   await using served = await openServed([hello]);
   const { runtime } = served;
   const core = insideOf(runtime)?.core;

@@ -15,7 +15,7 @@ async function becomesReady(served: Served): Promise<void> {
   await expect.poll(async () => (await at(served, "ready")).status, EVENTUALLY).toBe(200);
 }
 
-test("a node that is open is alive and ready", async () => {
+test("an open node is live and ready", async () => {
   await using served = await openServed([]);
   expect((await at(served, "live")).text).toBe("alive\n");
   await becomesReady(served);
@@ -25,7 +25,7 @@ test("a node that is open is alive and ready", async () => {
   expect([status, body.ready]).toEqual([200, true]);
 });
 
-test("probes need no token, and no name of this machine", async () => {
+test("probes need no token, and accept any Host header", async () => {
   const authenticate = (): null => null;
   await using served = await openServed([], { auth: { authenticate } });
   expect((await at(served, "live")).status).toBe(200);
@@ -33,7 +33,7 @@ test("probes need no token, and no name of this machine", async () => {
   expect((await at(served, "health")).status).toBe(401);
 });
 
-test("a node that closes is alive and takes no more calls", async () => {
+test("a closing node is live and accepts no more calls", async () => {
   let finishStep: (() => void) | undefined;
   const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) => {
     await ctx.step(

@@ -1,4 +1,4 @@
-/** Goal: a large run is read in answers of bounded size, and nothing of it is lost. Method: a real node, asked by HTTP. */
+/** Goal: a large run is read completely, in responses of bounded size. Method: HTTP requests to a real node. */
 import { defineWorkflow, signal } from "raftwork";
 import type { HistoryAnswer, HistoryEventAnswer, RunAnswer, RunsAnswer } from "raftwork/server";
 import * as v from "valibot";
@@ -56,7 +56,7 @@ test("without valueBytesMax a page has all events, whole", async () => {
   expect(events.at(-2)?.value).toEqual({ status: "completed", result: LONG });
 });
 
-test("values above valueBytesMax are replaced by their beginning and size", async () => {
+test("values above valueBytesMax are replaced by a prefix and their size", async () => {
   const events = (await pagesOf("valueBytesMax=10")).flat();
   expect(events.map(({ index }) => index)).toEqual([...events.keys()]);
   expect(events.map(({ value, preview }) => preview ?? value)).toEqual([
@@ -86,7 +86,7 @@ test("long variables are previews in the description of a run", async () => {
   expect((await served.get("/runs/large")).body["variables"]).toEqual({ long: LONG, short: 1 });
 });
 
-test("variables that do not fit the answer have their size only", () => {
+test("variables that do not fit into the response report only their size", () => {
   const payload = encodePayload(LONG, LIMITS);
   const payloads = new Map(Object.entries({ first: payload, second: payload }));
   expect(shownPayloads(payloads, 1_000_000, VISIBLE)).toEqual({
@@ -113,7 +113,7 @@ test.each([
   expect(previewOf(encodeWithNotes(value, notes, LIMITS), bytesMax, VISIBLE)?.text).toBe(text);
 });
 
-test("the shape of a large run is read once, and then only what is new", async () => {
+test("the shape of a large run is read once, and then incrementally", async () => {
   const run = await served.runtime.startWorkflow(growing);
   for await (const { index } of run.history({ follow: true })) if (index === 1) break;
   const { reader } = insideOf(served.runtime)?.core.group ?? expect.unreachable();

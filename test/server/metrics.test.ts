@@ -21,7 +21,7 @@ const charge = defineWorkflow({ name: "charge", version: 1 }, async (ctx, cents:
   return cents;
 });
 
-test("/metrics has what happened, and the figures of the process", async () => {
+test("/metrics reports run activity and process metrics", async () => {
   await using served = await openServed([charge]);
   const { runtime, server } = served;
   await runtime.runWorkflow(charge, 1);
@@ -62,7 +62,7 @@ test("/metrics has what happened, and the figures of the process", async () => {
   expect(valueOf('disk_bytes{part="journal"}')).toBeGreaterThan(0);
 });
 
-test("a registry of one's own has them, until the server closes", async () => {
+test("a custom registry has the metrics until the server closes", async () => {
   const registry = new Registry();
   await using served = await openServed([charge], { metrics: { registry } });
   await served.runtime.runWorkflow(charge, 1);
@@ -71,7 +71,7 @@ test("a registry of one's own has them, until the server closes", async () => {
   expect(await registry.metrics()).not.toContain("raftwork_");
 });
 
-test("a server that could not open leaves nothing in the registry, and none of its listeners", async () => {
+test("a server that fails to open leaves no metrics in the registry, and no listeners", async () => {
   const registry = new Registry();
   await using served = await openServed([charge]);
   const { runtime, server } = served;
@@ -87,7 +87,7 @@ test("a server that could not open leaves nothing in the registry, and none of i
   expect(await registry.metrics()).toContain("raftwork_runs_active");
 });
 
-test("a sum over three nodes counts each run once, whoever leads", async () => {
+test("a sum over three nodes counts each run once, under any leader", async () => {
   const nodes = ["amber", "birch", "cedar"];
   const cluster = await TestCluster.open({ nodes, seed: 7, workflows: [charge] });
   const counts = nodes.map((nodeId) => {
@@ -112,7 +112,7 @@ test("a sum over three nodes counts each run once, whoever leads", async () => {
   await cluster.close();
 });
 
-test("what is true of the whole cluster is right when the figures of all nodes are added up", async () => {
+test("cluster-wide metrics are correct when summed over all nodes", async () => {
   const nodes = ["amber", "birch", "cedar"];
   const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
     await ctx.waitForSignal("go");
@@ -144,7 +144,7 @@ test("what is true of the whole cluster is right when the figures of all nodes a
   await cluster.close();
 });
 
-test("a registry for OpenMetrics ends the names of counters with one _total", async () => {
+test("an OpenMetrics registry gives counter names a single _total suffix", async () => {
   const registry = new Registry<OpenMetricsContentType>();
   registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE);
   await using served = await openServed([charge], { metrics: { registry } });
@@ -173,7 +173,7 @@ test("resetMetrics() starts counters and histograms at zero, and leaves gauges",
   );
 });
 
-test("folders of others in the data directory are not read", async () => {
+test("unrelated folders in the data directory are not read", async () => {
   await using served = await openServed([]);
   const dataDir = insideOf(served.runtime)?.dataDir ?? "";
   mkdirSync(join(dataDir, "lost+found"));
@@ -184,7 +184,7 @@ test("folders of others in the data directory are not read", async () => {
   expect(otherBytes).toBeLessThan(1_000_000);
 });
 
-test("a figure that cannot be read is left out, and the others are sent", async () => {
+test("a metric that cannot be read is omitted, and the others are sent", async () => {
   await using served = await openServed([]);
   const { runtime, server } = served;
   const { core, dataDir } = insideOf(runtime) ?? expect.unreachable();

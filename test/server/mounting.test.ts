@@ -120,7 +120,7 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
     expect(new URL(servers[0]?.url ?? "", address).href).toBe(url("/"));
   });
 
-  test("the page is there, and so is the stream of changes", async () => {
+  test("the page and the change feed are served", async () => {
     const page = await got(url("/"));
     expect([page.status, page.headers.get("x-content-type-options")]).toEqual([200, "nosniff"]);
     const aborting = new AbortController();
@@ -132,14 +132,14 @@ describe.each(Object.keys(frameworks))("in %s", (name) => {
   });
 });
 
-test("a request whose socket is not known needs auth", async () => {
+test("a request from an unknown socket needs auth", async () => {
   const request = new Request("http://localhost/raftwork/api/v1/runs");
   const answer = await served.server.fetch(request);
   expect(answer.status).toBe(403);
   expect(await answer.text()).toContain("the option auth of serve");
 });
 
-test("the page finds its files also at an address without a slash at its end", async () => {
+test("the page also loads its files from a URL without a trailing slash", async () => {
   const { server } = served;
   const page = await server.fetch(new Request("http://localhost/raftwork?run=a"));
   expect(page.status).toBe(200);

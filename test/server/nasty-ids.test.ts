@@ -45,7 +45,7 @@ beforeAll(async () => {
 });
 afterAll(() => served[Symbol.asyncDispose]());
 
-test.each(IDS)("%j is the name of a run, and nothing else", async (workflowId) => {
+test.each(IDS)("%j is treated only as a workflow id", async (workflowId) => {
   const start = { workflow: "echo", workflowId, input: workflowId };
   const started = await served.post<StartedAnswer>("/runs", start);
   expect(started.body).toEqual({ workflowId, runNumber: 1, started: true });
@@ -66,13 +66,16 @@ test.each(IDS)("%j is the name of a run, and nothing else", async (workflowId) =
   }
 });
 
-test.each(["\u001b[2J", "a\nb", "", "\ud800"])("%j is no name", async (workflowId) => {
-  const { body } = await served.post("/runs", { workflow: "echo", workflowId });
-  expect(body).toMatchObject({ code: "ERR_INVALID_ARGUMENT", status: 400 });
-  expect(body["detail"]).not.toContain("\u001b");
-});
+test.each(["\u001b[2J", "a\nb", "", "\ud800"])(
+  "%j is not a valid workflow id",
+  async (workflowId) => {
+    const { body } = await served.post("/runs", { workflow: "echo", workflowId });
+    expect(body).toMatchObject({ code: "ERR_INVALID_ARGUMENT", status: 400 });
+    expect(body["detail"]).not.toContain("\u001b");
+  },
+);
 
-test("a spreadsheet gets texts, never formulas", async () => {
+test("CSV cells are text, never formulas", async () => {
   await served.runtime.startWorkflow(echo, 1, { workflowId: '@a,"b"' });
   const { text, headers } = await served.get("/runs?prefix=", { accept: "text/csv" });
   expect(headers.get("content-type")).toBe("text/csv; charset=utf-8");
@@ -83,7 +86,7 @@ test("a spreadsheet gets texts, never formulas", async () => {
   expect(lines.filter((line) => /^[=+\-@]/.test(line))).toEqual([]);
 });
 
-test("a spreadsheet is told that the file is in UTF-8, and takes no wide sign for a formula", async () => {
+test("CSV has a UTF-8 byte order mark, and escapes full-width formula characters", async () => {
   await served.runtime.startWorkflow(echo, 1, { workflowId: "＝1+1 Müller" });
   const headers = { accept: "text/csv" };
   const response = await fetch(`${served.server.url}api/v1/runs?limit=1`, { headers });
@@ -104,6 +107,6 @@ test("audit lines have ids as fields, never as their message", () => {
   });
 });
 
-test("a terminal shows what would steer it", () => {
+test("control characters are escaped for terminals", () => {
   expect(asTerminalText("a\u001b[2J\u202Eb")).toBe("a\\u001b[2J\\u202eb");
 });

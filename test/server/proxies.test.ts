@@ -1,4 +1,4 @@
-/** Goal: the server follows the rules of HTTP that proxies, caches and load balancers rely on. Method: a real node, asked by HTTP. */
+/** Goal: the server follows the rules of HTTP that proxies, caches and load balancers rely on. Method: HTTP requests to a real node. */
 import { get } from "node:http";
 import { defineWorkflow } from "raftwork";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
@@ -32,7 +32,7 @@ test.each(["/changes", "/runs/s/history", "/runs/s/streams/words"])(
 test.each([
   { accept: `${LINES}; heartbeat=true`, expected: "\n1\n" },
   { accept: LINES, expected: "1\n" },
-])("after 15 s of silence, a client that accepts $accept reads $expected", async (row) => {
+])("after 15 s without events, a client that accepts $accept reads $expected", async (row) => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   async function* late(): AsyncGenerator<number> {
     await vi.advanceTimersByTimeAsync(HEARTBEAT_MS);
@@ -44,7 +44,7 @@ test.each([
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test("lines with a limit end at the limit, without waiting for another event", async () => {
+test("a line stream with a limit ends at the limit, without waiting for another event", async () => {
   const { body } = await served.get("/runs/s/history?follow=true&limit=1", { accept: LINES });
   expect(body).toMatchObject({ index: 0 });
 });

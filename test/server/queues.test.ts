@@ -15,7 +15,7 @@ beforeAll(async () => {
 });
 afterAll(() => served[Symbol.asyncDispose]());
 
-test("a queue is described, paused, limited and resumed; a run says that it waits", async () => {
+test("a queue is described, paused, limited and resumed; a run reports that it is queued", async () => {
   const path = `/queues/${encodeURIComponent("a / mail")}`;
   for (const workflowId of ["1", "2"]) {
     const body = { workflow: "mail", workflowId, queueKey: "ada", priority: 1 };
@@ -45,7 +45,7 @@ test("a queue is described, paused, limited and resumed; a run says that it wait
   ]);
 });
 
-test("a fork waits in its queue if it is asked to", async () => {
+test("a fork waits in its queue on request", async () => {
   const { runtime } = served;
   const run = await runtime.startWorkflow(mail, undefined, { workflowId: "forked" });
   await run.signal("note");

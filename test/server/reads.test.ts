@@ -56,7 +56,7 @@ function fitting<T>(schema: v.GenericSchema<T>, body: unknown): T {
 const runs = async (parameters: string): Promise<RunsAnswer> =>
   fitting(schemas.runsAnswer, (await served.get(`/runs?${parameters}`)).body);
 
-test("runs are listed with where each stands", async () => {
+test("runs are listed with their status", async () => {
   const all = await runs("");
   expect(all.runs.map(({ workflowId }) => workflowId)).toEqual([
     "order/sleeps",
@@ -83,7 +83,7 @@ test.each([
   expect(page.runs.map(({ workflowId }) => workflowId)).toEqual(expected);
 });
 
-test("pages follow one another by their cursors", async () => {
+test("pages are linked by their cursors", async () => {
   const found: string[] = [];
   let cursor: string | null = "";
   while (cursor !== null) {
@@ -95,7 +95,7 @@ test("pages follow one another by their cursors", async () => {
   expect(found).toEqual(["order/sleeps", "order/waits", "order/fails", "order/completes"]);
 });
 
-test("the shape of a run says when its steps worked and failed", async () => {
+test("the shape of a run reports when its steps ran and failed", async () => {
   const page = await runs("shape=true&prefix=order/fails");
   expect(page.runs[0]?.shape?.map(({ hasFailed }) => hasFailed)).toEqual([false, true]);
 });
@@ -107,7 +107,7 @@ test("a run is described with its values", async () => {
   expect(run.pendingOperations.map(({ key }) => key)).toEqual(["signal:go#0"]);
 });
 
-test("a history has its events in order, its end alone, or one a line", async () => {
+test("a history is returned in order, as only its end, or as one event per line", async () => {
   const { body } = await served.get<HistoryAnswer>("/runs/order%2Fcompletes/history?limit=2");
   const page = fitting(schemas.historyAnswer, body);
   expect(page.events.map(({ index, type }) => [index, type])).toEqual([
@@ -138,7 +138,7 @@ test.each([
   expect(indexesIn(text)).toEqual(expected);
 });
 
-test("a result is there, is an error, or is not there yet", async () => {
+test("a result is a value, an error, or still pending", async () => {
   const completed = await served.get("/runs/order%2Fcompletes/result");
   expect([completed.status, fitting(schemas.resultAnswer, completed.body).value]).toEqual([
     200,
@@ -152,7 +152,7 @@ test("a result is there, is an error, or is not there yet", async () => {
   expect([running.status, running.body["status"]]).toEqual([202, "running"]);
 });
 
-test("workflows are listed with nodes, runs, messages and how they went", async () => {
+test("workflows are listed with nodes, runs, messages and outcomes", async () => {
   const { body } = await served.get<WorkflowsAnswer>("/workflows");
   const figure = expect.any(Number);
   expect(fitting(schemas.workflowsAnswer, body).workflows).toEqual([
@@ -183,7 +183,7 @@ test("workflows are listed with nodes, runs, messages and how they went", async 
   ]);
 });
 
-test("the cluster of one node names it", async () => {
+test("a single-node cluster lists its node", async () => {
   const cluster = fitting(schemas.clusterAnswer, (await served.get("/cluster")).body);
   expect(cluster.members.map(({ nodeId, isLeader }) => [nodeId, isLeader])).toEqual([
     [served.runtime.nodeId, true],

@@ -32,7 +32,7 @@ test("a schedule is listed and described", async () => {
   expect(workflows.map(({ name }) => name)).toEqual(["report"]);
 });
 
-test("it is paused, triggered, resumed, filled and deleted", async () => {
+test("a schedule is paused, triggered, resumed, backfilled and deleted", async () => {
   const paused = await served.post("/schedules/new%20year/pause", { reason: "stocktaking" });
   expect(paused.status).toBe(204);
   const { body } = await served.get<ScheduleAnswer>("/schedules/new%20year");

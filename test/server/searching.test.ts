@@ -40,7 +40,7 @@ test.each([
   expect(counted.body).toMatchObject({ count: found.length, groups: null });
 });
 
-test("runs are counted apart by status, workflow or attribute", async () => {
+test("run counts are grouped by status, workflow or attribute", async () => {
   const groupsBy = async (query: string): Promise<unknown> =>
     (await served.get<RunCountsAnswer>(`/run-counts?${query}`)).body.groups;
   expect(await groupsBy("by=status")).toEqual({ completed: 3 });
@@ -58,13 +58,13 @@ test.each([
   { query: "attribute=!hold=true", says: '\\"!hold=true\\"' },
   { query: "by=customer", says: "attribute:name" },
   { query: "status=failed&status=running", says: "status" },
-])("$query is refused, and told why", async ({ query, says }) => {
+])("$query is refused with a reason", async ({ query, says }) => {
   const { status, text } = await served.get(`/run-counts?${query}`);
   expect(status).toBe(400);
   expect(text).toContain(says);
 });
 
-test("who may not see values cannot look for them", async () => {
+test("a caller without permission to see values cannot search by them", async () => {
   await using hidden = await openServed([order], {
     values: "hidden",
     auth: { anonymous: "read" },

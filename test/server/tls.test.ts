@@ -29,7 +29,7 @@ function me(url: string, client: string | null): Promise<{ status: number; text:
   });
 }
 
-test("a certificate of the clients' authority is a name, one of another is nothing", async () => {
+test("a certificate from the client CA identifies the caller; one from another CA does not", async () => {
   const tls = { cert: read("a"), key: key("a"), ca: read("ca"), clients: "optional" } as const;
   const name = /CN=(.*)/.exec(new X509Certificate(read("b")).subject)?.[1] ?? "";
   const auth = { clients: [{ name, role: "operate" }] } as const;
@@ -41,7 +41,7 @@ test("a certificate of the clients' authority is a name, one of another is nothi
   expect((await me(served.server.url, null)).status).toBe(401);
 });
 
-test("the authority of the cluster's nodes is none for clients", () => {
+test("the CA of the cluster's nodes is not trusted for clients", () => {
   const tls = { cert: read("a"), key: key("a") };
   expect(() => checkAuthority({ ...tls, ca: read("ca") }, read("ca"))).toThrow("serve.tls.ca");
   expect(() => checkAuthority({ ...tls, ca: read("other-ca") }, read("ca"))).not.toThrow();
@@ -51,6 +51,6 @@ test.each([
   ["the key in place of the certificate", { cert: key("a"), key: key("a") }],
   ["the key of another certificate", { cert: read("a"), key: key("b") }],
   ["a certificate that was cut off", { cert: read("a").slice(0, 200), key: key("a") }],
-])("%s is refused by the name of the option", (_what, tls) => {
+])("%s is refused with the name of the option", (_what, tls) => {
   expect(() => checkServeOptions({ tls })).toThrow(expect.objectContaining({ field: "serve.tls" }));
 });
