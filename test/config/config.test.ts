@@ -101,14 +101,14 @@ test.each([
     { cluster: { initialNodes: [{ nodeId: "01", address: "a:1" }] } },
   ],
 ])(
-  "%s is the text that was written, though YAML takes it for something else",
+  "%s is read as the written text, although YAML parses it as another type",
   async (text, wanted) => {
     await writeFile(join(directory, "raftwork.yaml"), text);
     expect(await loadConfig({ directory, environment: {} })).toEqual(wanted);
   },
 );
 
-describe("what cannot be read is told with its place", () => {
+describe("a parse error is reported with its position", () => {
   test.each([
     ["a tab as indentation", "a:\n\tb: 1", "raftwork.yaml:2", "Tabs"],
     ["a key twice", "nodeId: a\nnodeId: b", "raftwork.yaml:2", "unique"],
@@ -128,7 +128,7 @@ describe("what cannot be read is told with its place", () => {
   });
 });
 
-test("flags come before the environment, and that before the file", async () => {
+test("flags override the environment, which overrides the file", async () => {
   await writeFile(join(directory, "raftwork.yaml"), YAML);
   const environment = {
     RAFTWORK_NODE_ID: "birch",
@@ -147,7 +147,7 @@ test("flags come before the environment, and that before the file", async () => 
   expect(found.get("dataDir")?.from).toBe("raftwork.yaml:2");
 });
 
-test("an unknown variable is refused with the nearest name, those of Kubernetes are passed over", async () => {
+test("an unknown variable is refused with the closest name; Kubernetes variables are ignored", async () => {
   const links = {
     RAFTWORK_SERVICE_HOST: "10.0.0.9",
     RAFTWORK_PORT: "tcp://10.0.0.9:7480",
@@ -159,7 +159,7 @@ test("an unknown variable is refused with the nearest name, those of Kubernetes 
   await expect(wrong).rejects.toThrow("perhaps RAFTWORK_LISTEN_PORT");
 });
 
-test("every option of the table is one that a runtime or its server takes, under names of its own", async () => {
+test("every option in the table is accepted by the runtime or its server, and has unique names", async () => {
   const paths = [...OPTION_KINDS.keys()];
   expect(new Set(paths.map(variableOf)).size).toBe(paths.length);
   expect(new Set(paths.map(flagOf)).size).toBe(paths.length);
@@ -181,7 +181,7 @@ test("every option of the table is one that a runtime or its server takes, under
   }
 });
 
-test("files of a certificate may be in UTF-16, as PowerShell writes them", async () => {
+test("certificate files may be in UTF-16, as PowerShell writes them", async () => {
   const files = { certFile: "a.pem", keyFile: "a.key" };
   for (const name of Object.values(files)) {
     const pem = await readFile(

@@ -1,5 +1,5 @@
-// Goal: options mean what their author meant, or a message says why not; a node that has data keeps its directory and its id. Method: a
-// file, variables and real nodes in a working directory of the test's own.
+// Goal: options are read as their author intended, or a message explains why not; a node that has data keeps its directory and id.
+// Method: a file, environment variables and real nodes in a temporary working directory.
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -178,7 +178,7 @@ describe("a node that has data", () => {
     await expect(opened({ dataDir: "old", nodeId: "other-id" })).rejects.toThrow("other-id");
   });
 
-  test("starts with values that a new node is refused, with warnings", async () => {
+  test("starts with warnings on values that are refused for a new node", async () => {
     await opened({ dataDir: "old", nodeId: '"amber"' });
     const yaml = "dataDir: old\nlabels: $[UNSET]\nretention: { runs: 100.000 }";
     const { options, warnings } = await read(yaml, { RAFTWORK_NODE_ID: '"amber"' });
