@@ -3,7 +3,7 @@ import { runInNewContext } from "node:vm";
 import { expect, onTestFinished, test } from "vitest";
 import { builtInName } from "../../src/util/built-in.ts";
 
-test("dates are dates where a framework has replaced their constructor", () => {
+test("dates are recognized when a framework has replaced their constructor", () => {
   const dates = Date.prototype;
   const { constructor } = dates;
   onTestFinished(() => {

@@ -92,7 +92,7 @@ function quiet(options: { lingerMs?: number } = {}): Loop {
   return loop;
 }
 
-describe("a thread that waits", () => {
+describe("a waiting thread", () => {
   test("sleeps until it has seen a window without contention, and then polls", () => {
     const loop = new Loop();
     expect(loop.waitFor(50)).toBe(0);
@@ -100,7 +100,7 @@ describe("a thread that waits", () => {
     expect(loop.wait().during).toBeGreaterThan(15);
   });
 
-  test("polls from the beginning to the end of what it waits for, and no longer", () => {
+  test("polls from the start to the end of a wait, and no longer", () => {
     const loop = quiet();
     const { during, after } = loop.wait(0.5, 10);
     expect(during).toBeGreaterThan(45);
@@ -112,7 +112,7 @@ describe("a thread that waits", () => {
     expect(loop.wait(30).during).toBeLessThanOrEqual(101);
   });
 
-  test("sleeps when what it waits for usually takes longer than 1 ms, until that changes", () => {
+  test("sleeps while its waits usually take longer than 1 ms", () => {
     const loop = quiet();
     for (let count = 0; count < 20; count += 1) loop.wait(5);
     expect(loop.wait(5).during).toBe(0);
@@ -120,7 +120,7 @@ describe("a thread that waits", () => {
     expect(loop.wait().during).toBeGreaterThan(15);
   });
 
-  test("turns once at a time, however closely one wait follows the other", () => {
+  test("runs a single poll loop, however closely waits follow each other", () => {
     const loop = quiet();
     for (let count = 0; count < 5; count += 1) {
       loop.poll.began();
@@ -132,7 +132,7 @@ describe("a thread that waits", () => {
 });
 
 describe("contention", () => {
-  test("sends it to sleep within 100 ms, for 200 ms", () => {
+  test("puts the thread to sleep within 100 ms, for 200 ms", () => {
     const loop = quiet();
     loop.waitedShare = 0.3;
     loop.waitFor(110);
@@ -141,7 +141,7 @@ describe("contention", () => {
     expect(loop.waitFor(200)).toBeGreaterThan(0);
   });
 
-  test("of a single window does not", () => {
+  test("in a single window does not put the thread to sleep", () => {
     const loop = quiet();
     for (let round = 0; round < 10; round += 1) {
       loop.waitedShare = 0.3;
@@ -151,7 +151,7 @@ describe("contention", () => {
     }
   });
 
-  test("that goes on makes the pauses longer, up to 10 s", () => {
+  test("that persists lengthens the pauses, up to 10 s", () => {
     const loop = quiet();
     loop.waitedShare = 0.3;
     const turns = loop.waitFor(60_000);
@@ -161,7 +161,7 @@ describe("contention", () => {
     expect(loop.waitFor(11_000)).toBeGreaterThan(0);
   });
 
-  test("that was over for a window is forgotten: the next pause is a short one", () => {
+  test("that is absent for one window resets the backoff: the next pause is short", () => {
     const loop = quiet();
     loop.waitedShare = 0.3;
     loop.waitFor(5_000);
@@ -173,14 +173,14 @@ describe("contention", () => {
     expect(loop.waitFor(400)).toBeGreaterThan(0);
   });
 
-  test("that the system tells nothing of any more sends it to sleep for good", () => {
+  test("that the system stops reporting puts the thread to sleep permanently", () => {
     const loop = quiet();
     loop.waitedShare = Number.NaN;
     loop.waitFor(55);
     expect(loop.waitFor(30_000)).toBe(0);
   });
 
-  test("is not seen in a stretch in which the thread had nothing to wait for", () => {
+  test("is not measured while the thread has nothing to wait for", () => {
     const loop = quiet();
     loop.waitedShare = 1;
     loop.pass(5_000);
@@ -197,14 +197,14 @@ describe("a thread that lingers", () => {
     expect(after).toBeGreaterThan(20);
   });
 
-  test("gives up when the next wait does not come, and does not linger after a wait that came late", () => {
+  test("stops when no next wait comes, and does not linger after a wait that came late", () => {
     const loop = quiet({ lingerMs: 0.3 });
     expect(loop.wait(0.2, 20).after).toBeLessThanOrEqual(31);
     expect(loop.wait(0.2, 20).after).toBeLessThanOrEqual(1);
   });
 });
 
-test("who watches is told of the beginning, of each turn, and of the end, also of one that ends early", () => {
+test("an observer is notified of the start, each iteration and the end, including an early end", () => {
   const loop = quiet();
   loop.watched.length = 0;
   const { during, after } = loop.wait(0.2, 0.1);
@@ -216,7 +216,7 @@ test("who watches is told of the beginning, of each turn, and of the end, also o
   expect(loop.watched).toEqual(["began", 1, "ended"]);
 });
 
-test("after its end nothing turns, and the run queue is closed once", () => {
+test("polling stops after it is ended, and the run queue is closed once", () => {
   const loop = quiet();
   loop.poll.began();
   loop.poll.stop();
@@ -227,7 +227,7 @@ test("after its end nothing turns, and the run queue is closed once", () => {
   expect(loop.closed).toBe(1);
 });
 
-test("where Linux tells how long a thread waited, that is a time that only grows", () => {
+test("the run queue wait time, where Linux reports it, only increases", () => {
   const queue = openRunQueue();
   // Other systems do not report it.
   expect(queue !== null).toBe(existsSync("/proc/thread-self/schedstat"));
@@ -241,7 +241,7 @@ test("where Linux tells how long a thread waited, that is a time that only grows
   expect(second).toBeLessThan(performance.now());
 });
 
-test("a worker's look at the queue is the mean of what it and the main thread have waited", async () => {
+test("a worker's run queue sample is the mean of its own and the main thread's wait time", async () => {
   if (openRunQueue() === null) return;
   const program = `
     import { readFileSync } from "node:fs";

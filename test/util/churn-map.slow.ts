@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { describe, expect, test } from "vitest";
 
-describe("what has left", () => {
+describe("a removed entry", () => {
   // In a process of its own, whose flags are known, with the built package. There were 64 values at most at a time.
   const program = `
     import { ChurnMap } from ${JSON.stringify(new URL("../../dist/util/churn-map.js", import.meta.url).href)};
@@ -22,7 +22,7 @@ describe("what has left", () => {
     gc({ type: "minor" });
     console.log(process.memoryUsage().heapUsed - before);`;
 
-  test("does not stay until the old generation is collected", () => {
+  test("is freed without a collection of the old generation", () => {
     const flags = ["--expose-gc", "--input-type=module", "--eval", program];
     const left = Number(execFileSync(process.execPath, flags, { encoding: "utf8" }));
     // 24 MB went through it. A Map leaves 9 to 15 of them behind; these are of the time before the first move.

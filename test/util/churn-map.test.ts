@@ -52,15 +52,15 @@ function compare(tried: Tried, keys: number): void {
 }
 
 describe(`ChurnMap and SmallMap (SEED=${SEED})`, () => {
-  test.each([1, 2, 3, 40, 300])("a ChurnMap of up to %i keys is a Map", (keys) => {
+  test.each([1, 2, 3, 40, 300])("a ChurnMap of up to %i keys behaves like a Map", (keys) => {
     compare(new ChurnMap<string, number>(), keys);
   });
 
-  test.each([1, 2, 3, 40])("a SmallMap of up to %i keys is a Map", (keys) => {
+  test.each([1, 2, 3, 40])("a SmallMap of up to %i keys behaves like a Map", (keys) => {
     compare(new SmallMap<number>(), keys);
   });
 
-  test("a ChurnSet is a Set", () => {
+  test("a ChurnSet behaves like a Set", () => {
     const random = new SeededRandom(SEED);
     const model = new Set<number>();
     const tried = new ChurnSet<number>();

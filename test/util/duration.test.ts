@@ -68,7 +68,7 @@ describe("parseTimeLeft", () => {
     { value: "-3.5s", ms: 0 },
     { value: 250, ms: 250 },
     { value: "2h", ms: 7_200_000 },
-  ])("takes $value for $ms ms", ({ value, ms }) => {
+  ])("reads $value as $ms ms", ({ value, ms }) => {
     expect(parseTimeLeft(value, "timeout")).toBe(ms);
   });
 

@@ -1,4 +1,4 @@
-// Goal: UUIDs are what RFC 9562 says: unique, in the order of time, and the same again only from a seed.
+// Goal: UUIDs conform to RFC 9562: unique, ordered by time, and reproducible only from a seed.
 import { describe, expect, test } from "vitest";
 import { AscendingUuids, SeededIds, secureIds } from "../../src/util/ids.ts";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -11,7 +11,7 @@ function timeOf(uuid: string): number {
 }
 
 describe("a UUID", () => {
-  test("begins with the time it was made at", () => {
+  test("starts with its creation time", () => {
     const before = systemScheduler.wallMs();
     const uuid = secureIds.uuid();
     const after = systemScheduler.wallMs();
@@ -20,13 +20,13 @@ describe("a UUID", () => {
     expect(timeOf(uuid)).toBeLessThanOrEqual(after);
   });
 
-  test("is no other one's, also of those that are made within a millisecond", () => {
+  test("is unique, also within one millisecond", () => {
     const uuids = Array.from({ length: 10_000 }, () => secureIds.uuid());
     expect(new Set(uuids).size).toBe(uuids.length);
     for (const uuid of uuids) expect(UUID.exec(uuid)?.[1]).toBe("7");
   });
 
-  test("comes after all before it, within a millisecond, after its 4,096th, and with a clock that is set back", () => {
+  test("sorts after all earlier ones: within a millisecond, beyond 4,096 in it, and when the clock is set back", () => {
     let now = 1_700_000_000_000;
     const ascending = new AscendingUuids(() => now);
     const uuids: string[] = [];
@@ -43,7 +43,7 @@ describe("a UUID", () => {
     expect(timeOf(uuids.at(-1) ?? "")).toBe(now + 1);
   });
 
-  test("comes again from the same seed, with no time in it", () => {
+  test("is reproducible from the same seed, and then contains no time", () => {
     const [one, other] = [new SeededIds(new SeededRandom(5)), new SeededIds(new SeededRandom(5))];
     const uuids = Array.from({ length: 100 }, () => one.uuid());
     expect(Array.from({ length: 100 }, () => other.uuid())).toEqual(uuids);

@@ -6,7 +6,7 @@ import { pathPart } from "../../src/util/path-part.ts";
 import { endOfTime, parseTime } from "../../src/util/time-text.ts";
 
 test.each(["order-7", "~", "~b3JkZXI", "..", ".a", "a/b c", "100%", "日本", `~${"é".repeat(300)}`])(
-  "%j goes through a path as it is",
+  "%j survives a round trip through a path",
   (id) => {
     const { pathname } = new URL(`/runs/${pathPart(id)}/history`, "http://a.test");
     const [, , part = ""] = pathname.split("/");
@@ -26,13 +26,13 @@ test.each([
 });
 
 test.each(["5", "day 5", "yesterday", "", "12/24/2026", "2030-13-45", "2030-01-31T25:00"])(
-  "%j is no time",
+  "%j is not a valid time",
   (text) => {
     expect(parseTime(text)).toBeNaN();
   },
 );
 
-test("a day lasts until its end, a time until itself", () => {
+test("endOfTime returns the end of the day for a date, and a time unchanged", () => {
   expect(new Date(endOfTime("2030-01-31")).toISOString()).toBe("2030-01-31T23:59:59.999Z");
   expect(endOfTime("2030-01-31T12:00Z")).toBe(parseTime("2030-01-31T12:00Z"));
 });

@@ -1,4 +1,4 @@
-// Goal: a TicketQueue gives each entry out once, in any order. Method: seeded steps beside a Map.
+// Goal: a TicketQueue returns each entry once, in any order. Method: seeded operations compared with a Map.
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
 import { TicketQueue } from "../../src/util/ticket-line.ts";
@@ -6,7 +6,7 @@ import { testSeed } from "../support/suite.ts";
 
 const SEED = testSeed();
 
-test(`gives what a map would, whatever the order (SEED=${SEED})`, () => {
+test(`returns the same as a Map, in any order (SEED=${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const line = new TicketQueue<{ readonly value: number }>();
   const model = new Map<number, { readonly value: number }>();
@@ -31,7 +31,7 @@ test(`gives what a map would, whatever the order (SEED=${SEED})`, () => {
   }
 });
 
-test("a ticket that is taken twice, or before it was given, gives nothing", () => {
+test("a ticket that is taken twice, or before it was issued, returns nothing", () => {
   const line = new TicketQueue<string>();
   expect(line.take(1)).toBeUndefined();
   expect(line.add("a")).toBe(1);
