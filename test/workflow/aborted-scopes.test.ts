@@ -17,7 +17,7 @@ function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
 
 describe("a scope with an AbortSignal", () => {
   test.each(["onEviction", "always"] as const)(
-    "calls off the slower of two steps, and leaves no timer (replay: %s)",
+    "cancels the slower of two steps, and leaves no timer (replay: %s)",
     async (replay) => {
       const aborted: string[] = [];
       const workflow = workflowOf(async (ctx) => {
@@ -52,7 +52,7 @@ describe("a scope with an AbortSignal", () => {
     },
   );
 
-  test("rejects its calls in the order in which they were made, in the turn of abort()", async () => {
+  test("rejects its calls in call order, in the turn of abort()", async () => {
     const workflow = workflowOf(async (ctx) => {
       const controller = new AbortController();
       const log: string[] = [];
@@ -83,7 +83,7 @@ describe("a scope with an AbortSignal", () => {
     expect(await node.run(workflow)).toEqual([...all, false, true]);
   });
 
-  test("is not begun when the signal is aborted already, and not touched when it has ended", async () => {
+  test("does not start if the signal is already aborted, and is unaffected once it has ended", async () => {
     const workflow = workflowOf(async (ctx) => {
       const controller = new AbortController();
       const options = { abortSignal: controller.signal };
@@ -112,7 +112,7 @@ describe("a scope with an AbortSignal", () => {
     expect(node.blocked.map(({ name }) => name)).toEqual(["NonDurableAwaitError"]);
   });
 
-  test("refuses what is no AbortSignal", async () => {
+  test("refuses a value that is not an AbortSignal", async () => {
     const workflow = workflowOf(async (ctx) => {
       try {
         return await ctx.scope("s", async () => 1, { abortSignal: {} as never });

@@ -1,4 +1,4 @@
-/** Goal: a function runs by its history alone. Method: one node over a FakeLog on virtual time. */
+/** Goal: a workflow function is driven only by its history. Method: one node over a FakeLog on virtual time. */
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { Harness } from "./harness.ts";
@@ -8,7 +8,7 @@ const hello = defineWorkflow({ name: "hello", version: 1 }, async (ctx, name: st
 );
 
 describe("basics", () => {
-  test("scenario 1: a run with one step returns its value, by a start, a checkpoint and an end", async () => {
+  test("scenario 1: a run with one step returns its value, with a start, a checkpoint and an end in the log", async () => {
     const node = await Harness.open({ workflows: [hello] });
     expect(await node.run(hello, "Ada", { workflowId: "h" })).toBe("Hello, Ada");
     expect(node.events).toEqual(["started h", "step:compose#0", "completed h"]);
@@ -40,7 +40,7 @@ describe("basics", () => {
     expect(node.fatal).toEqual([]);
   });
 
-  test("a variable shows what was assigned last, also when the log had no room for the assignment before", async () => {
+  test("a variable has the last assigned value, even if the log had no capacity for the previous assignment", async () => {
     const workflow = defineWorkflow({ name: "overtaken", version: 1 }, async (ctx) => {
       const variable = await ctx.replicatedVar("v", 0);
       const first = variable.set(1);

@@ -81,7 +81,7 @@ describe("cancellation", () => {
     },
   );
 
-  test("scenario 34, 93: a running step is aborted with reason ERR_CANCELLED, and what it comes to later has no effect", async () => {
+  test("scenario 34, 93: a running step is aborted with reason ERR_CANCELLED, and its late result has no effect", async () => {
     const reasons: string[] = [];
     let zombie: (value: string) => void = () => {};
     const workflow = workflowOf(async (ctx) =>
@@ -110,7 +110,7 @@ describe("cancellation", () => {
     expect(node.events).not.toContain("step:long#0");
   });
 
-  test("what is pending rejects in order of creation, in one turn, on every node", async () => {
+  test("pending operations reject in order of creation, in one turn, on every node", async () => {
     const traces: string[][] = [];
     const workflow = workflowOf(async (ctx) => {
       const trace: string[] = [];
@@ -153,7 +153,7 @@ describe("cancellation", () => {
     expect(traces).toEqual([trace, trace]);
   });
 
-  test("a call in a cancelled run takes its key and rejects at once, without a log entry", async () => {
+  test("a call in a cancelled run consumes its key and rejects immediately, without a log entry", async () => {
     const workflow = workflowOf(async (ctx) => {
       const first = await ctx.step("s", hang).catch((error: Error) => error.name);
       const names = await Promise.all(
@@ -193,7 +193,7 @@ describe("cancellation", () => {
     ]);
   });
 
-  test("scenario 95: a shielded scope completes although the run is cancelled, with all it starts", async () => {
+  test("scenario 95: a shielded scope and everything it starts complete although the run is cancelled", async () => {
     const workflow = workflowOf(async (ctx) => {
       const shielded = ctx.scope(
         "safe",
@@ -264,7 +264,7 @@ describe("cancellation", () => {
     expect(await node.run(workflow)).toEqual(["ScopeTimeoutError", false]);
   });
 
-  test("scenario 94: before the first instruction, twice, and after the end", async () => {
+  test("scenario 94: cancel before the function starts, twice, and after the end", async () => {
     let calls = 0;
     const workflow = workflowOf(async (ctx) => {
       calls += 1;
@@ -292,7 +292,7 @@ describe("cancellation", () => {
     expect(await node.wait(run.waitForCompletion())).toBe("returned all the same");
   });
 
-  test("a run that ends with another error after a cancel has failed; one that ends with what caused it is cancelled", async () => {
+  test("after a cancel, a run that throws another error fails; one that throws the cancellation is cancelled", async () => {
     const ends: [string, (error: Error) => unknown, new (...args: never[]) => Error][] = [
       ["another", () => new RangeError("mine"), WorkflowFailedError],
       ["caused", (cause) => new Error("wrapped", { cause }), WorkflowCancelledError],
@@ -321,7 +321,7 @@ describe("cancellation", () => {
     await expect(node.run(workflow)).rejects.toThrow(WorkflowFailedError);
   });
 
-  test("an assignment that is cancelled was never made: what is updated next is what is there", async () => {
+  test("a cancelled assignment leaves the variable unchanged", async () => {
     const workflow = workflowOf(async (ctx) => {
       const list = await ctx.replicatedVar<number[]>("list", [1]);
       await ctx.condition(() => ctx.abortSignal.aborted).catch(() => {});
@@ -338,7 +338,7 @@ describe("cancellation", () => {
     });
   });
 
-  test("a handler is cancelled with its run, and a run whose handlers end so is cancelled", async () => {
+  test("a handler is cancelled with its run, and the run then ends as cancelled", async () => {
     const workflow = workflowOf(async (ctx) => {
       ctx.onSignal("go", async (scoped) => scoped.sleep("1h"));
       await ctx.sleep("1h");
@@ -351,7 +351,7 @@ describe("cancellation", () => {
     await expect(node.wait(run.waitForCompletion(), 1000)).rejects.toThrow(WorkflowCancelledError);
   });
 
-  test("a handler that is cancelled with its run leaves the function the time to clean up", async () => {
+  test("a handler that is cancelled with its run lets the function finish its cleanup", async () => {
     for (const [ending, status] of [
       ["rethrows", "ERR_WORKFLOW_CANCELLED"],
       ["returns", "ERR_WORKFLOW_CANCELLED"],
@@ -387,7 +387,7 @@ describe("cancellation", () => {
     }
   });
 
-  test("a handler that is cancelled with its scope does not fail the run, which may cope with the scope's end", async () => {
+  test("a handler that is cancelled with its scope does not fail the run, which may handle the scope's end", async () => {
     for (const [ending, status] of [
       ["is cancelled", "completed"],
       ["fails", "failed"],
@@ -421,7 +421,7 @@ describe("cancellation", () => {
     }
   });
 
-  test("what a scope has left pending at its end is cancelled with those around it, and so is what it calls later", async () => {
+  test("operations that an ended scope left pending, or calls later, are cancelled with the enclosing scopes", async () => {
     const left: string[] = [];
     const workflow = workflowOf(async (ctx) => {
       const tasks: Promise<unknown>[] = [];
@@ -455,7 +455,7 @@ describe("cancellation", () => {
     expect(left).toEqual(["aborted", "rejected", "rejected", "fulfilled", "rejected"]);
   });
 
-  test("the timeout of a scope cancels what a scope inside it has left pending at its end", async () => {
+  test("the timeout of a scope cancels operations that an ended inner scope left pending", async () => {
     const workflow = workflowOf(async (ctx) =>
       ctx.scope(
         "outer",
@@ -474,7 +474,7 @@ describe("cancellation", () => {
     });
   });
 
-  test("a leader that takes over removes the timers that the cancelled run has no more", async () => {
+  test("a new leader removes the obsolete timers of a cancelled run", async () => {
     const workflow = workflowOf(async (ctx) => {
       await ctx.sleep("1d").catch(() => {});
       await ctx.scope("hold", (scoped) => scoped.waitForSignal("end"), { shield: true });
@@ -499,8 +499,8 @@ describe("cancellation", () => {
   });
 });
 
-describe("other ends", () => {
-  test("scenario 100: after terminate no code of the run is carried out, not even finally", async () => {
+describe("other ways to end", () => {
+  test("scenario 100: after terminate no code of the run is executed, not even finally", async () => {
     const ran: string[] = [];
     const reasons: string[] = [];
     const workflow = workflowOf(async (ctx) => {
@@ -552,7 +552,7 @@ describe("other ends", () => {
     expect(node.events.at(-1)).toMatch(/^timedOut/);
   });
 
-  test("scenario 9: with a start delay the function is called when that is over, once, also after a restart", async () => {
+  test("scenario 9: the function is called once when the start delay ends, also after a restart", async () => {
     const calledAt: number[] = [];
     const workflow = workflowOf(async (ctx) => {
       calledAt.push(ctx.now());

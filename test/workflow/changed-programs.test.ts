@@ -181,7 +181,7 @@ function shown(ops: readonly Op[]): unknown {
   });
 }
 
-test.each(seeds(SEEDS, SEED))("no step runs again, none is passed over (SEED=%d)", async (seed) => {
+test.each(seeds(SEEDS, SEED))("no step runs again, and none is skipped (SEED=%d)", async (seed) => {
   const random = new SeededRandom(seed);
   names = 0;
   const program = randomOps(random, 0);

@@ -65,8 +65,8 @@ function statusOf(node: Harness, workflowId: string): Promise<string> {
   );
 }
 
-describe("moments at which a leader dies", () => {
-  test("before a Send is committed: the next one sends the same", async () => {
+describe("the leader dies", () => {
+  test("before a Send is committed: the next leader proposes the same Send", async () => {
     const story = new Story();
     const first = await story.open({ manual: true });
     const starting = first.start(parent, 7, { workflowId: "p" });
@@ -85,7 +85,7 @@ describe("moments at which a leader dies", () => {
     expect(commandsOf(second).filter(({ type }) => type === "Send")).toHaveLength(1);
   });
 
-  test("behind a Send: the child is there, and its parent knows", async () => {
+  test("after a Send: the child exists, and its parent knows it", async () => {
     const story = new Story();
     const first = await story.open({ manual: true });
     const starting = first.start(parent, 7, { workflowId: "p" });
@@ -99,7 +99,7 @@ describe("moments at which a leader dies", () => {
     expect(commandsOf(second).filter(({ type }) => type === "Send")).toHaveLength(1);
   });
 
-  test("the child has ended while its parent was out of memory: that brings it back", async () => {
+  test("after the child ended while its parent was evicted: the end reloads the parent", async () => {
     const story = new Story();
     const { scheduler: housekeeping } = story;
     const first = await story.open({ housekeeping, settings: { idleEvictionMs: 1000 } });
@@ -112,7 +112,7 @@ describe("moments at which a leader dies", () => {
     expect(await second.wait(second.get(parent, "p").waitForCompletion())).toBe(7);
   });
 
-  test("the parent has ended and its children live: whoever leads next closes them", async () => {
+  test("after the parent ended with open children: the next leader closes them", async () => {
     const story = new Story();
     const first = await story.open({ manual: true });
     const starting = first.start(leaver, undefined, { workflowId: "p" });
@@ -127,7 +127,7 @@ describe("moments at which a leader dies", () => {
     expect(await statusOf(second, "left")).toBe("running");
   });
 
-  test("a Cancel is consumed and the child not asked: the next leader asks it, once", async () => {
+  test("after a Cancel is consumed but not sent to the child: the next leader sends it once", async () => {
     const story = new Story();
     const first = await story.open();
     const run = await first.start(parent, 7, { workflowId: "p" });
@@ -152,7 +152,7 @@ describe("moments at which a leader dies", () => {
     expect(cancels).toEqual([asked]);
   });
 
-  test("a snapshot with an end in it is installed: the parent goes on with that", async () => {
+  test("and a snapshot with the child's end is installed: the parent resumes with that result", async () => {
     const story = new Story();
     const leader = await story.open();
     const follower = await Harness.open({ workflows, scheduler: story.scheduler, lead: false });
@@ -170,7 +170,7 @@ describe("moments at which a leader dies", () => {
   });
 });
 
-describe("a node that stops behind any entry", () => {
+describe("a node that crashes after any entry", () => {
   const story = defineWorkflow({ name: "story", version: 1 }, async (ctx) => {
     const kept = await ctx.startChild(child, 1, {
       workflowId: "kept",
@@ -214,7 +214,7 @@ describe("a node that stops behind any entry", () => {
     return ended === "condition" ? point : 0;
   }
 
-  test("comes to the same end, and to no child twice", async () => {
+  test("reaches the same result, and starts no child twice", async () => {
     let point = 1;
     while ((await play(point)) > 0) point += 1;
     expect(point).toBeGreaterThan(15);

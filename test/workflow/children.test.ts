@@ -37,7 +37,7 @@ async function eventsOf(run: { history(): AsyncIterable<{ type: string }> }): Pr
 }
 
 describe("a child", () => {
-  test("is started and ends in two events of its parent, which knows its result", async () => {
+  test("adds a start and an end event to its parent, which receives its result", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx, n: number) => {
       const child = await ctx.startChild(double, n, { workflowId: "child-1" });
       return [child.workflowId, child.runNumber, await child.waitForCompletion()];
@@ -48,7 +48,7 @@ describe("a child", () => {
     expect(await eventsOf(run)).toEqual(["RunStart", "Sent", "ChildEnded", "RunComplete"]);
   });
 
-  test("knows its parent; a run that was only started has none", async () => {
+  test("knows its parent; a run that was started independently has none", async () => {
     const child = defineWorkflow({ name: "child", version: 1 }, async (ctx) => {
       await ctx.sleep(1);
       return ctx.parent;
@@ -63,7 +63,7 @@ describe("a child", () => {
     expect(await runtime.getRun("other").waitForCompletion()).toBeNull();
   });
 
-  test("that nobody waits for may fail", async () => {
+  test("that is not awaited may fail", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       await ctx.startChild(double, -1, { workflowId: "c" });
       await ctx.sleep("1h");
@@ -91,8 +91,8 @@ describe("a child", () => {
   });
 });
 
-describe("what cannot be started or sent", () => {
-  test("is told to the caller, which can go on", async () => {
+describe("a start or send that fails", () => {
+  test("is reported to the caller, which can continue", async () => {
     const unknown = defineWorkflow({ name: "unknown", version: 1 }, async () => {});
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       const codes = [
@@ -155,7 +155,7 @@ describe("what cannot be started or sent", () => {
   });
 });
 
-test("what a run sends arrives in the order in which it was called, awaited or not", async () => {
+test("a run's messages arrive in call order, awaited or not", async () => {
   const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
     const target = ctx.getRun(box, "box");
     const sent: Promise<void>[] = [];
@@ -195,7 +195,7 @@ describe("when the parent ends", () => {
     { policy: "terminate", status: "terminated", cleaned: 0 },
     { policy: "cancel", status: "cancelled", cleaned: 1 },
     { policy: "abandon", status: "completed", cleaned: 1 },
-  ])("a child of the policy $policy is $status", async ({ policy, status, cleaned }) => {
+  ])("a child with the policy $policy is $status", async ({ policy, status, cleaned }) => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       await ctx.startChild(patient, undefined, { workflowId: "c", parentClosePolicy: policy });
     });
@@ -206,7 +206,7 @@ describe("when the parent ends", () => {
     expect(runtime.executions("clean up")).toBe(cleaned);
   });
 
-  test("however it ends, all below it are closed", async () => {
+  test("all its descendants are closed, however it ends", async () => {
     const middle = defineWorkflow({ name: "middle", version: 1 }, async (ctx, at: number) => {
       await ctx.runChild(patient, undefined, { workflowId: `leaf-${at}` });
     });
@@ -259,7 +259,7 @@ describe("when the parent is cancelled", () => {
     expect((await runtime.getRun("c").describe()).status).toBe(child);
   });
 
-  test("a child that is still being started is started, and asked to end", async () => {
+  test("a child whose start is in flight is started and then cancelled", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) => {
       const part = new AbortController();
       const begun = ctx.scope("part", (scoped) => scoped.runChild(slow), {
@@ -275,7 +275,7 @@ describe("when the parent is cancelled", () => {
   });
 });
 
-test("a run that is started gets the signal that comes with the start, and so does one that is found", async () => {
+test("signal-with-start delivers the signal to a new run and to an existing one", async () => {
   const sender = defineWorkflow({ name: "sender", version: 1 }, async (ctx) => {
     for (const payload of [1, 2]) {
       const signal = { name: "put", payload } as const;
@@ -295,7 +295,7 @@ describe("continuing as new", () => {
     return [from, ctx.parent?.workflowId];
   });
 
-  test("a child is still the child, and its parent hears of the last end", async () => {
+  test("a child remains a child, and its parent receives the outcome of the last run", async () => {
     const parent = defineWorkflow({ name: "parent", version: 1 }, async (ctx) =>
       ctx.runChild(count, 0, { workflowId: "c" }),
     );
@@ -304,7 +304,7 @@ describe("continuing as new", () => {
     expect((await runtime.getRun("c").describe()).runNumber).toBe(4);
   });
 
-  test("a parent closes what its children have become", async () => {
+  test("a parent closes the latest run of a child that has continued as new", async () => {
     const forever = defineWorkflow({ name: "forever", version: 1 }, async (ctx): Promise<void> => {
       await ctx.sleep("1h");
       return ctx.continueAsNew();

@@ -1,4 +1,7 @@
-/** Goal: variables, time, random numbers, logger and checks of the context, as DESIGN says. Scenarios 16, 17, 47, 114, 168, 171. */
+/**
+ * Goal: the context's variables, time, random numbers, logger and validation behave as DESIGN specifies. Scenarios 16, 17, 47, 114,
+ * 168, 171.
+ */
 import { describe, expect, test } from "vitest";
 import type { WorkflowContext } from "../../src/api/context.ts";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -22,7 +25,7 @@ async function refusal(body: (ctx: WorkflowContext) => Promise<unknown>): Promis
 }
 
 describe("variables", () => {
-  test("value shows the last consumed, update goes on from the last assigned, awaited or not", async () => {
+  test("value is the last consumed assignment, and update builds on the last one made, awaited or not", async () => {
     const result = await inRun(async (ctx) => {
       const n = await ctx.replicatedVar("n", 1);
       const first = n.update((current) => current + 1);
@@ -52,7 +55,7 @@ describe("variables", () => {
     expect(result).toEqual({ refused: true, value: { items: [1, 3] }, same: true });
   });
 
-  test("scenario 168: rich values come back equal, and what cannot be frozen is a copy at every look", async () => {
+  test("scenario 168: rich values survive the round trip, and values that cannot be frozen are copied on every read", async () => {
     const rich = { at: new Date(5), set: new Set([1n]), map: new Map([["k", /x/g]]), u: undefined };
     const result = await inRun(async (ctx) => {
       const v = await ctx.replicatedVar("rich", rich);
@@ -90,7 +93,7 @@ describe("variables", () => {
     ).toContain("VariableExistsError");
   });
 
-  test("an assignment that cannot be kept rejects, and the value stays", async () => {
+  test("an assignment that cannot be stored rejects, and leaves the value unchanged", async () => {
     const result = await inRun(async (ctx) => {
       const v = await ctx.replicatedVar<unknown>("v", "first");
       const caught = await v.set(() => 1).catch((error: Error) => error.name);
@@ -101,8 +104,8 @@ describe("variables", () => {
   });
 });
 
-describe("time and dice", () => {
-  test("scenario 114: now, random and uuid are the same in a replay and others in another run", async () => {
+describe("time and random numbers", () => {
+  test("scenario 114: now, random and uuid are the same on replay, and differ in another run", async () => {
     const seen: unknown[][] = [];
     const workflow = defineWorkflow({ name: "dice", version: 1 }, async (ctx) => {
       const rolled: unknown[] = [ctx.uuid(), ctx.random(), ctx.now()];
@@ -183,7 +186,7 @@ describe("the logger", () => {
   });
 });
 
-describe("checks", () => {
+describe("validation", () => {
   test.each<[string, (ctx: WorkflowContext) => Promise<unknown>, string]>([
     ["an empty name", (ctx) => ctx.step("", () => 1), "ctx.step: name"],
     ["a control character", (ctx) => ctx.step("a\nb", () => 1), "ctx.step: name"],
@@ -217,7 +220,7 @@ describe("checks", () => {
     expect(message).toContain(field);
   });
 
-  test("a definition must be a native async function with a fit name and version", () => {
+  test("a definition must be a native async function with a valid name and version", () => {
     const define = defineWorkflow as (options: object, fn: unknown) => AnyWorkflow;
     const refused: [object, unknown][] = [
       [{ name: "x", version: 1 }, () => 5],
@@ -249,7 +252,7 @@ describe("checks", () => {
     );
   });
 
-  test("what the function throws fails the run, with everything of it kept", async () => {
+  test("an error thrown by the function fails the run, and is stored in full", async () => {
     class Declined extends Error {
       override readonly name = "Declined";
       readonly code = "E_DECLINED";

@@ -28,7 +28,7 @@ async function firstDeployment(workflow: AnyWorkflow): Promise<FakeDisk> {
 }
 
 describe("divergence", () => {
-  test("another step than the history has blocks the run, and fixed code goes on", async () => {
+  test("a step that differs from the history blocks the run, and fixed code resumes it", async () => {
     const disk = await firstDeployment(steps("a", "b"));
     const wrong = await Harness.open({ workflows: [steps("a", "c")], disk });
     await wrong.advance(10_000_000);
@@ -47,7 +47,7 @@ describe("divergence", () => {
     expect(await result).toBe("a,b");
   });
 
-  test("while its key is waited for, whoever asks how the run stands is told", async () => {
+  test("a run can be described while replay waits for a missing key", async () => {
     const disk = await firstDeployment(steps("a", "b"));
     const settings = { nonDurableAwait: "warn", foreignAwaitMs: 10_000 } as const;
     const wrong = await Harness.open({ workflows: [steps("a", "c")], disk, settings });
@@ -61,7 +61,7 @@ describe("divergence", () => {
     await wrong.crash();
   });
 
-  test("an item of a map that has not begun here has made nothing: its step is not run a second time", async () => {
+  test("a map item that has not started on this node has created no keys: its step does not run again", async () => {
     const charged: number[] = [];
     const charges = (concurrency: number): AnyWorkflow =>
       defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
@@ -88,7 +88,7 @@ describe("divergence", () => {
     expect(charged).toEqual([1, 0]);
   });
 
-  test("a blocked run holds up no other", async () => {
+  test("a blocked run does not delay other runs", async () => {
     const disk = await firstDeployment(steps("a", "b"));
     const other = defineWorkflow({ name: "other", version: 1 }, async (ctx) =>
       ctx.step("x", () => 1),
@@ -98,7 +98,7 @@ describe("divergence", () => {
     expect(node.blocked).toHaveLength(1);
   });
 
-  test("scenario 115: a branch on raw dice is found on a follower", async () => {
+  test("scenario 115: a branch on non-durable random numbers is detected on a follower", async () => {
     let dice = 0;
     const workflow = defineWorkflow({ name: "dice", version: 1 }, async (ctx) => {
       dice += 1;
@@ -115,7 +115,7 @@ describe("divergence", () => {
   });
 });
 
-describe("awaiting what is not durable", () => {
+describe("a non-durable await", () => {
   const raw = defineWorkflow({ name: "raw", version: 1 }, async (ctx) => {
     await ctx.step("before", () => 1);
     await pause();
@@ -127,7 +127,7 @@ describe("awaiting what is not durable", () => {
       release.push(resolve);
     });
 
-  test("scenario 120: with nothing pending the run is blocked, and the last operation named", async () => {
+  test("scenario 120: with nothing pending, the run is blocked and the last operation is reported", async () => {
     release = [];
     const node = await Harness.open({ workflows: [raw] });
     await node.start(raw, undefined, { workflowId: "r" });
@@ -142,7 +142,7 @@ describe("awaiting what is not durable", () => {
     expect(node.fatal).toEqual([]);
   });
 
-  test("scenario 120: as a warning the run goes on, and a node that is slower waits for its operation", async () => {
+  test("scenario 120: in warn mode the run continues, and a slower node waits for its operation", async () => {
     const warnings: string[] = [];
     const logger: Logger = {
       debug: () => {},
@@ -174,7 +174,7 @@ describe("awaiting what is not durable", () => {
     expect(follower.blocked).toEqual([]);
   });
 
-  test("as a warning a node that is slower waits for an item of a map, and does not run its step again", async () => {
+  test("in warn mode a slower node waits for a map item, and does not run its step again", async () => {
     let charged = 0;
     const workflow = defineWorkflow({ name: "items", version: 1 }, async (ctx) => {
       const pauseOrCharge = async (scoped: typeof ctx, item: string): Promise<void> => {
@@ -205,7 +205,7 @@ describe("awaiting what is not durable", () => {
     expect(charged).toBe(1);
   });
 
-  test("as a warning a head whose key never comes is divergence after foreignAwaitMs", async () => {
+  test("in warn mode an event whose key is never created is divergence after foreignAwaitMs", async () => {
     const disk = await firstDeployment(steps("a", "b"));
     const settings = { nonDurableAwait: "warn" as const };
     const node = await Harness.open({ workflows: [steps("a", "c")], disk, settings });
@@ -215,7 +215,7 @@ describe("awaiting what is not durable", () => {
     expect(node.blocked[0]).toBeInstanceOf(NonDeterminismError);
   });
 
-  test("beside a pending operation it is found when the function goes on outside of a turn", async () => {
+  test("with an operation pending is detected when the function continues outside a turn", async () => {
     release = [];
     const workflow = defineWorkflow({ name: "beside", version: 1 }, async (ctx) => {
       const timer = ctx.sleep("1d");

@@ -47,8 +47,8 @@ async function ending(
   return { node, run };
 }
 
-describe("a signal that was accepted before the state knows of the end", () => {
-  test("is handled, and what its handler has done is in the result", async () => {
+describe("a signal that is accepted before the run's end is committed", () => {
+  test("is handled, and the result includes its handler's work", async () => {
     const { node, run } = await ending(collect);
     const sent = run.signal("item", "late");
     await node.advance(1);
@@ -60,7 +60,7 @@ describe("a signal that was accepted before the state knows of the end", () => {
     expect(await node.wait(run.waitForCompletion())).toEqual(["late"]);
   });
 
-  test("is the last one: the run takes no other, and says that it is about to end", async () => {
+  test("is the last one: the run refuses further signals as about to end", async () => {
     const { node, run } = await ending(collect);
     const sent = run.signal("item", "late");
     await node.advance(1);
@@ -96,7 +96,7 @@ describe("a signal that was accepted before the state knows of the end", () => {
     expect(await next.wait(found.waitForCompletion())).toEqual(["late"]);
   });
 
-  test("lets a handler have what the function had left behind", async () => {
+  test("lets its handler await a step that the function left pending", async () => {
     const leaves = defineWorkflow(
       { name: "leaves", version: 1 },
       async (ctx): Promise<string[]> => {
@@ -132,7 +132,7 @@ describe("a run whose function has returned", () => {
     return seen as unknown as number;
   });
 
-  test("is not kept alive by signals that go on coming", async () => {
+  test("is not kept alive by a continuous flow of signals", async () => {
     const node = await Harness.open({ workflows: [busy] });
     const run = await node.start(busy);
     await node.wait(run.signal("item"));
@@ -151,7 +151,7 @@ describe("a run whose function has returned", () => {
     expect(await node.wait(run.waitForCompletion())).toEqual({ items: accepted });
   });
 
-  test("ends without handlers that wait for signals only, and names them", async () => {
+  test("ends without waiting for handlers that only wait for signals, and reports them", async () => {
     const lines: LogLine[] = [];
     const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx): Promise<string> => {
       ctx.onSignal("item", async (scoped) => {
@@ -176,7 +176,7 @@ describe("a run whose function has returned", () => {
   });
 });
 
-test("a run that a handler fails ends at once, whatever else has come", async () => {
+test("a run that a handler fails ends immediately, even if more events have arrived", async () => {
   const strict = defineWorkflow({ name: "strict", version: 1 }, async (ctx) => {
     ctx.onSignal("item", () => {
       throw new Error("not this one");
@@ -227,7 +227,7 @@ test("a function can wait for its handlers, and a handler for all others", async
   expect(log).toEqual(["false", "item 1", "item 2", "last", "true"]);
 });
 
-test("beside members of version 0.1.0 runs begin and end as they do there", async () => {
+test("in a cluster with members of version 0.1.0, runs start and end as in that version", async () => {
   const node = await Harness.open({ workflows: [collect] });
   node.group.knownToAll(1);
   const run = await node.start(collect);

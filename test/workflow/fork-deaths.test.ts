@@ -60,8 +60,8 @@ async function proposeFork(node: Harness): Promise<void> {
   expect(types).toContain("RunFork");
 }
 
-describe("moments at which a leader dies", () => {
-  test("before the fork is committed: there is none, and it can be asked for again", async () => {
+describe("the leader dies", () => {
+  test("before the fork is committed: no fork exists, and it can be requested again", async () => {
     const story = new Story();
     const first = await story.failed();
     await proposeFork(first);
@@ -74,7 +74,7 @@ describe("moments at which a leader dies", () => {
     expect(calls).toEqual(["reserve", "charge", "charge"]);
   });
 
-  test("behind it: the new run goes on, and nothing that was copied runs", async () => {
+  test("after the fork is committed: the new run continues, and no copied step runs", async () => {
     const story = new Story();
     const first = await story.failed();
     await proposeFork(first);
@@ -87,7 +87,7 @@ describe("moments at which a leader dies", () => {
   });
 });
 
-test("a node that stops behind any entry of a fork comes to the same end", async () => {
+test("a node that crashes after any entry of a fork reaches the same result", async () => {
   const play = async (entriesBehind: number): Promise<boolean> => {
     const story = new Story();
     const first = await story.failed();

@@ -63,7 +63,7 @@ async function threeRuns(): Promise<Harness["disk"]> {
 }
 
 describe("turns", () => {
-  test("are told with their run while its code is carried out, predicates with them, steps not", async () => {
+  test("are reported with their run while its code executes, including predicates but not steps", async () => {
     const guard = new RecordingGuard();
     const seen: string[] = [];
     const look = (what: string): void => {
@@ -101,7 +101,7 @@ describe("turns", () => {
 });
 
 describe("a suspect run", () => {
-  test("is blocked with ERR_WORKFLOW_STUCK, holds up no other, and goes on when it is retried", async () => {
+  test("is blocked with ERR_WORKFLOW_STUCK, delays no other run, and resumes when it is retried", async () => {
     const disk = await threeRuns();
     const guard = new RecordingGuard({ suspects: ["b"] });
     const node = await Harness.open({ workflows: [waiter], disk, guard });
@@ -122,7 +122,7 @@ describe("a suspect run", () => {
     await node.crash();
   });
 
-  test("is acquitted when an installed state shows that it has ended: its name may be another run's one day", async () => {
+  test("is cleared when an installed snapshot shows that it has ended, because its name may be reused", async () => {
     const scheduler = new VirtualScheduler();
     const guard = new RecordingGuard({ suspects: ["ends", "goes on"] });
     const leader = await Harness.open({ workflows: [waiter], scheduler });
@@ -143,7 +143,7 @@ describe("a suspect run", () => {
     await follower.crash();
   });
 
-  test("is acquitted by its end", async () => {
+  test("is cleared when it ends", async () => {
     const disk = await threeRuns();
     const guard = new RecordingGuard({ suspects: ["b"] });
     const node = await Harness.open({ workflows: [waiter], disk, guard });
@@ -154,7 +154,7 @@ describe("a suspect run", () => {
   });
 });
 
-test("retry does nothing for a run that goes on, one that has ended, and says when there is none", async () => {
+test("retry does nothing for a healthy or ended run, and reports a missing run", async () => {
   const disk = await threeRuns();
   const node = await Harness.open({ workflows: [waiter], disk });
   await node.advance(10);
@@ -169,7 +169,7 @@ test("retry does nothing for a run that goes on, one that has ended, and says wh
   await node.crash();
 });
 
-test("a run that is blocked by divergence is tried again by retry, and blocked again", async () => {
+test("retry replays a run that is blocked by divergence, and it is blocked again", async () => {
   const version = (name: string) =>
     defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.step(name, () => 1);
@@ -191,8 +191,8 @@ test("a run that is blocked by divergence is tried again by retry, and blocked a
   await node.crash();
 });
 
-describe("a careful start", () => {
-  test("names each run before its function is called, and no other comes back meanwhile", async () => {
+describe("crash-loop recovery", () => {
+  test("records each run before its function is called, and hydrates no other run meanwhile", async () => {
     const disk = await threeRuns();
     const guard = new RecordingGuard({ isRecovering: true, suspects: ["b"] });
     const watched = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) => {
@@ -224,7 +224,7 @@ describe("a careful start", () => {
     await node.crash();
   });
 
-  test("brings the run back last that was coming back when the node ended", async () => {
+  test("hydrates last the run that was being hydrated when the node crashed", async () => {
     const guard = new RecordingGuard({ isRecovering: true });
     guard.accused = "a";
     const node = await Harness.open({ workflows: [waiter], disk: await threeRuns(), guard });
@@ -233,7 +233,7 @@ describe("a careful start", () => {
     await node.crash();
   });
 
-  test("goes on when a run ends while it is coming back, and is over when the node stops", async () => {
+  test("continues when a run ends during its hydration, and ends when the node stops", async () => {
     const disk = await threeRuns();
     const guard = new RecordingGuard({ isRecovering: true });
     const node = await Harness.open({ workflows: [waiter], disk, guard });
@@ -256,7 +256,7 @@ describe("a careful start", () => {
   });
 });
 
-test("a node that stops while the effects of a batch are told stops in order, and has the batch at the next start", async () => {
+test("a node that stops while a batch's effects are reported stops cleanly, and has the batch at the next start", async () => {
   const disk = await threeRuns();
   const guard = new RecordingGuard();
   const node = await Harness.open({ workflows: [waiter], disk, guard });
@@ -279,7 +279,7 @@ test("a node that stops while the effects of a batch are told stops in order, an
   await again.crash();
 });
 
-test("a run to which more comes than it can consume holds up no other when runs come back one at a time", async () => {
+test("a run that receives events faster than it consumes them delays no other when runs are hydrated one at a time", async () => {
   const tally = defineWorkflow({ name: "tally", version: 1 }, async (ctx) => {
     for (;;) await ctx.waitForSignal("add");
   });

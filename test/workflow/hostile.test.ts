@@ -42,7 +42,7 @@ afterEach(() => {
   for (const listener of thrown) process.on("uncaughtException", listener);
 });
 
-describe("what a step comes to", () => {
+describe("the outcome of a step", () => {
   test.each<[string, () => unknown, string]>([
     [
       "returns what throws when it is looked at",
@@ -71,7 +71,7 @@ describe("what a step comes to", () => {
       },
       "failed after 1",
     ],
-  ])("a step that %s fails, and nothing else", async (_what, fn, message) => {
+  ])("a step that %s fails, and affects nothing else", async (_what, fn, message) => {
     const workflow = defineWorkflow({ name: "odd", version: 1 }, async (ctx) =>
       ctx.step("odd", fn, ONCE).catch((error: Error) => error.message),
     );
@@ -82,8 +82,8 @@ describe("what a step comes to", () => {
   });
 });
 
-describe("what a function comes to", () => {
-  test("a promise with a `then` of its own is awaited as `await` does it", async () => {
+describe("the outcome of a function", () => {
+  test("a promise with its own `then` is awaited as `await` would do", async () => {
     const workflow = defineWorkflow({ name: "odd", version: 1 }, async (ctx) => {
       const throwing = await ctx.step("throwing", () =>
         Object.assign(Promise.resolve(1), {
@@ -131,7 +131,7 @@ describe("what a function comes to", () => {
     await node.crash();
   });
 
-  test("a stack that the user formats as something else does not hide a divergence", async () => {
+  test("a custom stack format does not hide a divergence", async () => {
     const version = (name: string) =>
       defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         await ctx.step(name, () => 1);
@@ -217,8 +217,8 @@ describe("abort listeners that throw", () => {
   });
 });
 
-describe("rejections that nobody handles", () => {
-  test("of a step's function while it is called are kept as a warning with run and key", async () => {
+describe("unhandled rejections", () => {
+  test("during the call of a step's function are recorded as a warning with run and key", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.step("first", () => {
         void Promise.reject(new RangeError("stray"));
@@ -237,7 +237,7 @@ describe("rejections that nobody handles", () => {
     await node.crash();
   });
 
-  test("of others are not taken for a run's after its turn", async () => {
+  test("from other code are not attributed to a run after its turn", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       await ctx.step("first", () => 1);
       await ctx.sleep("1h");
@@ -252,8 +252,8 @@ describe("rejections that nobody handles", () => {
   });
 });
 
-describe("moments", () => {
-  test("a run that ends while somebody has it described is told as it is then", async () => {
+describe("timing edge cases", () => {
+  test("a run that ends while it is being described is reported in its current state", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.waitForSignal("go"),
     );
@@ -274,7 +274,7 @@ describe("moments", () => {
     await node.crash();
   });
 
-  test("what waits for a key of a function that awaits foreign things does not outlive the node", async () => {
+  test("the timer that waits for a missing key in warn mode does not outlive the node", async () => {
     const version = (name: string) =>
       defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
         await ctx.step(name, () => 1);
@@ -292,7 +292,7 @@ describe("moments", () => {
     expect(after.scheduler.waiting).toBe(0);
   });
 
-  test("a predicate is asked with nothing of the context at hand but the time, the first time too", async () => {
+  test("a predicate can use nothing of the context but the time, also on its first evaluation", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       const misused = await ctx
         .condition(() => {

@@ -37,7 +37,7 @@ function expectHealthy(...nodes: readonly Harness[]): void {
   }
 }
 
-test("runs of the installed state go on where they stand, on a node that then leads", async () => {
+test("runs of the installed state resume from that state when the node becomes leader", async () => {
   const { leader, follower, order } = await pair();
   const run = await leader.start(order, "a", { workflowId: "a" });
   await leader.wait(run.signal("go", "yes"));
@@ -57,7 +57,7 @@ test("runs of the installed state go on where they stand, on a node that then le
   expectHealthy(follower);
 });
 
-test("functions that ran on the former state are replaced and never heard of again", async () => {
+test("functions that ran on the former state are replaced and have no further effect", async () => {
   const { leader, follower, order, calls } = await pair();
   const run = await leader.start(order, "a", { workflowId: "a" });
   await leader.advance(10);
@@ -81,7 +81,7 @@ test("functions that ran on the former state are replaced and never heard of aga
   expectHealthy(leader, follower);
 });
 
-test("who waits for an end hears of one that no event has told, and of a run that was forgotten", async () => {
+test("a waiting caller is notified of a run that ended within the snapshot, and of a deleted run", async () => {
   const { leader, follower, order } = await pair();
   for (const id of ["a", "b", "c"]) await leader.start(order, id, { workflowId: id });
   follower.log.follow(leader.disk);
@@ -108,7 +108,7 @@ test("who waits for an end hears of one that no event has told, and of a run tha
   expectHealthy(follower);
 });
 
-test("who waits for a run is not given the end of another one that has its number since it was forgotten", async () => {
+test("a caller that waits for a deleted run does not get the result of another run that reuses its number", async () => {
   const { leader, follower } = await pair();
   const { scheduler } = leader;
   const echo = defineWorkflow({ name: "order", version: 1 }, async (ctx, id: string) => {
@@ -136,7 +136,7 @@ test("who waits for a run is not given the end of another one that has its numbe
   expect(follower.events.filter((event) => event === "started t")).toHaveLength(2);
 });
 
-test("what was applied and not saved before the install is not saved into the new state", async () => {
+test("changes that were applied but not saved before the install are not saved into the new state", async () => {
   const { leader, follower, order } = await pair();
   await leader.start(order, "a", { workflowId: "a" });
   await leader.advance(10);
@@ -157,7 +157,7 @@ test("what was applied and not saved before the install is not saved into the ne
   expectHealthy(follower);
 });
 
-test("what was applied in the same burst, or waits to be saved, is neither answered nor saved for the new state", async () => {
+test("changes applied in the same burst, or waiting to be saved, are neither answered nor saved for the new state", async () => {
   const { leader, order } = await pair();
   const { scheduler } = leader;
   for (const id of ["a", "b", "c"]) await leader.start(order, id, { workflowId: id });
@@ -177,7 +177,7 @@ test("what was applied in the same burst, or waits to be saved, is neither answe
   expectHealthy(follower);
 });
 
-test("events behind an install wait until it is loaded, and a newer install wins", async () => {
+test("events after an install wait until it is loaded, and a newer install wins", async () => {
   const { leader, follower, order } = await pair();
   await leader.start(order, "a", { workflowId: "a" });
   await leader.advance(10);
@@ -204,7 +204,7 @@ test("events behind an install wait until it is loaded, and a newer install wins
   expectHealthy(follower);
 });
 
-test("a node that stops while it loads an installed state stops", async () => {
+test("a node can stop while it loads an installed state", async () => {
   const { leader, follower, order } = await pair();
   await leader.start(order, "a", { workflowId: "a" });
   await leader.advance(10);
@@ -240,7 +240,7 @@ const tally = defineWorkflow({ name: "tally", version: 1 }, async (ctx) => {
 });
 
 test.each(["local", "linearizable"] as const)(
-  "a run is described out of one state while another one is loaded (%s)",
+  "a run is described from one consistent state while another is loaded (%s)",
   async (consistency) => {
     const { leader, follower, known } = await endedMeanwhile();
     follower.log.install(leader.disk);
@@ -252,7 +252,7 @@ test.each(["local", "linearizable"] as const)(
   },
 );
 
-test("a history that is asked for just before another state is installed is whole", async () => {
+test("a history that is requested just before another state is installed is complete", async () => {
   const { leader, follower, known } = await endedMeanwhile();
   const asked = (async () => {
     const types: string[] = [];
@@ -264,7 +264,7 @@ test("a history that is asked for just before another state is installed is whol
   expectHealthy(follower);
 });
 
-describe("a run that was being brought back to be described", () => {
+describe("a run that was being hydrated for a describe call", () => {
   /** Queries a node that never gets to read a history. */
   async function describing(disk: FakeDisk): Promise<{
     slow: Harness;
@@ -277,7 +277,7 @@ describe("a run that was being brought back to be described", () => {
     return { slow, described };
   }
 
-  test("is described out of the state that was installed", async () => {
+  test("is described from the installed state", async () => {
     const { leader, follower } = await endedMeanwhile();
     const { slow, described } = await describing(follower.disk);
     slow.log.install(leader.disk);
@@ -288,7 +288,7 @@ describe("a run that was being brought back to be described", () => {
     expectHealthy(slow);
   });
 
-  test("is not found when that has forgotten it", async () => {
+  test("is not found if it is deleted in the installed state", async () => {
     const { follower } = await endedMeanwhile();
     const { slow, described } = await describing(follower.disk);
     const other = await Harness.open({ workflows: [tally] });

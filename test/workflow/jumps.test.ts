@@ -35,7 +35,7 @@ async function told(node: Harness): Promise<{ signals: number; requests: number 
   return { signals, requests: keys.filter((key) => key.startsWith("request/")).length };
 }
 
-test("a call that is repeated after the clock has jumped over the dedupe window happens once", async () => {
+test("a call that is repeated after the clock has jumped past the dedupe window is applied once", async () => {
   const scheduler = new VirtualScheduler();
   const node = await Harness.open({ workflows: [listen], scheduler, housekeeping: scheduler });
   await node.start(listen, undefined, { workflowId: "w" });

@@ -16,7 +16,7 @@ function typesOf(node: Harness): string[] {
 }
 
 describe("leadership", () => {
-  test("nothing is driven before the first entry of the term is applied", async () => {
+  test("nothing is dispatched before the first entry of the term is applied", async () => {
     let runs = 0;
     const workflow = defineWorkflow({ name: "wait", version: 1 }, async (ctx) =>
       ctx.step("once", () => {
@@ -47,7 +47,7 @@ describe("leadership", () => {
     expect(start).toBeDefined();
   });
 
-  test("an interrupted attempt counts, although the new leader had to wait for contact before it could begin", async () => {
+  test("an interrupted attempt counts, even if the new leader had to wait for its lease before starting steps", async () => {
     const attempts: number[] = [];
     const workflow = defineWorkflow({ name: "wait", version: 1 }, async (ctx) =>
       ctx.step("once", ({ attempt }) => {
@@ -91,7 +91,7 @@ describe("leadership", () => {
     expect(calls).toEqual(["c"]);
   });
 
-  test("a deposed leader aborts its steps, and what they come to later is discarded", async () => {
+  test("a deposed leader aborts its steps, and their late results are discarded", async () => {
     const reasons: unknown[] = [];
     const pending: ((value: string) => void)[] = [];
     const workflow = defineWorkflow({ name: "deposed", version: 1 }, async (ctx) =>
@@ -172,7 +172,7 @@ describe("leadership", () => {
     expect(slept).toBeLessThan(10_100);
   });
 
-  test("a retry delay goes on under the next leader, with the attempts counted", async () => {
+  test("a retry delay continues under the next leader, with the attempt count preserved", async () => {
     const seen: number[] = [];
     const workflow = defineWorkflow({ name: "retry", version: 1 }, async (ctx) =>
       ctx.step(
@@ -199,7 +199,7 @@ describe("leadership", () => {
     expect(seen).toEqual([1, 2, 3]);
   });
 
-  test("a step that waits for contact when its leader begins is still one that may have begun before", async () => {
+  test("a step that waits for a new leader's lease is still treated as possibly started", async () => {
     const seen: number[] = [];
     const workflow = defineWorkflow({ name: "retry", version: 1 }, async (ctx) =>
       ctx.step(
@@ -282,7 +282,7 @@ describe("load", () => {
     expect(runs).toBe(1);
   });
 
-  test("no step starts while outcomes wait for room", async () => {
+  test("no step starts while outcomes wait for capacity in the log", async () => {
     const begun: string[] = [];
     const workflow = defineWorkflow({ name: "held", version: 1 }, async (ctx, name: string) => {
       await ctx.step(name, () => {

@@ -536,7 +536,7 @@ class World {
 }
 
 describe("leadership moves", () => {
-  test.each(seeds(SEEDS, SEED))("runs take one path (SEED=%d)", async (seed) => {
+  test.each(seeds(SEEDS, SEED))("runs take the same path on all nodes (SEED=%d)", async (seed) => {
     await new World(seed).play();
   });
 });

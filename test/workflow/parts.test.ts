@@ -20,7 +20,7 @@ import { LoopScheduler } from "../support/loop-scheduler.ts";
 import { MemoryState } from "../support/memory-state.ts";
 
 describe("TurnQueue", () => {
-  test("a turn and its drain are neighbours, in the order of the asking", () => {
+  test("a turn is directly followed by its drain, in request order", () => {
     const scheduler = new LoopScheduler();
     const log: string[] = [];
     const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 5, onError: fail });
@@ -39,7 +39,7 @@ describe("TurnQueue", () => {
     expect(turns.isInTurn).toBe(false);
   });
 
-  test("what comes behind a turn in the same pass of the event loop is nobody's", async () => {
+  test("code that runs after a turn in the same event loop pass is attributed to no run", async () => {
     const scheduler = systemScheduler;
     const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 60_000, onError: fail });
     const seen: string[] = [];
@@ -68,7 +68,7 @@ describe("TurnQueue", () => {
     expect(seen).toEqual(["turn: a", "drained: a", "immediate: nobody", "timer: nobody"]);
   });
 
-  test("turns get their budget in each iteration, and the rest goes on in the next, round robin", () => {
+  test("turns get their budget in each iteration, and the rest continue in the next, round-robin", () => {
     const scheduler = new LoopScheduler();
     const turns = new TurnQueue({ scheduler, guard: noGuard, turnBudgetMs: 5, onError: fail });
     const log: string[] = [];
@@ -96,7 +96,7 @@ describe("TurnQueue", () => {
     expect(iterations.flat().join("")).toBe("abcdabcdabcd");
   });
 
-  test("what a turn throws stops the queue and is reported", () => {
+  test("an error thrown by a turn stops the queue and is reported", () => {
     const scheduler = new LoopScheduler();
     const errors: unknown[] = [];
     const turns = new TurnQueue({
@@ -130,7 +130,7 @@ describe("EventQueue", () => {
     command: { type: "TimerFired", workflowId: "w", runId: new Uint8Array(16), key: "sleep#0" },
   });
 
-  test("gives back what was appended, over many cuts", () => {
+  test("returns the appended events, across many truncations", () => {
     const queue = new EventQueue();
     let appended = 0;
     let taken = 0;
@@ -146,7 +146,7 @@ describe("EventQueue", () => {
     expect(queue.length).toBe(appended - taken);
   });
 
-  test("a gap or a repetition is a broken invariant", () => {
+  test("a gap or a duplicate violates an invariant", () => {
     const queue = new EventQueue();
     expect(() => queue.append(event(1))).toThrow("expected 0");
     queue.append(event(0));
@@ -162,7 +162,7 @@ describe("TimerHeap", () => {
   const deadlinesOf = (timers: readonly Timer[]): number[] =>
     timers.map(({ operation }) => operation.deadline).sort((a, b) => a - b);
 
-  test("gives out live timers by deadline, as a sorted list would (fast-check)", () => {
+  test("returns live timers by deadline, as a sorted list would (fast-check)", () => {
     const action = fc.oneof(
       fc.record({ type: fc.constant("add" as const), deadline: fc.nat({ max: 50 }) }),
       fc.record({ type: fc.constant("remove" as const), at: fc.nat({ max: 30 }) }),
@@ -202,7 +202,7 @@ describe("TimerHeap", () => {
   });
 });
 
-test("a timer that was due too early is looked at again soon, whatever else is due much later", async () => {
+test("a timer that fired too early is checked again soon, even if other timers are due much later", async () => {
   const scheduler = new VirtualScheduler();
   const fired: number[] = [];
   const timers: DueTimers = new DueTimers({
@@ -224,7 +224,7 @@ test("a timer that was due too early is looked at again soon, whatever else is d
   expect(fired).toEqual([100, 101, 3_600_000]);
 });
 
-test("a timer far ahead is hardly late when the machine was suspended meanwhile", async () => {
+test("a distant timer is barely late after the machine was suspended", async () => {
   const HOUR_MS = 3_600_000;
   const scheduler = new VirtualScheduler();
   let suspendedMs = 0;
@@ -258,7 +258,7 @@ test("a timer far ahead is hardly late when the machine was suspended meanwhile"
   expect(looks).toBeLessThan(500);
 });
 
-test("a timer far ahead is on time when a real machine was suspended meanwhile", async () => {
+test("a distant timer is on time after a real machine was suspended", async () => {
   const HOUR_MS = 3_600_000;
   const clock = new VirtualScheduler();
   const scheduler = Object.assign(clock, { clockCheckMs: systemScheduler.clockCheckMs });
@@ -279,7 +279,7 @@ test("a timer far ahead is on time when a real machine was suspended meanwhile",
   expect(fired[0]).toBeLessThanOrEqual(13 * HOUR_MS + 1000);
 });
 
-test("dice of two scopes of a run differ, those of the same scope do not", () => {
+test("random numbers differ between two scopes of a run, and are the same for the same scope", () => {
   const roll = (scope: string): number[] => {
     const dice = new RunRandom("00ff", scope);
     return Array.from({ length: 9 }, () => dice.random());
@@ -300,7 +300,7 @@ test("random ids are private and do not repeat", () => {
 describe("Hydration", () => {
   const run = { workflowId: "a", runNumber: 1 } as ActiveRun;
 
-  test("a run that is forgotten while its history is to be read stops no node", async () => {
+  test("a run that is deleted before its history is read does not stop the node", async () => {
     const errors: unknown[] = [];
     const state = new MemoryState();
     const onError = (error: unknown): void => {
@@ -326,7 +326,7 @@ describe("Hydration", () => {
 });
 
 describe("TaskGroup", () => {
-  test("waits for its tasks, reports their errors, and takes none after close", async () => {
+  test("waits for its tasks, reports their errors, and accepts none after close", async () => {
     const errors: string[] = [];
     const tasks = new TaskGroup((error, name) =>
       errors.push(`${name}: ${(error as Error).message}`),
@@ -359,10 +359,10 @@ describe("TaskGroup", () => {
 });
 
 // A view would keep its slab, or its history row, in memory for as long as the run waits.
-describe("what a waiting run keeps", () => {
+describe("a waiting run retains", () => {
   const options = { field: "value", limitBytes: 1000 };
 
-  test("of a variable is a copy of its value", async () => {
+  test("only a copy of a variable's value", async () => {
     const values: Promise<unknown>[] = [];
     const cell = new VariableCell<number[]>("v", {
       limitBytes: 1000,
@@ -389,7 +389,7 @@ describe("what a waiting run keeps", () => {
     expect(values).toHaveLength(2);
   });
 
-  test("of a signal that nobody has asked for is a copy of its payload", () => {
+  test("only a copy of an unconsumed signal's payload", () => {
     const signals = new Signals({
       handlerStarted: () => {},
       handlerEnded: () => {},

@@ -93,11 +93,11 @@ test("a graph node's delay", async () => {
   expect(runtime.now() - begin).toBeLessThan(10);
 });
 
-describe("from outside", () => {
+describe("outside a workflow", () => {
   const echo = defineWorkflow({ name: "echo", version: 1 }, async () => "done");
   const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => ctx.sleep("1h"));
 
-  test("a start delay, a wait and a pause of the test's clock", async () => {
+  test("a start delay, a wait and a sleep of the test clock", async () => {
     await using runtime = await TestRuntime.open({ workflows: [echo, waits] });
     const begin = runtime.now();
     expect(
@@ -111,7 +111,7 @@ describe("from outside", () => {
     expect(runtime.now() - begin).toBeLessThan(10);
   });
 
-  test("a run whose time is over has timed out; without a time it would go on for ever", async () => {
+  test("a run whose timeout is in the past times out instead of running without a timeout", async () => {
     await using runtime = await TestRuntime.open({ workflows: [waits] });
     const run = await runtime.startWorkflow(waits, undefined, { runTimeout: -5 });
     await expect(run.waitForCompletion()).rejects.toMatchObject({ code: "ERR_WORKFLOW_TIMED_OUT" });

@@ -48,7 +48,7 @@ function patched(add: Body, rest: Body): Body {
 const check: Body = (ctx) => ctx.step("check", () => "checked");
 
 describe("a run takes the old branch", () => {
-  test("when its history goes on with it", async () => {
+  test("when its history continues with the old branch", async () => {
     const rest: Body = async (ctx) => {
       await ctx.step("charge", () => 1);
       await ctx.sleep("1h");
@@ -62,7 +62,7 @@ describe("a run takes the old branch", () => {
     expect([...node.blocked, ...node.fatal]).toEqual([]);
   });
 
-  test("when it sleeps right behind the place, and keeps its deadline", async () => {
+  test("when it sleeps right after the marker's position, and keeps its deadline", async () => {
     const rest: Body = async (ctx) => {
       await ctx.sleep("2h");
       return ctx.now();
@@ -78,7 +78,7 @@ describe("a run takes the old branch", () => {
     expect(endedAt - (began[0] ?? 0)).toBeLessThan(2 * HOUR + 100);
   });
 
-  test("when a step right behind the place waits for its next attempt, which is not the first one again", async () => {
+  test("when a step right after the marker's position waits for a retry, and keeps its attempt count", async () => {
     const rest: Body = (ctx) =>
       ctx.step(
         "flaky",
@@ -92,7 +92,7 @@ describe("a run takes the old branch", () => {
     expect(result).toEqual([false, 2]);
   });
 
-  test("in every round of a loop, once it has in one", async () => {
+  test("in every iteration of a loop, once it has in one", async () => {
     const round = async (ctx: Context, log: unknown[], at: number): Promise<void> => {
       log.push(await ctx.step("work", () => at));
       await ctx.sleep("1h");
@@ -115,7 +115,7 @@ describe("a run takes the old branch", () => {
     expect(result).toEqual([0, 1, 2, 3].flatMap((at) => [false, at]));
   });
 
-  test("of two markers that are asked at once when both came later", async () => {
+  test("of two concurrently checked markers that were both added later", async () => {
     const before: Body = (ctx) =>
       Promise.all([ctx.step("a", () => 1), ctx.step("b", () => 2)]).then(async (both) => {
         await ctx.sleep("1h");
@@ -134,7 +134,7 @@ describe("a run takes the old branch", () => {
 });
 
 describe("a run takes the new branch", () => {
-  test("when it had not come to the place, also if it waits for a signal there", async () => {
+  test("when it had not reached the marker's position, even if it waits for a signal there", async () => {
     const rest: Body = (ctx) => ctx.waitForSignal("go", { timeout: "1h" });
     const first: Body = async (ctx) => {
       await ctx.sleep("1h");
@@ -148,7 +148,7 @@ describe("a run takes the new branch", () => {
     expect(result).toEqual([true, 0]);
   });
 
-  test("again on every node and in every replay, and without the marker when that has gone", async () => {
+  test("again on every node and in every replay, also after the marker is removed", async () => {
     const rest: Body = async (ctx) => {
       await ctx.sleep("1h");
       return "done";
@@ -167,7 +167,7 @@ describe("a run takes the new branch", () => {
     expect(checkpoints).toHaveLength(2);
   });
 
-  test("in the clean-up of a cancelled run, too", async () => {
+  test("also in the cleanup of a cancelled run", async () => {
     const workflow = workflowOf(async (ctx) => {
       try {
         return await ctx.sleep("1d");

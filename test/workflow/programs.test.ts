@@ -149,7 +149,7 @@ function isPrefix(one: readonly string[], other: readonly string[]): boolean {
 }
 
 slowTest(
-  "random programs take one path on leader, follower and in every replay (SEED=20261121)",
+  "random programs take the same path on leader, follower and in every replay (SEED=20261121)",
   async () => {
     let ended = 0;
     let cancelled = 0;
@@ -264,7 +264,7 @@ slowTest(
   },
 );
 
-test("a fork takes the path of its run up to the place where it begins (SEED=20261223)", async () => {
+test("a fork takes the path of its source run up to the fork point (SEED=20261223)", async () => {
   let copied = 0;
   const property = fc.asyncProperty(
     fc.array(anyOp, { minLength: 1, maxLength: 4 }),

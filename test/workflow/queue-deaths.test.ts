@@ -56,8 +56,8 @@ async function both(node: Harness): Promise<number[]> {
   return [first, await node.wait(node.get(waiter, "b").waitForCompletion())];
 }
 
-describe("moments at which a leader dies", () => {
-  test("before an Admit is committed: the next one gives the place to the same run", async () => {
+describe("the leader dies", () => {
+  test("before an Admit is committed: the next leader admits the same run", async () => {
     const story = new Story();
     const first = await story.open({ manual: true });
     await untilAdmit(first);
@@ -68,7 +68,7 @@ describe("moments at which a leader dies", () => {
     expect(runs).toEqual([["a"], ["b"]]);
   });
 
-  test("behind an Admit: the run has its place, and the next leader gives it to nobody else", async () => {
+  test("after an Admit: the run keeps its slot, and the next leader gives it to no other run", async () => {
     const story = new Story();
     const first = await story.open({ manual: true });
     await untilAdmit(first);
@@ -82,7 +82,7 @@ describe("moments at which a leader dies", () => {
     expect(admitsOf(second)).toHaveLength(2);
   });
 
-  test("a snapshot has who waits and who has a place", async () => {
+  test("a snapshot records which runs are queued and which are admitted", async () => {
     const story = new Story();
     const leader = await story.open();
     const follower = await Harness.open({
@@ -121,7 +121,7 @@ test("a node that becomes the leader while it closes leaves no timer behind", as
 
 const BOUNDS = { timeoutMs: 1000, abortSignal: undefined };
 
-test("a node that stops behind any entry begins each run once, one at a time", async () => {
+test("a node that crashes after any entry starts each run once, one at a time", async () => {
   const play = async (point: number): Promise<boolean> => {
     const story = new Story();
     const { scheduler, disk } = story;

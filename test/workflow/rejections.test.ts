@@ -92,7 +92,7 @@ describe("unhandled rejections", () => {
     await node.crash();
   });
 
-  test("of others go to other handlers, or to Node when there are none", async () => {
+  test("from other code go to other handlers, or to Node if there are none", async () => {
     const seen: unknown[] = [];
     const stop = watchRejections(() => false);
     const handler = (reason: unknown): void => {
@@ -123,7 +123,7 @@ describe("unhandled rejections", () => {
     expect(process.listenerCount("unhandledRejection")).toBe(0);
   });
 
-  test("of others go to Node also when the package is there twice", async () => {
+  test("from other code go to Node even if the package is loaded twice", async () => {
     vi.resetModules();
     const copy = await import("../../src/workflow/execution/rejection-watch.ts");
     expect(copy.watchRejections).not.toBe(watchRejections);

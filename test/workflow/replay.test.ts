@@ -18,7 +18,7 @@ function workflowOf<T>(body: (ctx: Context) => Promise<T>) {
 const ALWAYS = { replay: "always" } as const;
 
 describe("replay always", () => {
-  test("a run of all kinds of operations comes to the same result, and no step is called twice", async () => {
+  test("a run with all kinds of operations has the same result, and no step is called twice", async () => {
     const journey = (calls: string[]) =>
       workflowOf(async (ctx) => {
         const count = (name: string): string => {
@@ -71,7 +71,7 @@ describe("replay always", () => {
     expect(results[1]).toEqual(results[0]);
   });
 
-  test("a step in flight is found by the replayed function, and its next attempt is the live function's", async () => {
+  test("the replayed function adopts a step in flight, and the next attempt uses the live function's closure", async () => {
     const generations: number[] = [];
     let generation = 0;
     const workflow = workflowOf(async (ctx) => {
@@ -100,7 +100,7 @@ describe("replay always", () => {
     expect(begun).toEqual([expect.not.objectContaining({ interrupted: true })]);
   });
 
-  test("an at-most-once step is not taken for an interrupted one", async () => {
+  test("an at-most-once step is not mistaken for an interrupted one", async () => {
     let calls = 0;
     const workflow = workflowOf(async (ctx) => {
       const once = ctx.step(
@@ -122,7 +122,7 @@ describe("replay always", () => {
     expect(calls).toBe(1);
   });
 
-  test("a cancel that is consumed by a replayed function aborts the steps of the one before", async () => {
+  test("a cancel that a replayed function consumes aborts the steps of the previous execution", async () => {
     const reasons: string[] = [];
     const workflow = workflowOf(async (ctx) => {
       const names: string[] = [];
@@ -147,7 +147,7 @@ describe("replay always", () => {
     expect(reasons).toEqual(["ERR_CANCELLED"]);
   });
 
-  test("scenario 121: what a step writes into the function's variables shows as another result", async () => {
+  test("scenario 121: a step that mutates the function's variables causes a result mismatch", async () => {
     const results: unknown[] = [];
     for (const settings of [{}, ALWAYS]) {
       const workflow = workflowOf(async (ctx) => {
@@ -166,7 +166,7 @@ describe("replay always", () => {
 });
 
 describe("a dropped executor", () => {
-  test("does nothing any more: its late calls make no operation, throw nothing and never settle", async () => {
+  test("is inert: its late calls create no operation, throw nothing and never settle", async () => {
     const trace: string[] = [];
     let resume: () => void = () => {};
     let lives = 0;
@@ -245,7 +245,7 @@ describe("a dropped executor", () => {
         Promise.all([ctx.sleep("1h"), ctx.step("s", () => new Promise(() => {}))]),
       false,
     ],
-  ])("a run that waits for %s leaves memory: %s", async (_what, wait, leaves) => {
+  ])("a run that waits for %s is evicted: %s", async (_what, wait, leaves) => {
     const workflow = workflowOf(wait);
     const { VirtualScheduler } = await import("../../src/testing/virtual-scheduler.ts");
     const scheduler = new VirtualScheduler();

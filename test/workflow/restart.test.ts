@@ -79,13 +79,13 @@ const points = Array.from({ length: whole.entries }, (_, at) => at + 1);
 const KINDS = ["saved", "not saved", "told and not saved"] as const;
 
 describe("restart", () => {
-  test("the run has enough points to stop at", () => {
+  test("the run has enough crash points", () => {
     expect(whole.result).toEqual({ total: 113, failed: "StepFailedError RangeError: always" });
     expect(points.length).toBeGreaterThanOrEqual(12);
   });
 
   test.each(points.flatMap((point) => KINDS.map((kind) => [point, kind] as const)))(
-    "stopped after entry %d (state %s) it comes to the same result, no committed step run again",
+    "after a crash at entry %d (state %s) the run has the same result, and no committed step runs again",
     async (point, kind) => {
       effects.clear();
       traces.length = 0;
@@ -120,7 +120,7 @@ describe("restart", () => {
     },
   );
 
-  test("what was told and not saved is no news: nobody is told of it again", async () => {
+  test("events that were reported but not saved are not reported again", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new FakeDisk();
     const before = await Harness.open({ workflows: [journey], disk, scheduler });
@@ -141,7 +141,7 @@ describe("restart", () => {
     expect(after.events).toContain("completed goes on");
   });
 
-  test("a sleep is as long over a restart, and not longer", async () => {
+  test("a sleep keeps its duration across a restart", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new FakeDisk();
     const workflow = defineWorkflow({ name: "sleep", version: 1 }, async (ctx) => {
@@ -160,7 +160,7 @@ describe("restart", () => {
     expect(woken - begun).toBeLessThan(60_020);
   });
 
-  test("a timer that fell due while nobody ran fires at once after the start", async () => {
+  test("a timer that became due during downtime fires immediately after the start", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new FakeDisk();
     const workflow = defineWorkflow({ name: "due", version: 1 }, async (ctx) => {
@@ -178,7 +178,7 @@ describe("restart", () => {
     expect(scheduler.now() - began).toBeLessThan(100);
   });
 
-  test("a run whose definition is registered later goes on then", async () => {
+  test("a run resumes when its definition is registered later", async () => {
     const disk = new FakeDisk();
     const before = await Harness.open({ workflows: [journey], disk });
     await before.start(journey, 1, { workflowId: "late" });
@@ -192,7 +192,7 @@ describe("restart", () => {
     expect(result.total).toBe(14);
   });
 
-  test("events that come while the history is being read are consumed behind it", async () => {
+  test("events that arrive while the history is being read are consumed after it", async () => {
     const disk = new FakeDisk();
     const workflow = defineWorkflow({ name: "busy", version: 1 }, async (ctx) => {
       let sum = 0;

@@ -63,7 +63,7 @@ async function failureOf(node: Harness, workflow: ReturnType<typeof workflowOf>)
 }
 
 describe("a saga that fails", () => {
-  test("undoes what its scopes, maps and completed sagas have done, newest first, and nothing when it completes", async () => {
+  test("compensates its scopes, maps and completed sagas, newest first, and nothing when it completes", async () => {
     const world = new World();
     const workflow = workflowOf(async (ctx) => {
       await ctx.saga("fine", async (saga) => world.do(saga, "kept"));
@@ -86,7 +86,7 @@ describe("a saga that fails", () => {
     expect(node.events).toContain("outer#0/undo#0/step:c2#0");
   });
 
-  test("waits for steps under way before it undoes anything, and lets none begin", async () => {
+  test("waits for steps in flight before it compensates, and starts no new ones", async () => {
     const world = new World();
     let complete = (): void => {};
     const workflow = workflowOf(async (ctx) => {
@@ -122,7 +122,7 @@ describe("a saga that fails", () => {
     expect(world.log).toEqual(["slow", "undo slow", "StepFailedError"]);
   });
 
-  test("lets sagas in it undo themselves before it undoes what came before them", async () => {
+  test("lets nested sagas compensate before it compensates earlier steps", async () => {
     const world = new World();
     const workflow = workflowOf(async (ctx) => {
       await ctx.saga("trip", async (saga) => {
@@ -146,7 +146,7 @@ describe("a saga that fails", () => {
     expect(world.log).toEqual(["visa", "seat", "room", "undo room", "undo seat", "undo visa"]);
   });
 
-  test("undoes what may have been done by a step that failed, when it was told how before", async () => {
+  test("compensates a failed step whose compensation was registered beforehand", async () => {
     const world = new World();
     const workflow = workflowOf(async (ctx) => {
       await ctx.saga("pay", async (saga) => {
@@ -162,7 +162,7 @@ describe("a saga that fails", () => {
     expect(world.log).toEqual(["reserve", "refund", "undo reserve"]);
   });
 
-  test("says what could not be undone, also when it was cancelled: the run has failed then", async () => {
+  test("reports failed compensations, also after a cancel, and the run then fails", async () => {
     const world = new World();
     const workflow = workflowOf(async (ctx) => {
       await ctx.saga("stuck", async (saga) => {
@@ -194,7 +194,7 @@ describe("a saga that fails", () => {
   });
 });
 
-test("compensations go on at the next leader when the first one dies between two of them", async () => {
+test("compensations resume on the next leader when the first one dies between two of them", async () => {
   const world = new World();
   let mayUndo = false;
   const workflow = workflowOf(async (ctx) => {
@@ -227,7 +227,7 @@ test("compensations go on at the next leader when the first one dies between two
   expect(world.log).toEqual(["a", "b", "undo b", "waited", "undo a"]);
 });
 
-test("options of compensations that cannot be honoured are refused where they are given", async () => {
+test("unsupported compensation options are refused where they are passed", async () => {
   const refused: string[] = [];
   const note = (error: unknown): void => {
     refused.push((error as { field: string }).field);

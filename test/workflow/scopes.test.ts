@@ -17,7 +17,7 @@ function checkpoints(node: Harness): string[] {
 }
 
 describe("scopes", () => {
-  test("number their operations for themselves, each instance from 0, and escape names", async () => {
+  test("number their operations independently, each instance from 0, and escape names", async () => {
     const workflow = workflowOf(async (ctx) => {
       for (let round = 0; round < 2; round += 1) {
         await ctx.scope("in/ner", async (scoped) => {
@@ -39,7 +39,7 @@ describe("scopes", () => {
     ]);
   });
 
-  test("a branch that gains an operation renames none of another, and each scope has dice and variables of its own", async () => {
+  test("adding an operation to a branch changes no key of another, and each scope has its own random numbers and variables", async () => {
     const workflow = workflowOf(async (ctx) => {
       const part = async (scoped: WorkflowContext): Promise<unknown[]> => {
         const variable = await scoped.replicatedVar("v", 1);
@@ -53,7 +53,7 @@ describe("scopes", () => {
     expect(checkpoints(node)).toEqual(["a#0/var:v#0", "a#1/var:v#0", "var:v#0"]);
   });
 
-  test("give what their function gives, and reject with what it throws", async () => {
+  test("return their function's result, and reject with its error", async () => {
     const workflow = workflowOf(async (ctx) => [
       await ctx.scope("ok", async (scoped) => scoped.step("a", () => 5)),
       await ctx
@@ -67,7 +67,7 @@ describe("scopes", () => {
     expect(await node.run(workflow)).toEqual([5, "mine"]);
   });
 
-  test("a timeout cancels what is pending in the scope and no more; its timer goes when the scope ends in time", async () => {
+  test("a timeout cancels only the scope's pending operations; its timer is removed when the scope ends in time", async () => {
     const workflow = workflowOf(async (ctx) => {
       const outer = ctx.sleep("2h").then(() => "outer");
       const timedOut = await ctx
@@ -103,7 +103,7 @@ describe("scopes", () => {
     ]);
   });
 
-  test("one whose function copes with its timeout gives what that returns; a step in it is aborted", async () => {
+  test("a scope whose function catches its timeout returns that function's result; a step in it is aborted", async () => {
     const reasons: unknown[] = [];
     const workflow = workflowOf(async (ctx) =>
       ctx.scope(
@@ -135,7 +135,7 @@ describe("scopes", () => {
     expect(reasons).toEqual(["ERR_CANCELLED"]);
   });
 
-  test("a timer of a wait or scope that the code has no more blocks the run instead of breaking the node", async () => {
+  test("a timer of a wait or scope that was removed from the code blocks the run instead of crashing the node", async () => {
     const withTimeout = workflowOf(async (ctx) => {
       await ctx.scope("s", (scoped) => scoped.sleep("2s"), { timeout: "1s" }).catch(() => {});
       await ctx.condition(() => false, { timeout: "1s" });
@@ -159,7 +159,7 @@ describe("scopes", () => {
 });
 
 describe("maps", () => {
-  test("results come in the order of the items, each item in a scope of its own", async () => {
+  test("results are in the order of the items, and each item has its own scope", async () => {
     const workflow = workflowOf(async (ctx) =>
       ctx.map("item", [30, 10, 20], async (scoped, delay, index) => {
         await scoped.sleep(delay);
@@ -175,7 +175,7 @@ describe("maps", () => {
     ]);
   });
 
-  test("never more items are under way than asked for, also after a restart", async () => {
+  test("items in progress never exceed the requested concurrency, also after a restart", async () => {
     let running = 0;
     let most = 0;
     const workflow = workflowOf(async (ctx) =>
@@ -206,7 +206,7 @@ describe("maps", () => {
     expect(most).toBe(3);
   });
 
-  test("the first error rejects it, items under way go on, no other is begun", async () => {
+  test("the first error rejects the map; items in progress continue, and no other starts", async () => {
     const workflow = workflowOf(async (ctx) => {
       const begun: number[] = [];
       const ended: number[] = [];
@@ -233,7 +233,7 @@ describe("maps", () => {
     expect(result).toEqual({ error: "item 1", before: [0, 1], begun: [0, 1], ended: [0] });
   });
 
-  test("an empty map is an empty array; a second map of a name goes on counting", async () => {
+  test("an empty map returns an empty array; a second map of the same name continues the numbering", async () => {
     const workflow = workflowOf(async (ctx) => {
       const none = await ctx.map("item", [], async () => 1);
       for (let round = 0; round < 2; round += 1) {

@@ -52,7 +52,7 @@ test("a new leader leaves the timers of a blocked run alone", async () => {
   await node.crash();
 });
 
-test("a run that leaves memory before its turn under a new leader keeps its timer, and ends", async () => {
+test("a run that is evicted before its turn under a new leader keeps its timer, and ends", async () => {
   const housekeeping = new VirtualScheduler();
   const workflow = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => {
     await ctx.sleep("1h");

@@ -37,8 +37,8 @@ function expectedOf(id: string, answer: string): unknown[] {
   return [`did ${id} first`, "slept", answer, `did ${id} second`];
 }
 
-describe.each([51, 52, 53])("a node that was away (SEED=%d)", (seed) => {
-  test("goes on with the runs of the installed state, and they do not notice", async () => {
+describe.each([51, 52, 53])("a node that was down (SEED=%d)", (seed) => {
+  test("resumes the runs of the installed state transparently", async () => {
     const { effects, workflows } = makeWorld();
     const { order, quick } = workflows;
     const cluster = await WorkflowCluster.started({ seed, workflows: [order, quick] });
@@ -96,7 +96,7 @@ describe.each([51, 52, 53])("a node that was away (SEED=%d)", (seed) => {
   });
 });
 
-test("a run is described out of one state while the switch to another one is being written", async () => {
+test("a run is described from one consistent state while the switch to another is being written", async () => {
   const { quick } = makeWorld().workflows;
   const tally = defineWorkflow({ name: "tally", version: 1 }, async (ctx) => {
     await ctx.replicatedVar("total", 7);
@@ -130,7 +130,7 @@ test("a run is described out of one state while the switch to another one is bei
   await cluster.close();
 });
 
-test("a new node takes the runs from a snapshot and follows them", async () => {
+test("a new node loads the runs from a snapshot and follows them", async () => {
   const { order, quick } = makeWorld().workflows;
   const options = { seed: 61, workflows: [order, quick], learners: [4] };
   const cluster = await WorkflowCluster.started(options);

@@ -33,8 +33,8 @@ function never(): Promise<never> {
   return new Promise(() => {});
 }
 
-describe("bounds of time", () => {
-  test("scenario 31: totalTimeout bounds the step with its retries and aborts the attempt under way", async () => {
+describe("timeouts", () => {
+  test("scenario 31: totalTimeout bounds the step with its retries and aborts the attempt in flight", async () => {
     const begun: number[] = [];
     const reasons: string[] = [];
     const workflow = oneStep(
@@ -60,7 +60,7 @@ describe("bounds of time", () => {
     ]);
   });
 
-  test("totalTimeout: no attempt is waited for that would have no time left, and its time counts over a restart", async () => {
+  test("totalTimeout: a step does not wait for a retry that would start too late, and time counts across a restart", async () => {
     const workflow = oneStep(
       () => {
         throw new RangeError("at once");
@@ -91,7 +91,7 @@ describe("bounds of time", () => {
     expect(calls).toBe(1);
   });
 
-  test("totalTimeout: a step whose time is over when the next process starts has made the attempts that are known", async () => {
+  test("totalTimeout: a step that has timed out by the next process start reports the recorded number of attempts", async () => {
     const workflow = defineWorkflow({ name: "one", version: 1 }, async (ctx) => {
       const policy = { initialInterval: 200, backoffCoefficient: 1, jitter: "none" } as const;
       const flaky = ctx.step(
@@ -118,7 +118,7 @@ describe("bounds of time", () => {
     expect(told[1]).toContain("StepInterruptedError");
   });
 
-  test("scenario 32: a silent attempt is retried, with the details of the last heartbeat", async () => {
+  test("scenario 32: an attempt that stops heartbeating is retried with the last heartbeat's details", async () => {
     const seen: unknown[] = [];
     const workflow = oneStep(
       async ({ attempt, heartbeat, lastHeartbeat }) => {
@@ -164,7 +164,7 @@ describe("bounds of time", () => {
     ]);
   });
 
-  test("scenario 33: ten thousand heartbeats make no more log entries than fit the timeout", async () => {
+  test("scenario 33: ten thousand heartbeats write only as many log entries as the timeout requires", async () => {
     const workflow = oneStep(
       async ({ heartbeat }) => {
         for (let at = 0; at < 10_000; at += 1) {
@@ -183,7 +183,7 @@ describe("bounds of time", () => {
     expect(beats.length).toBeLessThanOrEqual(11);
   });
 
-  test("a heartbeat that cannot be kept throws in the step; without a timeout its details are kept for the next attempt", async () => {
+  test("a heartbeat that cannot be stored throws in the step; without a timeout, details still reach the next attempt", async () => {
     const workflow = oneStep(
       ({ attempt, heartbeat, lastHeartbeat }) => {
         if (attempt === 2) return lastHeartbeat;
@@ -198,7 +198,7 @@ describe("bounds of time", () => {
     expect(commandsOf(node).filter(({ type }) => type === "StepHeartbeat")).toEqual([]);
   });
 
-  test("a step that runs for a minute without any timeout is warned of, once", async () => {
+  test("a step that runs for a minute without any timeout causes one warning", async () => {
     const lines: LogLine[] = [];
     const scheduler = new VirtualScheduler();
     const options: HarnessOptions = {
@@ -219,7 +219,7 @@ describe("bounds of time", () => {
   });
 });
 
-describe("scenario 34: the reasons of the abort signal can be told apart", () => {
+describe("scenario 34: the reasons of the abort signal are distinguishable", () => {
   test.each<[string, StepOptions, (node: Harness, workflow: AnyWorkflow) => unknown, string]>([
     ["timeout", { timeout: 100 }, () => null, "ERR_STEP_TIMEOUT"],
     ["totalTimeout", { totalTimeout: 100 }, () => null, "ERR_STEP_TIMEOUT"],
@@ -248,7 +248,7 @@ describe("scenario 34: the reasons of the abort signal can be told apart", () =>
 });
 
 describe("at most once", () => {
-  test("the beginning is committed before the function is called, which is called once whatever it does", async () => {
+  test("the start is committed before the function is called, and it is called once whatever its outcome", async () => {
     for (const fails of [false, true]) {
       let calls = 0;
       const workflow = oneStep(
@@ -267,7 +267,7 @@ describe("at most once", () => {
     }
   });
 
-  test("scenario 27: one that is found begun after a kill fails with StepInterruptedError and is not called again", async () => {
+  test("scenario 27: a step that had started before a kill fails with StepInterruptedError and is not called again", async () => {
     let calls = 0;
     const workflow = oneStep(
       () => {
@@ -287,7 +287,7 @@ describe("at most once", () => {
     expect(calls).toBe(1);
   });
 
-  test("one that had not begun when the process was killed is called by the next", async () => {
+  test("a step that had not started before a kill is called by the next process", async () => {
     let calls = 0;
     const workflow = oneStep(
       () => {
@@ -308,7 +308,7 @@ describe("at most once", () => {
     expect(calls).toBe(1);
   });
 
-  test("a step is not called twice by a leader that lost and won again", async () => {
+  test("a step is not called twice by a leader that lost and regained leadership", async () => {
     let calls = 0;
     const workflow = oneStep(
       () => {
@@ -327,7 +327,7 @@ describe("at most once", () => {
     expect(calls).toBe(1);
   });
 
-  test("retry options beside it are refused", async () => {
+  test("cannot be combined with retry options", async () => {
     const refused = defineWorkflow({ name: "refused", version: 1 }, async (ctx) => {
       try {
         await ctx.step("s", () => 1, { semantics: "atMostOnce", retry: { maximumAttempts: 2 } });
@@ -340,7 +340,7 @@ describe("at most once", () => {
     expect(await node.run(refused)).toBe("ctx.step: options.retry");
   });
 
-  test("retry options beside it are refused when the definition says it, too", async () => {
+  test("cannot be combined with retry options when it comes from the definition", async () => {
     const retry = { maximumAttempts: 2, initialInterval: 0 };
     const definitionOf = (stepDefaults: StepOptions) =>
       defineWorkflow({ name: "refused", version: 1, stepDefaults }, async (ctx) => {
@@ -357,7 +357,7 @@ describe("at most once", () => {
     await expect(Harness.open({ workflows: [both] })).rejects.toThrow("stepDefaults.retry");
   });
 
-  test("a retry that is no policy is refused beside defaults as without them", async () => {
+  test("an invalid retry policy is refused with and without defaults", async () => {
     for (const stepDefaults of [undefined, { timeout: "1h" }] as const) {
       const refused = defineWorkflow({ name: "no", version: 1, stepDefaults }, async (ctx) => {
         const retry = false as unknown as {};
@@ -370,7 +370,7 @@ describe("at most once", () => {
 });
 
 describe("interruptions", () => {
-  test("an attempt that may have begun before this term counts, and the next is committed before it is called", async () => {
+  test("an attempt that may have started before this term counts, and the next is committed before it is called", async () => {
     const seen: number[] = [];
     const workflow = oneStep(({ attempt }) => {
       seen.push(attempt);
@@ -412,7 +412,7 @@ describe("interruptions", () => {
     expect(calls).toBe(MAXIMUM_INTERRUPTIONS);
   });
 
-  test("with foreign awaits, one that is known to have begun counts although the step is called late", async () => {
+  test("with non-durable awaits, an attempt that is known to have started counts although the step is called late", async () => {
     const seen: number[] = [];
     let load: Promise<void> = Promise.resolve();
     const workflow = defineWorkflow({ name: "foreign", version: 1 }, async (ctx) => {
@@ -450,7 +450,7 @@ describe("interruptions", () => {
     expect(seen).toEqual([1, 2, 3, 4]);
   });
 
-  test("an attempt that failed in between starts the count again", async () => {
+  test("a failed attempt in between resets the count", async () => {
     const kinds: string[] = [];
     const workflow = oneStep(
       ({ attempt }) => {
@@ -474,7 +474,7 @@ describe("interruptions", () => {
     expect(kinds.filter((kind) => kind === "fails").length).toBeGreaterThan(1);
   });
 
-  test("an attempt behind a pause is committed before it is called, and has not been interrupted", async () => {
+  test("an attempt after a retry delay is committed before it is called, and does not count as interrupted", async () => {
     const seen: number[] = [];
     const workflow = oneStep(
       ({ attempt }) => {
@@ -509,7 +509,7 @@ describe("interruptions", () => {
     });
   }
 
-  test("the first step of a run that comes back into memory for an event has not been interrupted", async () => {
+  test("the first step of a run that is reloaded for an event does not count as interrupted", async () => {
     const seen: number[] = [];
     const workflow = lateStep(seen);
     const scheduler = new VirtualScheduler();
@@ -527,7 +527,7 @@ describe("interruptions", () => {
     expect(seen).toEqual([1]);
   });
 
-  test("neither has a step behind a timer that fires while the history of its run is being read", async () => {
+  test("a step after a timer that fires while the run's history is being read does not count as interrupted", async () => {
     const seen: number[] = [];
     const workflow = lateStep(seen);
     const first = await Harness.open({ workflows: [workflow] });
@@ -556,7 +556,7 @@ describe("interruptions", () => {
   });
 });
 
-describe("the rest of a step's life", () => {
+describe("other lifecycle cases", () => {
   test("scenario 29: a zombie's late heartbeats, result and rejection change nothing", async () => {
     const zombies: { step: StepContext; end: (how: "ok" | "bad") => void }[] = [];
     const workflow = oneStep(
@@ -586,7 +586,7 @@ describe("the rest of a step's life", () => {
     expect(failed).toHaveLength(2);
   });
 
-  test("scenario 41: a context call inside a step throws, the step fails without a retry, the run goes on", async () => {
+  test("scenario 41: a context call inside a step throws, the step fails without a retry, and the run continues", async () => {
     for (const isAsync of [false, true]) {
       let calls = 0;
       const workflow = defineWorkflow({ name: "nested", version: 1 }, async (ctx) => {
@@ -608,7 +608,7 @@ describe("the rest of a step's life", () => {
     }
   });
 
-  test("scenario 42: a step that nobody awaits is abandoned when the function returns, with a warning that names it", async () => {
+  test("scenario 42: an unawaited step is abandoned when the function returns, with a warning that names it", async () => {
     const lines: LogLine[] = [];
     const reasons: unknown[] = [];
     const workflow = defineWorkflow({ name: "forgetful", version: 1 }, async (ctx) => {
@@ -627,7 +627,7 @@ describe("the rest of a step's life", () => {
     expect(warned.map(({ fields }) => fields["keys"])).toEqual([["step:forgotten#0"]]);
   });
 
-  test("what a definition's stepDefaults say holds for steps that leave it open, within retry too", async () => {
+  test("a definition's stepDefaults apply to options that a step omits, also within retry", async () => {
     const workflow = defineWorkflow(
       {
         name: "defaults",

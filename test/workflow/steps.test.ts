@@ -70,7 +70,7 @@ describe("retries", () => {
     expect(result).toBe("caught StepFailedError: failure 5");
   });
 
-  test("scenario 20: errors that are not to be retried are not", async () => {
+  test("scenario 20: non-retryable errors are not retried", async () => {
     class CardDeclined extends Error {
       override readonly name = "CardDeclined";
     }
@@ -92,7 +92,7 @@ describe("retries", () => {
     }
   });
 
-  test("scenario 21: the pauses follow the policy, and are never shorter", async () => {
+  test("scenario 21: retry delays follow the policy, and are never shorter", async () => {
     const retry: RetryPolicy = {
       initialInterval: 100,
       backoffCoefficient: 2,
@@ -108,7 +108,7 @@ describe("retries", () => {
     });
   });
 
-  test("scenario 22: a thrown RetryAfter sets the next pause", async () => {
+  test("scenario 22: a thrown RetryAfter sets the next retry delay", async () => {
     const retry: RetryPolicy = { initialInterval: 10, jitter: "none" };
     const { begun } = await attempts(2, retry, (attempt) =>
       attempt === 1 ? new RetryAfter("3s") : new Error("again"),
@@ -133,7 +133,7 @@ describe("retries", () => {
 });
 
 describe("a step's timeout", () => {
-  test("scenario 29: a hanging attempt is aborted and tried again; the zombie's end changes nothing", async () => {
+  test("scenario 29: a hanging attempt is aborted and retried; the zombie's outcome changes nothing", async () => {
     const zombies: ((value: string) => void)[] = [];
     const aborted: unknown[] = [];
     const workflow = defineWorkflow({ name: "hang", version: 1 }, async (ctx) =>
@@ -160,7 +160,7 @@ describe("a step's timeout", () => {
 });
 
 describe("results", () => {
-  test("scenario 35: a result that cannot be kept fails the step once, with a typed error naming it", async () => {
+  test("scenario 35: a result that cannot be stored fails the step once, with a typed error naming it", async () => {
     const cyclic: Record<string, unknown> = {};
     cyclic["self"] = cyclic;
     const values: [string, unknown][] = [
@@ -192,7 +192,7 @@ describe("results", () => {
     }
   });
 
-  test("a run result that cannot be kept fails the run", async () => {
+  test("a run result that cannot be stored fails the run", async () => {
     const workflow = defineWorkflow({ name: "bad", version: 1 }, async () => ({ f: () => 1 }));
     const node = await Harness.open({ workflows: [workflow] });
     const error = await node.run(workflow).catch((caught: unknown) => caught);
@@ -212,7 +212,7 @@ describe("results", () => {
     }
   });
 
-  test("the function gets a copy of its own, on the leader too", async () => {
+  test("the function gets its own copy of a result, also on the leader", async () => {
     const original = { items: [1, 2] };
     const workflow = defineWorkflow({ name: "copy", version: 1 }, async (ctx) => {
       const copy = await ctx.step("give", () => original);
@@ -291,7 +291,7 @@ describe("the step's context", () => {
     }
   });
 
-  test("the idempotency key is the same for all attempts, and another for every operation and run", async () => {
+  test("the idempotency key is the same for all attempts, and differs for every operation and run", async () => {
     const keys: string[] = [];
     const workflow = defineWorkflow({ name: "keys", version: 1 }, async (ctx) => {
       for (let at = 0; at < 2; at += 1) {
@@ -340,7 +340,7 @@ describe("the step's context", () => {
     });
   });
 
-  test("scenario 42: a step that nobody awaits is abandoned when the function returns", async () => {
+  test("scenario 42: an unawaited step is abandoned when the function returns", async () => {
     const reasons: unknown[] = [];
     const workflow = defineWorkflow({ name: "abandon", version: 1 }, async (ctx) => {
       void ctx.step("forgotten", ({ abortSignal }) => {
@@ -358,7 +358,7 @@ describe("the step's context", () => {
   });
 });
 
-test("attempts are counted in the log, and their errors kept there", async () => {
+test("the log records the attempt count and each attempt's error", async () => {
   const { node } = await attempts(1, {});
   const commands = [...node.disk.state.rows]
     .filter(([key]) => key.startsWith("history/"))

@@ -33,7 +33,7 @@ function writes(node: Harness): number[] {
 }
 
 describe("reading", () => {
-  test("a reader that follows sees chunks while the step works, and ends with the run", async () => {
+  test("a following reader sees chunks while the step runs, and ends with the run", async () => {
     const scheduler = new VirtualScheduler();
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       await ctx.step("talk", async ({ stream }) => {
@@ -64,7 +64,7 @@ describe("reading", () => {
     expect(await node.wait(read(run, "others"))).toEqual([]);
   });
 
-  test("without following it ends at what is there", async () => {
+  test("a reader that does not follow ends at the last stored chunk", async () => {
     const scheduler = new VirtualScheduler();
     const waiter = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) => {
       await ctx.step("talk", ({ stream }) => stream("words").write({ at: new Date(0) }));
@@ -84,7 +84,7 @@ describe("reading", () => {
     ]);
   });
 
-  test("any part of a long stream is found, and steps in parallel share one", async () => {
+  test("any part of a long stream can be read, and parallel steps can share a stream", async () => {
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       await ctx.map("all", ["a", "b"], (scope, name) =>
         scope.step(name, async ({ stream }) => {
@@ -114,7 +114,7 @@ describe("reading", () => {
     await expect(reading).rejects.toMatchObject({ code: "ERR_WORKFLOW_NOT_FOUND" });
   });
 
-  test("a snapshot has what was written, and who reads goes on behind it", async () => {
+  test("a snapshot contains the written chunks, and a reader continues after it", async () => {
     const scheduler = new VirtualScheduler();
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       await ctx.step("one", ({ stream }) => stream("words").write("a"));
@@ -136,7 +136,7 @@ describe("reading", () => {
     expect(await follower.wait(reading)).toEqual(["0 a", "1 b"]);
   });
 
-  test("a run that continues as new ends its streams, and the next one begins its own", async () => {
+  test("a run that continues as new ends its streams, and the next run starts its own", async () => {
     const chat = defineWorkflow({ name: "chat", version: 1 }, async (ctx, part: number) => {
       await ctx.step("answer", ({ stream }) => stream("words").write(`part ${part}`));
       if (part === 1) await ctx.continueAsNew(2);
@@ -147,7 +147,7 @@ describe("reading", () => {
     expect(await node.wait(read(node.get(chat, "run"), "words"))).toEqual(["0 part 2"]);
   });
 
-  test("an abort signal ends the reading", async () => {
+  test("an abort signal stops the reader", async () => {
     const waiter = defineWorkflow({ name: "waiter", version: 1 }, async (ctx) => {
       await ctx.waitForSignal("go");
     });
@@ -162,7 +162,7 @@ describe("reading", () => {
 });
 
 describe("writing", () => {
-  test("chunks are gathered: those of 20 ms are one commit, and no event", async () => {
+  test("chunks of 20 ms are batched into one commit, and create no event", async () => {
     const scheduler = new VirtualScheduler();
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       await ctx.step("talk", async ({ stream }) => {
@@ -181,7 +181,7 @@ describe("writing", () => {
     expect((await node.wait(run.describe())).historyLength).toBe(3);
   });
 
-  test("the result of a step is committed behind its chunks, though nobody waits for them", async () => {
+  test("a step's result is committed after its chunks, even if the writes are not awaited", async () => {
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       await ctx.step("talk", ({ stream }) => {
         const words = stream("words");
@@ -196,7 +196,7 @@ describe("writing", () => {
     expect(await node.wait(read(run, "words"))).toEqual(["0 a", "1 b"]);
   });
 
-  test("a new attempt begins with a reset in each stream that the one before has written to", async () => {
+  test("a new attempt starts with a reset in each stream that the previous attempt wrote to", async () => {
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       await ctx.step("talk", async ({ stream, attempt }) => {
         await stream("words").write(`attempt ${attempt}`);
@@ -217,7 +217,7 @@ describe("writing", () => {
     expect(await node.wait(read(run, "log"))).toEqual(["0 it fails", "1 reset"]);
   });
 
-  test("a writer waits when there is much to commit, and goes on", async () => {
+  test("a writer waits under backpressure, and then continues", async () => {
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       await ctx.step("talk", async ({ stream }) => {
         const lines = stream("lines");
@@ -238,7 +238,7 @@ describe("writing", () => {
     expect(Math.max(...writes(node))).toBeLessThan(8);
   });
 
-  test("a chunk that cannot be kept fails its write, and the attempt when nobody hears of it", async () => {
+  test("a chunk that cannot be stored fails its write, and the attempt if the rejection is unhandled", async () => {
     const outcomes: string[] = [];
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       const retry = { maximumAttempts: 1 };
@@ -281,7 +281,7 @@ describe("writing", () => {
     expect(await node.wait(read(run, "words"))).toEqual(["0 a"]);
   });
 
-  test("a name that is none, and a write after the end of the step, are refused", async () => {
+  test("an invalid stream name and a write after the step has ended are refused", async () => {
     const errors: unknown[] = [];
     const talker = defineWorkflow({ name: "talker", version: 1 }, async (ctx) => {
       let lines: StreamWriter | null = null;
@@ -307,7 +307,7 @@ describe("writing", () => {
   });
 });
 
-test("what dies before or behind any commit, no chunk is lost, doubled or out of order", async () => {
+test("after a crash before or after any commit, no chunk is lost, duplicated or reordered", async () => {
   const words = ["a", "b", "c", "d"];
   const play = async (point: number): Promise<boolean> => {
     const scheduler = new VirtualScheduler();

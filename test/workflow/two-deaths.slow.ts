@@ -123,8 +123,8 @@ const PAIRS = some(
   16,
 );
 
-describe.each(RUNS)("after two deaths a run of $workflow.name ends", ({ workflow, result }) => {
-  test.each(KINDS)("restarted over what was %s", async (kind) => {
+describe.each(RUNS)("after two crashes a run of $workflow.name ends", ({ workflow, result }) => {
+  test.each(KINDS)("when restarted from what was %s", async (kind) => {
     for (const pair of PAIRS) {
       const scheduler = new VirtualScheduler();
       const disk = new FakeDisk();
@@ -147,7 +147,7 @@ describe.each(RUNS)("after two deaths a run of $workflow.name ends", ({ workflow
     }
   });
 
-  test("taken over by followers", async () => {
+  test("when followers take over", async () => {
     for (const pair of PAIRS) {
       const scheduler = new VirtualScheduler();
       const nodes = [await open(new FakeDisk(), scheduler)];
@@ -177,7 +177,7 @@ describe.each(RUNS)("after two deaths a run of $workflow.name ends", ({ workflow
   });
 });
 
-describe("an attempt that was announced while its run was out of memory", () => {
+describe("an attempt whose start was recorded while its run was evicted", () => {
   /** A node that crashes once the run is evicted after its first attempt. */
   async function parked(scheduler: VirtualScheduler, disk: FakeDisk): Promise<void> {
     attempts = [];
@@ -200,7 +200,7 @@ describe("an attempt that was announced while its run was out of memory", () => 
     expect(attempts).toEqual([1]);
   }
 
-  test("is followed by another one after a restart that reads of it in the log", async () => {
+  test("is followed by another attempt after a restart that reads it from the log", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new FakeDisk();
     await parked(scheduler, disk);
@@ -212,7 +212,7 @@ describe("an attempt that was announced while its run was out of memory", () => 
     await third.crash();
   });
 
-  test("is followed by another one on a follower that leads then", async () => {
+  test("is followed by another attempt on a follower that becomes leader", async () => {
     const scheduler = new VirtualScheduler();
     const disk = new FakeDisk();
     await parked(scheduler, disk);

@@ -5,7 +5,7 @@ import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { Harness, type LogLine, recordingLogger } from "./harness.ts";
 
-test("a function given to whenLive is called once, whatever is replayed", async () => {
+test("a whenLive callback is called once, regardless of replays", async () => {
   const called: string[] = [];
   const counted = defineWorkflow({ name: "counted", version: 1 }, async (ctx) => {
     ctx.whenLive(() => called.push("begun"));
@@ -32,7 +32,7 @@ test("a function given to whenLive is called once, whatever is replayed", async 
   expect(called).toHaveLength(3);
 });
 
-test("what it throws, now or later, is logged; the context is not at hand in it", async () => {
+test("a whenLive callback's errors, sync or async, are logged; it cannot use the context", async () => {
   const lines: LogLine[] = [];
   const logger = recordingLogger(lines);
   const odd = defineWorkflow({ name: "odd", version: 1 }, async (ctx) => {

@@ -27,7 +27,7 @@ function makePace(appliedIndex = 5): {
   return { pace, scheduler, rows, due };
 }
 
-describe("state is due", () => {
+describe("a save is due", () => {
   test("when 4,096 rows have changed, or 2 MiB of commands were applied", () => {
     const { pace, rows } = makePace();
     rows.count = 4095;
@@ -42,7 +42,7 @@ describe("state is due", () => {
     expect(pace.isDue).toBe(false);
   });
 
-  test("when it has waited for 100 ms, however little there is", async () => {
+  test("after 100 ms, however little has changed", async () => {
     const { pace, scheduler, due } = makePace();
     const at = scheduler.now();
     pace.applied(6, 10);
@@ -52,7 +52,7 @@ describe("state is due", () => {
     expect(due).toEqual([at + 100]);
   });
 
-  test("at once when it is asked for, once", () => {
+  test("immediately on request, once", () => {
     const { pace } = makePace();
     pace.hurry();
     expect(pace.isDue).toBe(false);
@@ -63,7 +63,7 @@ describe("state is due", () => {
     expect(pace.isDue).toBe(false);
   });
 
-  test("at once from the end on", async () => {
+  test("immediately after end() was called", async () => {
     const { pace, scheduler, due } = makePace();
     pace.applied(6, 10);
     pace.end();
@@ -76,8 +76,8 @@ describe("state is due", () => {
   });
 });
 
-describe("while a save is under way", () => {
-  test("time makes nothing due; the end of the save does", async () => {
+describe("while a save is in progress", () => {
+  test("elapsed time triggers no new save; the end of the save does", async () => {
     const { pace, scheduler, due } = makePace();
     pace.applied(6, 10);
     await scheduler.run({ untilMs: scheduler.now() + 100 });
@@ -90,7 +90,7 @@ describe("while a save is under way", () => {
     expect(pace.isDue).toBe(true);
   });
 
-  test("four times as much is given all the same, so that what waits is bounded by those who wait for the disk", () => {
+  test("four times the usual amount triggers another save, which bounds the unsaved changes", () => {
     const { pace, rows } = makePace();
     rows.count = 4096;
     pace.applied(6, 10);
@@ -103,7 +103,7 @@ describe("while a save is under way", () => {
   });
 });
 
-test("another state on disk begins anew", async () => {
+test("installing another state resets the pace", async () => {
   const { pace, scheduler, due } = makePace();
   pace.applied(6, 10);
   pace.hurry();

@@ -43,7 +43,7 @@ function apply(machine: Machine, state: MemoryState, commands: readonly Command[
   state.apply(machine.apply({ index: 1, bytes }).changes);
 }
 
-test.each([1, 2, 3])("loads what was there, in seven scans (SEED=%d)", async (seed) => {
+test.each([1, 2, 3])("restores the state in seven scans (SEED=%d)", async (seed) => {
   const random = new SeededRandom(seed);
   const state = new CountingState();
   const machine = new Machine({ group: 1, state });
@@ -71,7 +71,7 @@ test.each([1, 2, 3])("loads what was there, in seven scans (SEED=%d)", async (se
   expect(state.scans).toBe(7);
 });
 
-test("a run that sleeps costs three reads, however long its history", async () => {
+test("a sleeping run costs three reads, however long its history", async () => {
   const state = new CountingState();
   const machine = new Machine({ group: 1, state });
   const steps = Array.from({ length: 500 }, (_, at) => checkpoint(`step:s#${at}`));
@@ -84,7 +84,7 @@ test("a run that sleeps costs three reads, however long its history", async () =
   expect(state.gets).toBeLessThanOrEqual(5);
 });
 
-test("a start of an id behind all others reads nothing; one that may be known is looked for", async () => {
+test("a start with an id that sorts after all others needs no lookup; an id that may exist is looked up", async () => {
   const state = new CountingState();
   const machine = new Machine({ group: 1, state });
   // A call that found no run leaves nothing but its request.

@@ -34,7 +34,7 @@ const tally = defineWorkflow({ name: "tally", version: 1 }, async (ctx) => {
   for (;;) await ctx.waitForSignal("add");
 });
 
-test("a run to which more comes than it can consume is described all the same", async () => {
+test("a run that receives events faster than it consumes them can still be described", async () => {
   const node = await Harness.open({ workflows: [tally] });
   const run = await node.start(tally, undefined, { workflowId: "w" });
   await node.advance(10);
@@ -92,7 +92,7 @@ describe("reads", () => {
       name: "history",
       read: ({ group }: Harness) => group.calls.events(target, { from: 0, wait: false }, bounds),
     },
-  ])("end at their deadline, however far they are: $name", async ({ read }) => {
+  ])("end at their deadline, at any stage: $name", async ({ read }) => {
     const node = await slowNode();
     const before = node.scheduler.now();
     await expect(node.wait<unknown>(read(node))).rejects.toMatchObject({
@@ -107,7 +107,7 @@ describe("reads", () => {
 });
 
 describe("start calls", () => {
-  test("wait for a leader, and end as NoQuorumError when there is none for two election timeouts", async () => {
+  test("wait for a leader, and fail with NoQuorumError after two election timeouts without one", async () => {
     const node = await Harness.open({ workflows: [answer], lead: false });
     node.log.noQuorumAfterMs = 480;
     const before = node.scheduler.now();
@@ -120,7 +120,7 @@ describe("start calls", () => {
     expect(await node.wait(late)).toBe("started true 1");
   });
 
-  test("ask again when a leader that was seen is gone again", async () => {
+  test("check for a quorum again when a known leader disappears", async () => {
     const node = await Harness.open({ workflows: [answer], lead: false });
     const starting = call(node);
     await node.advance(100);
@@ -130,7 +130,7 @@ describe("start calls", () => {
     expect(node.scheduler.now() - before).toBeLessThanOrEqual(480 + 10);
   });
 
-  test("on a node that is all there is wait for it to lead, however long its disk takes", async () => {
+  test("on a single node wait for it to become leader, however slow its disk is", async () => {
     const node = await Harness.open({ workflows: [answer], lead: false });
     const starting = call(node);
     await node.advance(5000);
@@ -142,7 +142,7 @@ describe("start calls", () => {
     expect(never.scheduler.now() - before).toBe(3000);
   });
 
-  test("that may have happened wait for the next leader until their deadline", async () => {
+  test("that may have been applied wait for the next leader until their deadline", async () => {
     const node = await Harness.open({ workflows: [answer], manual: true });
     const starting = call(node);
     await node.advance(1);
@@ -154,7 +154,7 @@ describe("start calls", () => {
     expect(await node.wait(starting)).toBe("started true 1");
   });
 
-  test("are repeated in the next term with the same request id: one run, and the first outcome", async () => {
+  test("are retried in the next term with the same request id: one run, and the first outcome", async () => {
     for (const commits of [true, false]) {
       const node = await Harness.open({ workflows: [answer], manual: true });
       const starting = call(node);
@@ -174,7 +174,7 @@ describe("start calls", () => {
     }
   });
 
-  test("are repeated when the log says that nothing was appended", async () => {
+  test("are retried when the log reports that nothing was appended", async () => {
     for (const reason of ["notLeader", "staleTerm", "transferring"] as const) {
       const node = await Harness.open({ workflows: [answer], manual: true });
       const starting = call(node);
@@ -185,7 +185,7 @@ describe("start calls", () => {
     }
   });
 
-  test("end as OutcomeUnknownError when the time is over and they may have happened", async () => {
+  test("fail with OutcomeUnknownError at the deadline if they may have been applied", async () => {
     const node = await Harness.open({ workflows: [answer], manual: true });
     expect(await node.wait(call(node, { timeoutMs: 500 }))).toBe("ERR_OUTCOME_UNKNOWN");
     // It was applied after all; a later call finds the run.
@@ -194,7 +194,7 @@ describe("start calls", () => {
     expect(await node.wait(node.get(answer, "w").waitForCompletion())).toBe(42);
   });
 
-  test("that may have happened are never told to be refused: they try again under load until their deadline", async () => {
+  test("that may have been applied are never reported as refused: under load they retry until their deadline", async () => {
     const node = await Harness.open({ workflows: [answer], manual: true });
     const starting = call(node, { timeoutMs: 2000 });
     await node.advance(1);
@@ -216,7 +216,7 @@ describe("start calls", () => {
   });
 
   test.each(["overloaded", "tooNew", "none"] as const)(
-    "that were lost on the way to the leader are tried again when the next attempt is answered with %s",
+    "that were lost on the way to the leader are retried when the next attempt is answered with %s",
     async (next) => {
       const overloaded = { type: "overloaded", limitBytes: 1, inFlightBytes: 1 } as const;
       const answers: Forwarded[] = [{ type: "unknown" }];
@@ -243,7 +243,7 @@ describe("start calls", () => {
   );
 
   test.each(["this node knows", "the leader says"])(
-    "leave out what some member does not know, where they can do without: %s",
+    "omit optional fields that some member does not support: %s",
     async (who) => {
       const asked: (Command | undefined)[] = [];
       const link: LeaderLink = {
@@ -268,7 +268,7 @@ describe("start calls", () => {
     },
   );
 
-  test("that are on their way to the leader when their time is over may have happened", async () => {
+  test("that are in flight to the leader at their deadline have an unknown outcome", async () => {
     const link: LeaderLink = { forward: () => new Promise(() => {}) };
     const node = await Harness.open({ workflows: [answer], lead: false, link });
     node.log.ledBy(2);
@@ -276,7 +276,7 @@ describe("start calls", () => {
   });
 
   test.each(["another node", "this node"])(
-    "that a former leader does not answer are carried to the next one: %s",
+    "that a former leader does not answer are forwarded to the next one: %s",
     async (next) => {
       const asked: number[] = [];
       const given: AbortSignal[] = [];
@@ -312,7 +312,7 @@ describe("start calls", () => {
     },
   );
 
-  test("that have happened and are forgotten before this node comes as far have an end nobody knows", async () => {
+  test("whose result was deleted before this node caught up have an unknown outcome", async () => {
     let asked = 0;
     const link: LeaderLink = {
       forward: () => {
@@ -337,7 +337,7 @@ describe("start calls", () => {
     expect(await node.wait(call(node))).toBe("ERR_OVERLOADED");
   });
 
-  test("are refused at once under load, and when the node closes", async () => {
+  test("are refused immediately under load, and when the node closes", async () => {
     const node = await Harness.open({ workflows: [answer], manual: true });
     const loaded = call(node);
     await node.advance(1);
@@ -349,7 +349,7 @@ describe("start calls", () => {
     await expect(call(node)).resolves.toBe("ERR_RUNTIME_CLOSED");
   });
 
-  test("end with the reason of their abort signal", async () => {
+  test("reject with the reason of their abort signal", async () => {
     const node = await Harness.open({ workflows: [answer], manual: true });
     const controller = new AbortController();
     const starting = call(node, { abortSignal: controller.signal });

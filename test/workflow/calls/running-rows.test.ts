@@ -17,7 +17,7 @@ function compare(one: string, other: string): number {
   return Buffer.compare(Buffer.from(one), Buffer.from(other));
 }
 
-test("the newest running runs of a span are those that the disk has (SEED=98)", () => {
+test("the newest running runs of a time span match those on disk (SEED=98)", () => {
   const property = fc.property(
     fc.array(started, { maxLength: 30 }),
     fc.record({ startedFrom: time, startedBefore: time, below: fc.option(started) }),

@@ -43,7 +43,7 @@ describe("a step that is called while its node drains", () => {
   test.each<{ name: string; options: StepOptions | undefined }>([
     { name: "retried", options: { retry: { maximumAttempts: 2, initialInterval: 10 } } },
     { name: "atMostOnce", options: { semantics: "atMostOnce" } },
-  ])("has all its attempts in the next life: $name", async ({ options }) => {
+  ])("keeps all its attempts after the restart: $name", async ({ options }) => {
     const attempts: number[] = [];
     const { workflow, parts } = twoSteps(({ attempt }) => {
       attempts.push(attempt);
@@ -62,7 +62,7 @@ describe("a step that is called while its node drains", () => {
     expect(attempts).toEqual(options?.semantics === "atMostOnce" ? [1] : [1, 2]);
   });
 
-  test("is counted when it has begun since, and the process has died in it", async () => {
+  test("uses an attempt if it started later and the process crashed during it", async () => {
     const attempts: number[] = [];
     const { workflow, parts } = twoSteps(({ attempt }) => {
       attempts.push(attempt);
@@ -85,7 +85,7 @@ describe("a step that is called while its node drains", () => {
     expect(attempts).toEqual([1, 2, 3]);
   });
 
-  test("goes on when it was announced before", async () => {
+  test("still runs if its start was proposed before the drain", async () => {
     const attempts: number[] = [];
     const workflow = defineWorkflow({ name: "one", version: 1 }, async (ctx) =>
       ctx.step("once", ({ attempt }) => attempts.push(attempt), { semantics: "atMostOnce" }),
@@ -105,7 +105,7 @@ describe("a step that is called while its node drains", () => {
   });
 });
 
-test("a pause that ends while nobody runs costs no attempt, however the process ended", async () => {
+test("a retry delay that ends during downtime costs no attempt, however the process ended", async () => {
   const attempts: number[] = [];
   const workflow = defineWorkflow({ name: "one", version: 1 }, async (ctx) =>
     ctx.step(
@@ -129,10 +129,10 @@ test("a pause that ends while nobody runs costs no attempt, however the process 
   expect(attempts).toEqual([1, 2, 3]);
 });
 
-describe("what the engine could not do for a step", () => {
+describe("an engine failure inside a step", () => {
   const overloaded = (): Error => new OverloadedError({ limitBytes: 1, inFlightBytes: 2 });
 
-  test("costs none of its attempts, also when the step has wrapped it, and over a restart", async () => {
+  test("costs no attempt, even if the step has wrapped the error, and across a restart", async () => {
     const attempts: number[] = [];
     const errors = [
       overloaded(),
@@ -164,7 +164,7 @@ describe("what the engine could not do for a step", () => {
     expect(failed).toHaveLength(4);
   });
 
-  test("is the end of a step that is called at most once", async () => {
+  test("fails an at-most-once step", async () => {
     let calls = 0;
     const workflow = defineWorkflow({ name: "one", version: 1 }, async (ctx) =>
       ctx.step(
@@ -181,7 +181,7 @@ describe("what the engine could not do for a step", () => {
     expect(calls).toBe(1);
   });
 
-  test("is told from how another run failed", async () => {
+  test("is distinguished from the failure of another run", async () => {
     let calls = 0;
     const workflow = defineWorkflow({ name: "one", version: 1 }, async (ctx) =>
       ctx.step(

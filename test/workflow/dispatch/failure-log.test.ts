@@ -11,7 +11,7 @@ function warnings(lines: readonly LogLine[]): [string, Record<string, unknown>][
     .map(({ message, fields }) => [message, fields as Record<string, unknown>]);
 }
 
-test("each failed attempt is a warning with its cause and the pause behind it, the last one too", async () => {
+test("each failed attempt, including the last, is logged as a warning with its cause and retry delay", async () => {
   const lines: LogLine[] = [];
   const errors = [new TypeError("orders.map is not a function"), new TypeError("again")];
   const workflow = defineWorkflow({ name: "typo", version: 1 }, async (ctx) =>
@@ -32,7 +32,7 @@ test("each failed attempt is a warning with its cause and the pause behind it, t
   ]);
 });
 
-test("a result that cannot be kept, and a step that was interrupted, are warnings, too", async () => {
+test("a result that cannot be stored and an interrupted step are also logged as warnings", async () => {
   const lines: LogLine[] = [];
   const workflow = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
     const kept = await ctx.step("quote", () => [() => 5]).catch(() => "no quote");
@@ -64,7 +64,7 @@ test("a result that cannot be kept, and a step that was interrupted, are warning
   ]);
 });
 
-test("a failed run and one that timed out are errors, on the node that leads; other ends are not", async () => {
+test("failed and timed out runs are logged as errors on the leader; other outcomes are not", async () => {
   const lines: LogLine[] = [];
   const error = new RangeError("no items");
   const workflow = defineWorkflow({ name: "order", version: 1 }, async (ctx, what: string) => {
@@ -85,7 +85,7 @@ test("a failed run and one that timed out are errors, on the node that leads; ot
   ]);
 });
 
-test("what the engine could not do is told as that", async () => {
+test("an engine failure inside a step is logged as such", async () => {
   const lines: LogLine[] = [];
   const workflow = defineWorkflow({ name: "busy", version: 1 }, async (ctx) =>
     ctx.step("dispatch", ({ attempt }) => {
@@ -99,7 +99,7 @@ test("what the engine could not do is told as that", async () => {
   ]);
 });
 
-test("of many at once a hundred are told, and how many were not", async () => {
+test("in a burst of failures a hundred are logged, with the number that were suppressed", async () => {
   const lines: LogLine[] = [];
   const workflow = defineWorkflow({ name: "outage", version: 1 }, async (ctx) => {
     const steps = Array.from({ length: 250 }, () =>

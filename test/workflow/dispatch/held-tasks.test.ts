@@ -101,8 +101,8 @@ class Line {
   }
 }
 
-describe("steps that wait", () => {
-  test("a step that comes when contact is back does not overtake those whose turns are still to come", async () => {
+describe("held steps", () => {
+  test("a step that arrives after the lease is regained does not overtake held steps that await their turn", async () => {
     const line = new Line();
     line.log.contact = false;
     line.come(1);
@@ -121,7 +121,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([1, 2, 3, 4, 5]);
   });
 
-  test("contact lost before their turns leaves them in front of those that came since", async () => {
+  test("steps whose lease expires before their turn stay ahead of later steps", async () => {
     const line = new Line();
     line.log.contact = false;
     line.come(1);
@@ -137,7 +137,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([1, 2, 3]);
   });
 
-  test("contact that comes back between two turns does not let the second one begin first", async () => {
+  test("regaining the lease between two turns does not let the second step start first", async () => {
     const line = new Line();
     line.log.contact = false;
     line.come(1);
@@ -153,7 +153,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([1, 2]);
   });
 
-  test("room that is found and lost again between the turns changes nothing of the order", async () => {
+  test("capacity that is gained and lost between turns does not change the order", async () => {
     const line = new Line();
     line.congest();
     for (const step of [1, 2, 3]) line.come(step);
@@ -171,7 +171,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([1, 2, 3, 4, 5]);
   });
 
-  test("a drain in the middle keeps the rest in order until the last one is taken back", async () => {
+  test("overlapping drains keep the remaining steps in order until the last drain ends", async () => {
     const line = new Line();
     line.drain();
     for (const step of [1, 2, 3]) line.come(step);
@@ -194,7 +194,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([1, 2, 3, 4, 5, 6]);
   });
 
-  test("one that has been abandoned holds nobody up", async () => {
+  test("an abandoned step does not delay the others", async () => {
     const line = new Line();
     line.log.contact = false;
     for (const step of [1, 2, 3]) line.come(step);
@@ -208,7 +208,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([2, 4]);
   });
 
-  test("those of a term that is over never begin, and turns they had asked for do not count in the next one", async () => {
+  test("steps of an ended term never start, and their requested turns do not count in the next term", async () => {
     const line = new Line();
     line.log.contact = false;
     for (const step of [1, 2]) line.come(step);
@@ -227,7 +227,7 @@ describe("steps that wait", () => {
     expect(line.begun).toEqual([3, 4]);
   });
 
-  test("whatever opens and closes, they begin in the order in which they came (fast-check)", async () => {
+  test("steps start in arrival order under any sequence of holds and releases (fast-check)", async () => {
     const move = fc.constantFrom(
       ...(["come", "come", "come", "turn", "turn", "turn", "time", "time"] as const),
       ...(["contact", "no contact", "drain", "go on", "congest", "room", "abandon"] as const),
@@ -257,7 +257,7 @@ describe("steps that wait", () => {
   });
 });
 
-test("steps of runs that start while others wait begin behind them", async () => {
+test("steps of runs that start while others are held start after them", async () => {
   const begun: string[] = [];
   const workflow = defineWorkflow({ name: "line", version: 1 }, async (ctx, name: string) => {
     await ctx.step(name, () => {

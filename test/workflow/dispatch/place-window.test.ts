@@ -10,13 +10,13 @@ function room(window: AssignmentWindow, now: number): number {
   return count;
 }
 
-test("a node that begins what it gets has no bound", () => {
+test("a worker that starts all its assignments has no limit", () => {
   const window = new AssignmentWindow();
   window.served();
   expect(room(window, 0)).toBe(1000);
 });
 
-test("one that is late gets half as much each time, and more with each that it begins", () => {
+test("a late worker's window halves each time, and grows with each step that it starts", () => {
   const window = new AssignmentWindow();
   // All its steps are refused together.
   for (let count = 40; count > 30; count -= 1) window.late(count, 0);
@@ -28,7 +28,7 @@ test("one that is late gets half as much each time, and more with each that it b
   expect(room(window, 152)).toBe(12);
 });
 
-test("one that cannot begin a single step gets none for a moment, then one", () => {
+test("a worker that cannot start any step gets none for a moment, then one", () => {
   const window = new AssignmentWindow();
   window.late(1, 1000);
   expect(window.isPaused(1001)).toBe(true);

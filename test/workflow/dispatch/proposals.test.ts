@@ -21,7 +21,7 @@ function setUp(): { log: FakeLog; proposals: Proposals; propose: () => ProposalO
   return { log, proposals, propose };
 }
 
-test("what is under way when the group stops is lost: it may still commit", () => {
+test("a proposal in flight when the group stops is reported as lost: it may still commit", () => {
   const { proposals, propose } = setUp();
   const outcomes = propose();
   expect(outcomes).toEqual([]);
@@ -29,7 +29,7 @@ test("what is under way when the group stops is lost: it may still commit", () =
   expect(outcomes).toEqual([{ type: "lost" }]);
 });
 
-test("what waits for room when the group stops is lost, and is not proposed again", async () => {
+test("a proposal that waits for capacity when the group stops is lost, and is not proposed again", async () => {
   const { log, proposals, propose } = setUp();
   const outcomes = propose();
   proposals.dropped([1], "overloaded");
@@ -39,7 +39,7 @@ test("what waits for room when the group stops is lost, and is not proposed agai
   expect(log.proposed).toHaveLength(length);
 });
 
-test("what is proposed afterwards is dropped, and never appended", async () => {
+test("a proposal after the stop is dropped, and never appended", async () => {
   const { log, proposals, propose } = setUp();
   proposals.close();
   const outcomes = propose();

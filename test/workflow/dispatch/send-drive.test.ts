@@ -3,7 +3,7 @@ import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { SendTask } from "../../../src/workflow/dispatch/proposal-tasks.ts";
 import type { TaskOptions } from "../../../src/workflow/dispatch/task.ts";
 
-test("a start that waits for a run to end asks the log less and less often, and leaves no timer behind", async () => {
+test("a start that waits for a run to end retries with backoff, and leaves no timer behind", async () => {
   const scheduler = new VirtualScheduler();
   let proposed = 0;
   const propose = (): void => {

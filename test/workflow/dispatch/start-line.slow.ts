@@ -29,7 +29,7 @@ test.each([
   { keys: 1000, bytesMax: 16 },
   { keys: RUNS, bytesMax: 250 },
 ])(
-  "each of 200,000 runs with $keys keys takes at most $bytesMax bytes in its line",
+  "each of 200,000 runs with $keys keys takes at most $bytesMax bytes in its queue",
   ({ keys, bytesMax }) => {
     const bytes = bytesWith(keys);
     process.stdout.write(`${keys} keys: ${bytes.toFixed(0)} bytes each\n`);

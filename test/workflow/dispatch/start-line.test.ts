@@ -25,8 +25,8 @@ class Bench {
   }
 }
 
-describe("a line of starts", () => {
-  test("has the highest priority first, then keys in turn, then who came first", () => {
+describe("a queue of starts", () => {
+  test("orders by priority, then round-robin by key, then by arrival", () => {
     const bench = new Bench();
     for (const id of ["a1", "a2", "a3"]) bench.add(id, "a");
     for (const id of ["b1", "b2"]) bench.add(id, "b");
@@ -37,14 +37,14 @@ describe("a line of starts", () => {
     expect(bench.take()).toBe("again");
   });
 
-  test("gives the oldest of all when it is asked for that", () => {
+  test("returns the oldest run on request", () => {
     const bench = new Bench();
     bench.add("old", "x", -5);
     for (let at = 0; at < 6; at += 1) bench.add(`n${at}`, `${at % 2}`);
     expect(bench.take(3)).toBe("n0 n1 old n2 n3 n4 n5");
   });
 
-  test("passes over runs that wait no more, and takes one back where it was", () => {
+  test("skips runs that no longer wait, and reinserts a run at its former position", () => {
     const bench = new Bench();
     for (const id of ["a", "b", "c"]) bench.add(id);
     bench.gone.add("a");
@@ -54,7 +54,7 @@ describe("a line of starts", () => {
     expect(bench.take()).toBe("a b c");
   });
 
-  test("leaves a key aside that is held, until it is released", () => {
+  test("skips a held key until it is released", () => {
     const bench = new Bench();
     for (const id of ["a1", "a2"]) bench.add(id, "a");
     bench.add("b", "b");
@@ -71,7 +71,7 @@ describe("a line of starts", () => {
     expect(bench.take()).toBe("a4");
   });
 
-  test("takes as many keys as runs, and a thousand priorities", () => {
+  test("supports as many keys as runs, and a thousand priorities", () => {
     const bench = new Bench();
     const count = 10_000;
     for (let at = 0; at < count; at += 1) bench.add(`${at}`, `k${at}`, at % 1000);

@@ -4,7 +4,7 @@ import { defineWorkflow } from "../../../src/api/definition.ts";
 import { defineQueue } from "../../../src/api/queue.ts";
 import { commandsOf, Harness } from "../harness.ts";
 
-test("a run that many starts have moved gets its place once", async () => {
+test("a run that many starts have debounced is admitted once", async () => {
   const queue = defineQueue({ name: "q", concurrency: 10 });
   const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (_ctx, n: number) => n);
   const node = await Harness.open({ workflows: [workflow] });
@@ -21,7 +21,7 @@ test("a run that many starts have moved gets its place once", async () => {
   await node.crash();
 });
 
-test("runs that were paused and go on again and again take one place each", async () => {
+test("runs that are repeatedly paused and resumed take one slot each", async () => {
   const queue = defineQueue({ name: "q", concurrency: 4 });
   const workflow = defineWorkflow({ name: "w", version: 1, queue }, async (ctx) => ctx.sleep("1m"));
   const node = await Harness.open({ workflows: [workflow] });
@@ -37,7 +37,7 @@ test("runs that were paused and go on again and again take one place each", asyn
   await node.crash();
 });
 
-test("a start that leaves no more time to wait has the run begin, however long others would have waited", async () => {
+test("a start whose maxWait has passed starts the run, regardless of earlier debounce waits", async () => {
   const workflow = defineWorkflow({ name: "w", version: 1 }, async (_ctx, n: number) => n);
   const node = await Harness.open({ workflows: [workflow] });
   await node.start(workflow, 1, { workflowId: "a", debounce: { wait: "1h" } });

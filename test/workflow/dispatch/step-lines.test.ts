@@ -32,8 +32,8 @@ class Waiting {
   }
 }
 
-describe("steps that wait", () => {
-  test("take turns by run, in the order of their calls", () => {
+describe("waiting steps", () => {
+  test("start round-robin by run, in call order", () => {
     const waiting = new Waiting();
     for (let count = 0; count < 4; count += 1) waiting.add("a");
     waiting.add("b");
@@ -42,7 +42,7 @@ describe("steps that wait", () => {
     expect(waiting.lines.isEmpty).toBe(true);
   });
 
-  test("go by priority first, but for every tenth, which has waited longest", () => {
+  test("start by priority, except that every tenth is the one that has waited longest", () => {
     const waiting = new Waiting();
     waiting.add("low");
     for (let count = 0; count < 12; count += 1) waiting.add("high", 1);
@@ -50,7 +50,7 @@ describe("steps that wait", () => {
     expect(order.indexOf("low1")).toBe(9);
   });
 
-  test("are not held up by those that wait for something else", () => {
+  test("are not delayed by steps that wait for something else", () => {
     const waiting = new Waiting();
     waiting.add("a", 5, "gpu");
     waiting.add("b");
@@ -58,7 +58,7 @@ describe("steps that wait", () => {
     expect(waiting.go(1)).toEqual(["a1"]);
   });
 
-  test("all go, each once, whatever comes and goes (SEED=9)", () => {
+  test("all start exactly once, under random arrivals and removals (SEED=9)", () => {
     const step = fc.tuple(fc.constantFrom("a", "b", "c"), fc.nat(3), fc.constantFrom("any", "gpu"));
     const property = fc.property(fc.array(fc.oneof(step, fc.nat(4))), (script) => {
       const waiting = new Waiting();

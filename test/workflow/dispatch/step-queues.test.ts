@@ -6,7 +6,7 @@ import { StepQueues } from "../../../src/workflow/dispatch/step-queues.ts";
 test.each<[string, StepQueue["rate"]]>([
   ["a concurrency", null],
   ["a rate", { limit: 2, perMs: 1000 }],
-])("a queue for each of 10,000 customers, with %s, is forgotten when it is idle", (_, rate) => {
+])("a queue for each of 10,000 customers, with %s, is removed when it is idle", (_, rate) => {
   const queues = new StepQueues();
   for (let now = 0; now < 10_000; now += 1) {
     const queue = [{ name: `customer-${now}`, concurrency: 1, rate }];
@@ -18,7 +18,7 @@ test.each<[string, StepQueue["rate"]]>([
   expect(queues.size).toBeLessThan(3000);
 });
 
-test("a rate holds while its queue is idle", () => {
+test("a rate limit still applies while its queue is idle", () => {
   const queues = new StepQueues();
   const one = [{ name: "one", concurrency: 5, rate: { limit: 2, perMs: 1000 } }];
   const other = [{ name: "other", concurrency: 5, rate: null }];

@@ -24,7 +24,7 @@ test("equal sleeps of one run end in order", async () => {
   expect(await node.run(sleepers)).toEqual(inOrder);
 });
 
-test("also when another process has taken over: the tenth comes behind the second", async () => {
+test("the order holds after another process takes over: the tenth fires after the second", async () => {
   const first = await Harness.open({ workflows: [sleepers] });
   await first.start(sleepers, undefined, { workflowId: "s" });
   await first.advance(1000);
@@ -34,7 +34,7 @@ test("also when another process has taken over: the tenth comes behind the secon
   expect(await next.wait(next.get(sleepers, "s").waitForCompletion())).toEqual(inOrder);
 });
 
-test("runs whose start delays end together begin in order", async () => {
+test("runs whose start delays end together start in order", async () => {
   const begun: string[] = [];
   const late = defineWorkflow({ name: "late", version: 1 }, async (ctx) =>
     ctx.step("begin", () => begun.push(ctx.workflowId)),
@@ -51,7 +51,7 @@ test("runs whose start delays end together begin in order", async () => {
   expect(begun).toEqual(ids);
 });
 
-test("a timer that was taken and comes back keeps its place", () => {
+test("a timer that is taken and added again keeps its position", () => {
   const heap = new TimerHeap(() => true);
   const timers = inOrder.map((at) => {
     const operation = { key: `sleep#${at}`, deadline: 5, attempt: 0, progress: null };

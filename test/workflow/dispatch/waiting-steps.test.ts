@@ -7,7 +7,7 @@ import { Harness } from "../harness.ts";
 const one = defineQueue({ name: "one", concurrency: 1 });
 const never = (): Promise<never> => new Promise(() => {});
 
-test("totalTimeout ends a step that waits for a label no node has, and the error says so", async () => {
+test("totalTimeout ends a step that waits for a label that no node has, and the error reports that", async () => {
   const workflow = defineWorkflow({ name: "gpu", version: 1 }, async (ctx) =>
     ctx.step("render", () => "done", { runOn: { label: "gpu" }, totalTimeout: "10s" }),
   );
@@ -22,7 +22,7 @@ test("totalTimeout ends a step that waits for a label no node has, and the error
   await node.crash();
 });
 
-test("totalTimeout ends a step that waits for room in a queue, and who comes behind it begins", async () => {
+test("totalTimeout ends a step that waits for capacity in a queue, and the next step starts", async () => {
   const slow = (): Promise<void> =>
     new Promise((resolve) => {
       node.scheduler.setTimeout(resolve, 30_000);
@@ -39,7 +39,7 @@ test("totalTimeout ends a step that waits for room in a queue, and who comes beh
   await node.crash();
 });
 
-test("a step that is found interrupted gives its room in a queue to the next one", async () => {
+test("a step that is found to be interrupted releases its queue slot to the next step", async () => {
   const workflow = defineWorkflow({ name: "once", version: 1 }, async (ctx) => {
     const once = ctx.step("once", never, { queue: one, semantics: "atMostOnce" });
     await once.catch(() => {});

@@ -15,11 +15,11 @@ function called(): string | null {
 }
 
 describe("a call site", () => {
-  test("is where the caller stands", () => {
+  test("is the caller's location", () => {
     expect(called()).toContain("call-site.test.ts");
   });
 
-  test("is none of our own frames where a source map names our files otherwise", () => {
+  test("skips our own frames even if a source map renames our files", () => {
     // The frames of dist/workflow/ as --enable-source-maps and tsx rewrite them.
     Error.prepareStackTrace = (_error, frames) => {
       const lines = frames.map((frame) => {

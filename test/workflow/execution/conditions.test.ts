@@ -10,7 +10,7 @@ function workflowOf<T>(body: (ctx: WorkflowContext) => Promise<T>) {
 }
 
 describe("conditions", () => {
-  test("one that holds already settles at once, without a log entry", async () => {
+  test("a condition that is already true settles immediately, without a log entry", async () => {
     const workflow = workflowOf(async (ctx) => [
       await ctx.condition(() => true),
       await ctx.condition(() => true, { timeout: "1h" }),
@@ -30,7 +30,7 @@ describe("conditions", () => {
     await expect(node.run(workflow)).rejects.toThrow("returns a promise");
   });
 
-  test("they are asked in order of creation; the first that holds is settled, its turn drains, and the asking starts over", async () => {
+  test("are evaluated in order of creation; the first true one settles, its turn drains, and evaluation restarts", async () => {
     const traces: string[][] = [];
     const workflow = workflowOf(async (ctx) => {
       const trace: string[] = [];
@@ -72,7 +72,7 @@ describe("conditions", () => {
     expect(traces).toEqual([result, result]);
   });
 
-  test("with a timeout the answer is false when that is over first, and the timer goes when it is not needed", async () => {
+  test("a condition returns false if its timeout comes first, and an unneeded timer is removed", async () => {
     const workflow = workflowOf(async (ctx) => {
       let isDone = false;
       const late = await ctx.condition(() => isDone, { timeout: "1s" });
@@ -94,7 +94,7 @@ describe("conditions", () => {
     ]);
   });
 
-  test("a predicate may look at the time, and may not call anything else of the context", async () => {
+  test("a predicate may read the time, but may call nothing else on the context", async () => {
     const workflow = workflowOf(async (ctx) => {
       const from = ctx.now();
       const woken = ctx.condition(() => ctx.now() >= from + 500);
@@ -116,7 +116,7 @@ describe("conditions", () => {
     expect(node.blocked).toEqual([]);
   });
 
-  test("a run that waits for one can be described", async () => {
+  test("a run that waits for a condition can be described", async () => {
     const workflow = workflowOf(async (ctx) => ctx.condition(() => false, { timeout: "1h" }));
     const node = await Harness.open({ workflows: [workflow] });
     const run = await node.start(workflow);
@@ -125,7 +125,7 @@ describe("conditions", () => {
     expect(pendingOperations).toMatchObject([{ key: "condition#0", kind: "condition" }]);
   });
 
-  test("what a predicate throws is what the wait rejects with", async () => {
+  test("the wait rejects with the error that its predicate throws", async () => {
     const workflow = workflowOf(async (ctx) => {
       let bad = false;
       const failing = ctx.condition(() => {

@@ -53,7 +53,7 @@ describe("delivery", () => {
     expect(node.fatal).toEqual([]);
   });
 
-  test("one head per turn: what a result leads to happens before the next result is delivered", async () => {
+  test("one event per turn: the effects of a result happen before the next result is delivered", async () => {
     const order: string[] = [];
     const workflow = defineWorkflow({ name: "turns", version: 1 }, async (ctx) => {
       const branch = async (name: string): Promise<void> => {
@@ -124,7 +124,7 @@ describe("delivery", () => {
     expect(node.blocked).toEqual([]);
   });
 
-  test("a follower gets all at once what the leader got one by one, and proposes nothing", async () => {
+  test("a follower consumes in bulk what the leader consumed one by one, and proposes nothing", async () => {
     const node = await Harness.open({ workflows: [parallel] });
     seen.length = 0;
     await node.run(parallel, undefined, { workflowId: "p" });
@@ -138,7 +138,7 @@ describe("delivery", () => {
     expect(follower.events).toEqual(node.events.slice(0, -1));
   });
 
-  test("programs at random take one path: leader, follower and replay (fast-check)", async () => {
+  test("random programs take the same path on leader, follower and replay (fast-check)", async () => {
     interface Branch {
       readonly ops: readonly ("step" | "var" | "fail")[];
       readonly join: "all" | "allSettled" | "race";

@@ -32,8 +32,8 @@ function round(parent: Scope, steps: number): string {
   return scope.path;
 }
 
-describe("what was made in scopes that have ended", () => {
-  test.each(seeds(200))("no key that was made is denied (SEED=%d)", (seed) => {
+describe("keys created in ended scopes", () => {
+  test.each(seeds(200))("a created key is never reported as missing (SEED=%d)", (seed) => {
     const random = new SeededRandom(seed);
     const leaks = seed % 2 === 0;
     const root = new Scope();
@@ -66,7 +66,7 @@ describe("what was made in scopes that have ended", () => {
     }
   });
 
-  test("what was not made in an instance is known, and what was in others", () => {
+  test("each scope instance knows which keys it created and which it did not", () => {
     const root = new Scope();
     const many = [1, 1, 2, 2, 2, 0, 1, 3];
     for (const steps of many) round(root, steps);
@@ -79,7 +79,7 @@ describe("what was made in scopes that have ended", () => {
     expect(root.hasMade(`t#0/${STEP}#0`)).toBe(false);
   });
 
-  test("of scopes inside of them, too, also while one of these goes on", () => {
+  test("include those of nested scopes, also while one of them is still running", () => {
     const root = new Scope();
     const outer = open(root);
     round(outer, 1);
@@ -94,7 +94,7 @@ describe("what was made in scopes that have ended", () => {
     expect(root.hasMade(`s#0/s#2/${STEP}#0`)).toBe(false);
   });
 
-  test("one of two that were the same when they ended may go on", () => {
+  test("a nested scope may create keys after its parent and an identical instance have ended", () => {
     const root = new Scope();
     const [one, two] = [open(root), open(root)];
     const inside = [one, two].map((outer) => {
@@ -107,7 +107,7 @@ describe("what was made in scopes that have ended", () => {
     expect(root.hasMade(step(inside[1] as Scope))).toBe(true);
   });
 
-  test("one that was open goes on as long as it likes", () => {
+  test("a nested scope that is open when its parent ends may keep creating keys", () => {
     const root = new Scope();
     const inside = [open(root), open(root)].map((outer) => {
       round(outer, 1);
@@ -124,7 +124,7 @@ describe("what was made in scopes that have ended", () => {
     expect(root.hasMade(late)).toBe(true);
   });
 
-  test("items that end in any order are remembered as if in theirs", () => {
+  test("items that end in any order are recorded as if they ended in order", () => {
     const root = new Scope();
     const items = Array.from({ length: 100 }, () => open(root));
     const random = new SeededRandom(1);
@@ -137,7 +137,7 @@ describe("what was made in scopes that have ended", () => {
     }
   });
 
-  test("the memory of a loop is that of a round; of rounds that differ the last are known", () => {
+  test("a loop uses the memory of one iteration; if iterations differ, the last ones are remembered", () => {
     const counts = (many: number): ReadonlyMap<string, number> => new Map([[STEP, many]]);
     const shapeOf = (many: number) => {
       return { counts: counts(many), countsBeforeCancel: null, isTimed: false, ended: null };
@@ -155,7 +155,7 @@ describe("what was made in scopes that have ended", () => {
     expect(others.shapeOf(10_000)).toBeNull();
   });
 
-  test("after one has gone on behind its end nothing is denied of those of its name", () => {
+  test("after a scope creates a key past its end, all keys of scopes with its name count as created", () => {
     const root = new Scope();
     const first = open(root);
     first.end();

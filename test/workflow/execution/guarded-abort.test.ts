@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { checkedSignal } from "../../../src/api/start-request.ts";
 import { guardedController } from "../../../src/workflow/execution/guarded-abort.ts";
 
-test("what an async listener rejects with is taken, also when its promise is of another realm", async () => {
+test("the rejection of an async listener is caught, even if its promise is of another realm", async () => {
   const failed = new Promise((resolve) => {
     const controller = guardedController(resolve);
     const listener = runInNewContext("async () => { throw new Error('elsewhere'); }") as () => void;
@@ -21,7 +21,7 @@ test.each<{ name: string; signal: () => AbortSignal | undefined }>([
     name: "one that a caller gives to many calls",
     signal: () => checkedSignal("abortSignal", new AbortController().signal),
   },
-])("a signal may be given to many requests without a warning: $name", async ({ signal }) => {
+])("a signal may be passed to many requests without a warning: $name", async ({ signal }) => {
   const warnings: Error[] = [];
   const listener = (warning: Error): number => warnings.push(warning);
   process.on("warning", listener);

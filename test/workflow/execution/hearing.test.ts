@@ -26,23 +26,26 @@ async function settled(): Promise<void> {
   for (let turns = 0; turns < 20; turns += 1) await Promise.resolve();
 }
 
-describe("somebody can hear of a promise", () => {
-  test("before anybody has listened", () => {
+describe("a promise counts as observed", () => {
+  test("before any listener is attached", () => {
     expect(isHeard(given().promise)).toBe(true);
     expect(isHeard(Promise.resolve())).toBe(true);
   });
 
-  test.each(["race", "any"] as const)("until the %s that it was in is over", async (combinator) => {
-    const [one, other] = [given(), given()];
-    void Promise[combinator]([one.promise, other.promise]);
-    await settled();
-    expect(isHeard(one.promise)).toBe(true);
-    other.resolve();
-    await settled();
-    expect(isHeard(one.promise)).toBe(false);
-  });
+  test.each(["race", "any"] as const)(
+    "until the %s that it was in has settled",
+    async (combinator) => {
+      const [one, other] = [given(), given()];
+      void Promise[combinator]([one.promise, other.promise]);
+      await settled();
+      expect(isHeard(one.promise)).toBe(true);
+      other.resolve();
+      await settled();
+      expect(isHeard(one.promise)).toBe(false);
+    },
+  );
 
-  test("while another race is not over", async () => {
+  test("while another race has not settled", async () => {
     const [one, first, second] = [given(), given(), given()];
     void Promise.race([one.promise, first.promise]);
     void Promise.race([one.promise, second.promise]);
@@ -64,7 +67,7 @@ describe("somebody can hear of a promise", () => {
     ["calls then", (promise: Promise<unknown>) => promise.then(() => {})],
     ["calls catch", (promise: Promise<unknown>) => promise.catch(() => {})],
     ["waits for all", (promise: Promise<unknown>) => Promise.all([promise, Promise.resolve()])],
-  ])("when somebody %s as well", async (_, listen) => {
+  ])("when other code %s as well", async (_, listen) => {
     const [one, other] = [given(), given()];
     void Promise.race([one.promise, other.promise]);
     void listen(one.promise);
@@ -73,7 +76,7 @@ describe("somebody can hear of a promise", () => {
     expect(isHeard(one.promise)).toBe(true);
   });
 
-  test("again as soon as somebody listens, who is told of once", async () => {
+  test("again as soon as a listener is attached, which is reported once", async () => {
     const [one, other] = [given(), given()];
     let observedAgain = 0;
     whenObservedAgain(one.promise, () => {
@@ -91,7 +94,7 @@ describe("somebody can hear of a promise", () => {
   });
 });
 
-test("promises that are heard settle in the order in which plain ones do", async () => {
+test("tracked promises settle in the same order as plain ones", async () => {
   const orderOf = async (make: (promise: Promise<unknown>) => Promise<unknown>) => {
     const order: string[] = [];
     const made = (value: unknown): Promise<unknown> => make(Promise.resolve(value));
@@ -124,7 +127,7 @@ test("promises that are heard settle in the order in which plain ones do", async
 });
 
 describe("a signal", () => {
-  test("is for the wait of this round when earlier ones have lost their races", async () => {
+  test("goes to the current iteration's wait when earlier waits have lost their races", async () => {
     const letters = defineWorkflow({ name: "letters", version: 1 }, async (ctx) => {
       const log: string[] = [];
       while (log.at(-1) !== "stop") {
@@ -144,7 +147,7 @@ describe("a signal", () => {
     expect(await node.wait(run.waitForCompletion())).toEqual(["none", "none", "hello", "stop"]);
   });
 
-  test("that comes while nobody listens is there for the next wait", async () => {
+  test("that arrives while no wait is observed is buffered for the next wait", async () => {
     const pauses = defineWorkflow({ name: "pauses", version: 1 }, async (ctx) => {
       await Promise.race([ctx.waitForSignal<string>("mail"), ctx.step("quick", () => "step")]);
       await ctx.sleep("1h");
@@ -157,7 +160,7 @@ describe("a signal", () => {
     expect(await node.wait(run.waitForCompletion(), 7_200_000)).toBe("hello");
   });
 
-  test("is for a wait that is kept for the next race, in the order of the waits", async () => {
+  test("goes to a wait that is reused in the next race, in the order of the waits", async () => {
     const keeps = defineWorkflow({ name: "keeps", version: 1 }, async (ctx) => {
       const mail = ctx.waitForSignal<string>("mail");
       const log: (string | undefined)[] = [];
@@ -179,7 +182,7 @@ describe("a signal", () => {
   });
 });
 
-test("a run that began under the old rules takes signals as it always did", async () => {
+test("a run that started under the old rules keeps consuming signals by those rules", async () => {
   const letters = defineWorkflow({ name: "letters", version: 1 }, async (ctx) => {
     await Promise.race([ctx.waitForSignal("mail"), ctx.sleep("1h")]);
     return (await ctx.waitForSignal("mail", { timeout: "1h" })) ?? "none";

@@ -25,7 +25,7 @@ test.each<[object, string]>([
   expect(() => checkOptions({ dataDir: "x", ...options }, {})).toThrow(text);
 });
 
-test("a node that is alone runs its steps itself, as many at a time as it may", async () => {
+test("a single node runs its own steps, up to its concurrency limit", async () => {
   let running = 0;
   let most = 0;
   const workflow = defineWorkflow({ name: "alone", version: 1 }, async (ctx) => {

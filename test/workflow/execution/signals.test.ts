@@ -13,7 +13,7 @@ function workflowOf(body: (ctx: Context) => Promise<unknown>) {
   return defineWorkflow({ name: "w", version: 1 }, async (ctx) => body(ctx));
 }
 
-test("a signal that the workflow does not declare is refused to its sender", async () => {
+test("a signal that the workflow does not declare is refused with an error to its sender", async () => {
   const declares = defineWorkflow(
     { name: "declares", version: 1, signals: { go: signal<number>(), stop: signal() } },
     async (ctx) => ctx.waitForSignal("go"),
@@ -31,7 +31,7 @@ test("a signal that the workflow does not declare is refused to its sender", asy
 });
 
 describe("waits", () => {
-  test("scenario 52: a signal that came before the wait is given to it, also one from before the first instruction", async () => {
+  test("scenario 52: a wait receives a signal that arrived earlier, even before the function started", async () => {
     const workflow = workflowOf(async (ctx) => {
       const first = await ctx.waitForSignal<number>("x");
       await ctx.sleep(100);
@@ -71,7 +71,7 @@ describe("waits", () => {
     expect(seen).toEqual([inOrder, inOrder]);
   });
 
-  test("scenario 55: signals of one name do not hold up those of another, and what nobody asks for is kept", async () => {
+  test("scenario 55: signals of one name do not delay those of another, and unconsumed signals are buffered", async () => {
     const workflow = workflowOf(async (ctx) => [
       await ctx.waitForSignal("b"),
       await ctx.waitForSignal("a"),
@@ -106,7 +106,7 @@ describe("waits", () => {
     },
   );
 
-  test("a wait that timed out gives undefined and swallows nothing; its timer is in the log, one that was not needed is taken back", async () => {
+  test("a wait that times out returns undefined and consumes no signal; its timer is logged, and an unneeded timer is cancelled", async () => {
     const workflow = workflowOf(async (ctx) => {
       const late = await ctx.waitForSignal<string>("x", { timeout: "1s" });
       const next = await ctx.waitForSignal<string>("x", { timeout: "1h" });
@@ -162,7 +162,7 @@ describe("waits", () => {
     expect(await node.wait(run.waitForCompletion())).toEqual(["a", "b", "c"]);
   });
 
-  test("a signal without payload carries null; every other payload is told apart", async () => {
+  test("a signal without a payload carries null; all other payloads are distinguishable", async () => {
     const payloads = [undefined, null, 0, "", false, { when: new Date(5) }];
     const workflow = workflowOf(async (ctx) => {
       const got: unknown[] = [];
@@ -178,7 +178,7 @@ describe("waits", () => {
 });
 
 describe("handlers", () => {
-  test("scenario 59: a handler may run steps, in a scope of its own, and the run does not end before it", async () => {
+  test("scenario 59: a handler may run steps in its own scope, and the run does not end before it", async () => {
     const workflow = workflowOf(async (ctx) => {
       const stored: string[] = [];
       ctx.onSignal<string>("save", async (scoped, text) => {
@@ -199,7 +199,7 @@ describe("handlers", () => {
     expect(node.events.at(-1)).toMatch(/^completed/);
   });
 
-  test("scenario 60: a throwing handler fails the run, whatever else is under way, and not the process", async () => {
+  test("scenario 60: a throwing handler fails the run, whatever else is in progress, but not the process", async () => {
     for (const isAsync of [true, false]) {
       const workflow = workflowOf(async (ctx) => {
         ctx.onSignal("boom", (scoped) => {
@@ -220,7 +220,7 @@ describe("handlers", () => {
     }
   });
 
-  test("a late handler is given the buffered signals first, in order, then those that come", async () => {
+  test("a handler that is registered late receives the buffered signals in order, then new ones", async () => {
     const workflow = workflowOf(async (ctx) => {
       const got: number[] = [];
       await ctx.sleep(100);
@@ -238,7 +238,7 @@ describe("handlers", () => {
     expect(await node.wait(run.waitForCompletion())).toEqual([1, 2, 3, 4]);
   });
 
-  test("a name has a handler or waits, not both, and one handler", async () => {
+  test("a signal name has either one handler or waits, not both", async () => {
     const refusals: string[] = [];
     const attempt = (call: () => unknown): void => {
       try {
@@ -273,7 +273,7 @@ describe("handlers", () => {
     ]);
   });
 
-  test("a run that only serves signals waits without being taken for one that hangs", async () => {
+  test("a run that only handles signals waits without being considered stuck", async () => {
     const workflow = workflowOf(async (ctx) => {
       let end: (value: string) => void = () => {};
       const ended = new Promise<string>((resolve) => {
@@ -293,7 +293,7 @@ describe("handlers", () => {
     expect(await node.wait(run.waitForCompletion())).toBe("well");
   });
 
-  test("the handler of a scope goes with the scope; what comes later is buffered", async () => {
+  test("a scope's handler is removed when the scope ends; later signals are buffered", async () => {
     const workflow = workflowOf(async (ctx) => {
       const handled: number[] = [];
       await ctx.scope("open", async (scoped) => {

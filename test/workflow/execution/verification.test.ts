@@ -37,7 +37,7 @@ async function onTwoNodes(
 }
 
 describe("recomputed values", () => {
-  test("an assignment that comes out differently on a follower is reported with the path of the first difference", async () => {
+  test("an assignment that differs on a follower is reported with the path of the first difference", async () => {
     let lives = 0;
     const { leader, follower } = await onTwoNodes(async (ctx) => {
       lives += 1;
@@ -58,7 +58,7 @@ describe("recomputed values", () => {
     expect(follower.blocked).toEqual([]);
   });
 
-  test("the result of the run is compared, and how it failed", async () => {
+  test("the run's result or failure is compared", async () => {
     for (const fails of [false, true]) {
       let lives = 0;
       const { follower } = await onTwoNodes(async (ctx) => {
@@ -73,7 +73,7 @@ describe("recomputed values", () => {
     }
   });
 
-  test("a run that fails because its history is full is no mismatch where its function has ended meanwhile", async () => {
+  test("a run that fails on a full history is not a mismatch on a node where its function has ended", async () => {
     let endSlow = (): void => {};
     const workflow = defineWorkflow({ name: "full", version: 1 }, async (ctx) => {
       void ctx.step("other", () => 1);
@@ -104,7 +104,7 @@ describe("recomputed values", () => {
     expect(node.mismatches).toEqual([]);
   });
 
-  test("values that are equal and written in another way are no mismatch", async () => {
+  test("equal values with different encodings are not a mismatch", async () => {
     let lives = 0;
     const { follower } = await onTwoNodes(async (ctx) => {
       lives += 1;
@@ -138,7 +138,7 @@ describe("recomputed values", () => {
     }
   });
 
-  test("a committed result that cannot be decoded here is not compared, and that is said", async () => {
+  test("a committed result that this node cannot decode is not compared, and that is reported", async () => {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) =>
       ctx.step("s", () => 1),
     );
@@ -209,7 +209,7 @@ describe("firstDifference", () => {
 });
 
 describe("reports", () => {
-  test("of divergence and of foreign awaits name the line of the last call on the context", async () => {
+  test("of divergence and of non-durable awaits name the line of the last context call", async () => {
     let lives = 0;
     const { follower } = await onTwoNodes(async (ctx) => {
       lives += 1;
@@ -235,7 +235,7 @@ describe("reports", () => {
     expect(foreign?.message).toMatch(/verification\.test\.ts:\d+:\d+$/);
   });
 
-  test("of a foreign await in a scope whose timer is pending, and in a handler after the function's end", async () => {
+  test("of a non-durable await in a scope with a pending timer, and in a handler after the function has ended", async () => {
     const scoped = defineWorkflow({ name: "scoped", version: 1 }, async (ctx) =>
       ctx.scope("s", () => new Promise(() => {}), { timeout: "1h" }),
     );
@@ -256,7 +256,7 @@ describe("reports", () => {
 });
 
 describe("history", () => {
-  test("ctx.history tells what was consumed, the same in a replay, and suggests to continue as new from half of a limit on", async () => {
+  test("ctx.history reports consumed events, the same on replay, and suggests continue-as-new from half of a limit", async () => {
     const traces: string[][] = [];
     const workflow = defineWorkflow({ name: "h", version: 1 }, async (ctx) => {
       const trace: string[] = [];
@@ -290,7 +290,7 @@ describe("history", () => {
     expect(sizes.every((size, at) => at === 0 || size > (sizes[at - 1] ?? 0) + 100)).toBe(true);
   });
 
-  test("continueAsNewSuggested goes by the limits of the node that took the start, whatever another node or life has", async () => {
+  test("continueAsNewSuggested uses the limits of the node that accepted the start, on any node and after restarts", async () => {
     const workflow = defineWorkflow({ name: "h", version: 1 }, async (ctx) => {
       await ctx.step("a", () => 1);
       await ctx.step("b", () => 2);
@@ -344,7 +344,7 @@ describe("history", () => {
   });
   const tight = { historyLimits: { historyEventsMax: 5, historyBytesMax: 0 } };
 
-  test("a node does not wait for the step whose checkpoint was too much", async () => {
+  test("a node does not wait for the step whose checkpoint exceeded the limit", async () => {
     const node = await Harness.open({ workflows: [tooMuch], settings: tight });
     await expect(node.run(tooMuch)).rejects.toThrow(WorkflowFailedError);
     const from = node.scheduler.now();
@@ -352,7 +352,7 @@ describe("history", () => {
     expect(node.scheduler.now() - from).toBeLessThan(1000);
   });
 
-  test("a run whose history is full fails in the next term when its failure was lost with this one", async () => {
+  test("a run with a full history fails in the next term if its failure was lost with the current term", async () => {
     const node = await Harness.open({ workflows: [tooMuch], settings: tight, manual: true });
     const starting = node.start(tooMuch);
     // The start and four checkpoints fit.
