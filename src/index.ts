@@ -51,7 +51,7 @@ export {
   type WorkflowDefinition,
   type WorkflowOptions,
 } from "./api/definition.ts";
-/** Descriptions and listings of runs. */
+/** Descriptions and listings of runs and schedules. */
 export type {
   ForkedRun,
   HistoryEvent,
@@ -59,6 +59,7 @@ export type {
   LookCounts,
   LookReason,
   OriginOfFork,
+  OverlapPolicy,
   PageOptions,
   PendingOperation,
   RunDescription,
@@ -66,6 +67,8 @@ export type {
   RunPage,
   RunStatus,
   RunSummary,
+  ScheduleDescription,
+  ScheduledRun,
 } from "./api/description.ts";
 /** Events of a runtime. */
 export type { EventSource, RunEnd, RuntimeEvents } from "./api/events.ts";
@@ -161,13 +164,10 @@ export type { Saga, SagaCalls, SagaStepOptions } from "./api/saga.ts";
 /** Schedules. */
 export type {
   BackfillOptions,
-  OverlapPolicy,
   Schedule,
   ScheduleCalls,
   ScheduleChanges,
   ScheduleChoices,
-  ScheduleDescription,
-  ScheduledRun,
   ScheduleOf,
   ScheduleOptions,
   SchedulePage,

@@ -1,6 +1,8 @@
 /**
- * Descriptions of runs and their histories, and the options for listing them. The objects are plain and flat, so that `console.table`
- * shows them well.
+ * Descriptions of runs, histories and schedules, and the options for listing them. The objects are plain and flat, so that `console.table`
+ * shows them well. The answers of the HTTP API extend these types.
+ *
+ * This file is also compiled for the page, so it imports no file that uses Node.
  */
 import type { WantedAttribute, WantedPrefix } from "./run-filter.ts";
 
@@ -121,7 +123,7 @@ export interface HistoryEvent {
    * RunComplete …
    */
   readonly type: string;
-  /** Key of the operation to which it belongs, or the name of a signal. */
+  /** Key of the operation to which it belongs, or the name of a signal or update. */
   readonly key: string | null;
   /** Input, outcome or payload. A failure is shown as `{ error: "RangeError: no luck" }`; a failed attempt also has its number. */
   readonly value: unknown;
@@ -169,4 +171,67 @@ export interface RunPage {
   readonly runs: readonly RunSummary[];
   /** Cursor for the next page; null when there are no more runs. */
   readonly nextCursor: string | null;
+}
+
+/** What to do at a scheduled time if the run of an earlier time is still in progress. */
+export type OverlapPolicy =
+  | "skip"
+  | "bufferOne"
+  | "bufferAll"
+  | "cancelOther"
+  | "terminateOther"
+  | "allowAll";
+
+/** A run that a schedule has started. */
+export interface ScheduledRun {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  /** Its `ctx.scheduledTime`, in ms since 1970. */
+  readonly scheduledTime: number;
+  /** When it was started, in ms since 1970. */
+  readonly startedAt: number;
+}
+
+/** Description of a schedule. Times are in ms since 1970, durations in ms. */
+export interface ScheduleDescription {
+  readonly scheduleId: string;
+  readonly workflowName: string;
+  /** Empty for a schedule with `every`. */
+  readonly cron: readonly string[];
+  /** Null for a schedule with `cron`. */
+  readonly every: number | null;
+  readonly timeZone: string;
+  readonly startAt: number | null;
+  readonly endAt: number | null;
+  readonly jitter: number;
+  readonly catchUp: number;
+  readonly overlap: OverlapPolicy;
+  readonly input: unknown;
+  /** Attributes of the runs that are started. */
+  readonly attributes: JsonObject;
+  readonly memo: JsonObject;
+  /** Null if the workflow's own timeout applies. */
+  readonly runTimeout: number | null;
+  /** Time at which the schedule was paused; null if it is not paused. */
+  readonly pausedAt: number | null;
+  /** The reason passed to `pause`; null if there is none. */
+  readonly pauseReason: string | null;
+  /**
+   * Up to ten next times, starting with past ones that are waiting for their run. Empty while the schedule is paused. A future time may
+   * still be skipped if another run is in progress then.
+   */
+  readonly nextTimes: readonly number[];
+  /** The newest ten runs, the newest first. */
+  readonly recentRuns: readonly ScheduledRun[];
+  /** Name and message of the error if the last start failed; otherwise null. */
+  readonly lastError: string | null;
+  /** Times that were skipped because of a run that is still in progress; null if there are none. */
+  readonly skipped: {
+    /** The first of these times. */
+    readonly since: number;
+    /** With `cron`, a count of 1,000 or more is a lower bound. */
+    readonly count: number;
+    /** The run that blocks the schedule. */
+    readonly workflowId: string;
+  } | null;
 }

@@ -188,24 +188,19 @@ export class RunHandle {
       known: ["consistency", "callTimeout", "abortSignal"],
     });
     const consistency = oneOf("describe.consistency", given.consistency, ["linearizable", "local"]);
-    const described = await this.#dependencies.service.describe(this.#target, {
+    const { summary, ...details } = await this.#dependencies.service.describe(this.#target, {
       ...this.#bounds("describe", given),
       isLocal: consistency === "local",
     });
-    const { summary, blockedBy, variables, pendingOperations, attributes, memo } = described;
-    const { forkedFrom, forkedTo, queue } = described;
     const values: [string, unknown][] = [];
-    for (const [name, payload] of variables) values.push([name, decodePayload(payload, name)]);
+    for (const [name, payload] of details.variables)
+      values.push([name, decodePayload(payload, name)]);
     return {
       ...summary,
-      blockedBy,
-      queue,
+      ...details,
       variables: Object.fromEntries(values),
-      pendingOperations,
-      attributes: objectOf(attributes, "attributes"),
-      memo: objectOf(memo, "memo"),
-      forkedFrom,
-      forkedTo,
+      attributes: objectOf(details.attributes, "attributes"),
+      memo: objectOf(details.memo, "memo"),
     };
   }
 

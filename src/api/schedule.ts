@@ -2,17 +2,8 @@
 import type { Duration } from "../util/duration.ts";
 import type { KnownName, Named } from "./client.ts";
 import type { AnyWorkflow, InputOf } from "./definition.ts";
-import type { JsonObject, PageOptions } from "./description.ts";
+import type { OverlapPolicy, PageOptions, ScheduleDescription } from "./description.ts";
 import type { RunOf, StartOptions, WorkflowRun } from "./run.ts";
-
-/** What to do at a scheduled time if the run of an earlier time is still in progress. */
-export type OverlapPolicy =
-  | "skip"
-  | "bufferOne"
-  | "bufferAll"
-  | "cancelOther"
-  | "terminateOther"
-  | "allowAll";
 
 /** When and how a schedule starts runs. Either `cron` or `every` is required. */
 export interface ScheduleChoices {
@@ -77,60 +68,6 @@ export interface BackfillOptions {
   to: Date | number;
   /** Also starts times that already had a run, unless that run is still in progress. @defaultValue false */
   rerun?: boolean | undefined;
-}
-
-/** A run that a schedule has started. */
-export interface ScheduledRun {
-  readonly workflowId: string;
-  readonly runNumber: number;
-  /** Its `ctx.scheduledTime`, in ms since 1970. */
-  readonly scheduledTime: number;
-  /** When it was started, in ms since 1970. */
-  readonly startedAt: number;
-}
-
-/** Description of a schedule. Times are in ms since 1970, durations in ms. */
-export interface ScheduleDescription {
-  readonly scheduleId: string;
-  readonly workflowName: string;
-  /** Empty for a schedule with `every`. */
-  readonly cron: readonly string[];
-  /** Null for a schedule with `cron`. */
-  readonly every: number | null;
-  readonly timeZone: string;
-  readonly startAt: number | null;
-  readonly endAt: number | null;
-  readonly jitter: number;
-  readonly catchUp: number;
-  readonly overlap: OverlapPolicy;
-  readonly input: unknown;
-  /** Attributes of the runs that are started. */
-  readonly attributes: JsonObject;
-  readonly memo: JsonObject;
-  /** Null if the workflow's own timeout applies. */
-  readonly runTimeout: number | null;
-  /** Time at which the schedule was paused; null if it is not paused. */
-  readonly pausedAt: number | null;
-  /** The reason passed to `pause`; null if there is none. */
-  readonly pauseReason: string | null;
-  /**
-   * Up to ten next times, starting with past ones that are waiting for their run. Empty while the schedule is paused. A future time may
-   * still be skipped if another run is in progress then.
-   */
-  readonly nextTimes: readonly number[];
-  /** The newest ten runs, the newest first. */
-  readonly recentRuns: readonly ScheduledRun[];
-  /** Name and message of the error if the last start failed; otherwise null. */
-  readonly lastError: string | null;
-  /** Times that were skipped because of a run that is still in progress; null if there are none. */
-  readonly skipped: {
-    /** The first of these times. */
-    readonly since: number;
-    /** With `cron`, a count of 1,000 or more is a lower bound. */
-    readonly count: number;
-    /** The run that blocks the schedule. */
-    readonly workflowId: string;
-  } | null;
 }
 
 /** A handle on one schedule. All methods reject with ScheduleNotFoundError if the schedule does not exist or has been deleted. */

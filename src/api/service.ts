@@ -9,13 +9,7 @@ import type { RunQuery } from "../model/run-listing.ts";
 import type { CountRequest } from "../model/run-tally.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { StreamRowPart } from "../model/stream-commands.ts";
-import type {
-  ForkedRun,
-  LookCounts,
-  OriginOfFork,
-  PendingOperation,
-  RunSummary,
-} from "./description.ts";
+import type { LookCounts, RunDescription, RunSummary } from "./description.ts";
 
 /** Timeout and abort signal of a call. */
 export interface CallBounds {
@@ -132,18 +126,12 @@ export interface StartedUpdate {
 }
 
 /** Description of a run, with payloads as bytes. */
-export interface DescribedRun {
+export interface DescribedRun
+  extends Omit<RunDescription, keyof RunSummary | "variables" | "attributes" | "memo"> {
   readonly summary: RunSummary;
-  /** Name and message of the error that blocks the run on the node that answers. */
-  readonly blockedBy: string | null;
-  /** The queue in which the run waits or holds a slot; null if there is none. */
-  readonly queue: string | null;
   readonly variables: ReadonlyMap<string, Uint8Array>;
-  readonly pendingOperations: readonly PendingOperation[];
   readonly attributes: Uint8Array | null;
   readonly memo: Uint8Array | null;
-  readonly forkedFrom: OriginOfFork | null;
-  readonly forkedTo: ForkedRun | null;
 }
 
 /** Selects events of a run. */

@@ -5,7 +5,7 @@
  * A time is *overlapped* if it was due while the run of an earlier time was in progress. A time that is late for another reason, such as
  * an outage, gets its run as long as it is within the window.
  */
-import type { OverlapPolicy } from "../api/schedule.ts";
+import type { OverlapPolicy } from "../api/description.ts";
 import type { DueTime } from "./next-times.ts";
 
 /** The state that is carried over when the schedule continues as new. */

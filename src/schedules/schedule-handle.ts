@@ -1,14 +1,13 @@
 /** The client side of schedules. Each call is an update or a query on the schedule's own run. */
 import type { WorkflowClient } from "../api/client.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
-import type { PageOptions } from "../api/description.ts";
+import type { PageOptions, ScheduleDescription } from "../api/description.ts";
 import { checkFlag, describeValue, optionsObject } from "../api/options.ts";
 import type { RunOf, WorkflowRun } from "../api/run.ts";
 import type {
   BackfillOptions,
   Schedule,
   ScheduleChanges,
-  ScheduleDescription,
   ScheduleOptions,
   SchedulePage,
 } from "../api/schedule.ts";

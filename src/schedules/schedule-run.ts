@@ -9,8 +9,8 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { StepContext } from "../api/context.ts";
+import type { OverlapPolicy, ScheduledRun } from "../api/description.ts";
 import type { ChildOptions, ChildRun } from "../api/other-runs.ts";
-import type { OverlapPolicy, ScheduledRun } from "../api/schedule.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import { ScheduleNotFoundError } from "../errors/index.ts";
 import { SCHEDULE_BLOCKED_BY, SCHEDULE_RULES } from "../model/names.ts";

@@ -2,9 +2,9 @@
  * The data of a schedule as stored in the log: its specification (options with defaults applied, times and durations in ms), and the state
  * and messages of its run.
  */
-import type { JsonObject } from "../api/description.ts";
+import type { JsonObject, OverlapPolicy, ScheduledRun } from "../api/description.ts";
 import type { QueryType, SignalType, UpdateType } from "../api/messages.ts";
-import type { OverlapPolicy, ScheduleChoices, ScheduledRun } from "../api/schedule.ts";
+import type { ScheduleChoices } from "../api/schedule.ts";
 import type { SCHEDULE_RULES } from "../model/names.ts";
 import type { DueTimesState } from "./due-times.ts";
 import type { Progress } from "./schedule-plan.ts";

@@ -1,23 +1,26 @@
 /**
  * Request and response types of the HTTP API: runs, queues, schedules, streams and the cluster. The server, the page and the CLI share
- * them. This file is also compiled for the page, so it imports no file that uses Node.
+ * them. Runs, events and schedules extend their descriptions in api/description.ts. This file is also compiled for the page, so it imports
+ * no file that uses Node.
  *
  * Times are in ms since 1970, by the cluster's clock. Paths are relative to `/api/v1`. Workflow ids in paths are percent-encoded; `~`
  * followed by the base64url of the id also works, for proxies that decode `%2F`. Fields are only ever added.
  */
+import type {
+  ForkedRun,
+  HistoryEvent,
+  PendingOperation,
+  RunDescription,
+  RunStatus,
+  RunSummary,
+  ScheduleDescription,
+} from "../api/description.ts";
 
 /** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
 
 /** Status of a run: `running`, or how it ended. */
-export type RunStatusText =
-  | "running"
-  | "completed"
-  | "failed"
-  | "cancelled"
-  | "terminated"
-  | "timedOut"
-  | "continuedAsNew";
+export type RunStatusText = RunStatus;
 
 /**
  * A workflow value as plain JSON, with a Date as an ISO string. With `?values=exact`, values in requests and responses are {@link
@@ -56,18 +59,7 @@ export interface AsOf {
 }
 
 /** An operation that a run waits for. */
-export interface PendingOperationAnswer {
-  /** Operation key, such as `step:charge#0`. */
-  readonly key: string;
-  /** Kind of the operation, such as `step`, `sleep` or `signal`. */
-  readonly kind: string;
-  /** Number of failed attempts; 0 if the operation is not a step. */
-  readonly attempt: number;
-  /** When the next attempt starts or the timer is due; null if the operation does not wait for a time. */
-  readonly nextAttemptAt: number | null;
-  /** Error of the last failed attempt. */
-  readonly lastError: string | null;
-}
+export type PendingOperationAnswer = PendingOperation;
 
 /** A segment of a run's activity strip in a list: a period in which a step was running. */
 export interface ShapePiece {
@@ -77,49 +69,14 @@ export interface ShapePiece {
 }
 
 /** A run in a list. */
-export interface RunRow {
-  readonly workflowId: string;
-  readonly runNumber: number;
+export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   /** False when a later run has the same workflow id. */
   readonly isNewest: boolean;
-  readonly workflowName: string;
-  readonly workflowVersion: number;
-  readonly status: RunStatusText;
-  /**
-   * What a running run waits for; null once it has ended. `definition`: no node has its workflow. `blocked`: its function cannot continue.
-   * `paused`: it is paused. `queue`: it has not started yet.
-   */
-  readonly waitingFor: "definition" | "operation" | "paused" | "blocked" | "queue" | null;
-  /** When the run was paused; null if it is not paused. */
-  readonly pausedAt: number | null;
-  /** Reason given for the pause; null if there is none. */
-  readonly pauseReason: string | null;
-  readonly startedAt: number;
-  /** When the run ended; null while it is running. */
-  readonly closedAt: number | null;
-  /** Number of events in its history. */
-  readonly historyLength: number;
-  /** Size of its history in bytes. */
-  readonly historyBytes: number;
   /**
    * One-sentence status of the run at `asOf.time`, such as "charge failed 3 times, tries again in 8 s". `standingOf` in view/standing.ts
    * recomputes it for a later time.
    */
   readonly standing: string;
-  /**
-   * Why the run needs attention: it failed, no node has its definition, it is blocked, it is paused because a step has used up its
-   * attempts, or a step has failed three times or more and is being retried. Null if nothing is wrong.
-   */
-  readonly needsLook:
-    | "failed"
-    | "definition"
-    | "blocked"
-    | "paused"
-    | "retrying"
-    | "schedule"
-    | null;
-  /** The underlying error, without its wrappers; null if nothing is wrong. */
-  readonly rootCause: string | null;
   /** At most 8 pending operations of a running run, failing ones first. */
   readonly pendingOperations: readonly PendingOperationAnswer[];
   /** At most 24 pieces; only with `?shape=true`. */
@@ -153,18 +110,14 @@ export interface RunCountsAnswer {
 }
 
 /** `GET /runs/{id}`: the newest run of the workflow id, or the one selected with `?run=2`. */
-export interface RunAnswer extends RunRow {
+export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly asOf: AsOf;
   /** All pending operations. */
   readonly pendingOperations: readonly PendingOperationAnswer[];
-  /** Queue that the run waits in or holds a slot of; null if there is none. */
-  readonly queue: string | null;
   /** Time spent in a start delay, debounce or queue before executing; up to `asOf.time` if the run is still waiting. */
   readonly waitMs: number;
   /** Time from the end of that wait to the end of the run, or to `asOf.time`. */
   readonly executionMs: number;
-  /** Why the run is blocked on this node; null if it is not. */
-  readonly blockedBy: string | null;
   /** Replicated variables by name; empty when values are hidden. */
   readonly variables: Readonly<Record<string, Value>>;
   /**
@@ -176,33 +129,15 @@ export interface RunAnswer extends RunRow {
   readonly memo: Readonly<Record<string, Value>>;
   /** True when the caller may not see values: variables, attributes and memo are empty. */
   readonly areValuesHidden: boolean;
-  readonly leaderNodeId: string | null;
   /** True when the answering node has the workflow registered, and it is a graph. */
   readonly isGraph: boolean;
-  /** The run that this one was forked from, with the index of the first event that was not copied; null if it is not a fork. */
-  readonly forkedFrom: (ForkedRunAnswer & { readonly index: number }) | null;
-  /** The newest run that was forked from it; null when there is none. */
-  readonly forkedTo: ForkedRunAnswer | null;
 }
 
 /** The source or the result of a fork. */
-export interface ForkedRunAnswer {
-  readonly workflowId: string;
-  readonly runNumber: number;
-}
+export type ForkedRunAnswer = ForkedRun;
 
 /** One event in the history of a run. */
-export interface HistoryEventAnswer {
-  /** Position in the history, from 0, without gaps. */
-  readonly index: number;
-  readonly time: number;
-  /**
-   * Type in the log: RunStart, Checkpoint, StepAttemptFailed, TimerFired, Signal, Cancel,
-   * RunComplete …
-   */
-  readonly type: string;
-  /** Key of the operation to which it belongs, or the name of a signal or update. */
-  readonly key: string | null;
+export interface HistoryEventAnswer extends Omit<HistoryEvent, "value" | "forkedFrom"> {
   /**
    * Input, outcome or payload. A failure is `{ error: "RangeError: no luck" }`; a failed attempt also has its number in `attempt`. Absent
    * if there is none or values are hidden.
@@ -210,10 +145,6 @@ export interface HistoryEventAnswer {
   readonly value?: Value | undefined;
   /** Replaces a `value` that is longer than `valueBytesMax`. Errors and attributes are always whole. */
   readonly preview?: ValuePreview | undefined;
-  /** Start time of the attempt that this event ends; absent if unknown. */
-  readonly startedAt?: number | undefined;
-  /** True when `value` is an error that was thrown, not a value that looks like one. */
-  readonly hasFailed?: true | undefined;
 }
 
 /**
@@ -419,51 +350,11 @@ export interface QueueAnswer {
 // Schedules.
 
 /** A schedule. Times are in ms since 1970, durations in ms. */
-export interface ScheduleAnswer {
-  readonly scheduleId: string;
-  readonly workflowName: string;
-  /** Cron expressions; empty for a schedule with an interval. */
-  readonly cron: readonly string[];
-  /** The interval; null for a schedule with expressions. */
-  readonly every: number | null;
-  readonly timeZone: string;
-  readonly startAt: number | null;
-  readonly endAt: number | null;
-  readonly jitter: number;
-  readonly catchUp: number;
-  readonly overlap:
-    | "skip"
-    | "bufferOne"
-    | "bufferAll"
-    | "cancelOther"
-    | "terminateOther"
-    | "allowAll";
+export interface ScheduleAnswer extends Omit<ScheduleDescription, "input"> {
   /** Input of the runs that it starts. Absent if there is none or values are hidden. */
   readonly input?: Value | undefined;
   readonly attributes: Readonly<Record<string, Value>>;
   readonly memo: Readonly<Record<string, Value>>;
-  readonly runTimeout: number | null;
-  /** When the schedule was paused; null if it is not paused. */
-  readonly pausedAt: number | null;
-  /** Reason given for the pause; null if there is none. */
-  readonly pauseReason: string | null;
-  /** At most 10, none while it is paused. */
-  readonly nextTimes: readonly number[];
-  /** At most 10, newest first. */
-  readonly recentRuns: ReadonlyArray<{
-    readonly workflowId: string;
-    readonly runNumber: number;
-    readonly scheduledTime: number;
-    readonly startedAt: number;
-  }>;
-  /** Name and message of the error of the last start; null if it succeeded. */
-  readonly lastError: string | null;
-  /** Scheduled times that were skipped because the run `workflowId` is still in progress; null if there are none. */
-  readonly skipped: {
-    readonly since: number;
-    readonly count: number;
-    readonly workflowId: string;
-  } | null;
 }
 
 /** `GET /schedules?limit=&cursor=`, newest first. `GET /schedules/{schedule}` returns a single schedule. */

@@ -176,9 +176,10 @@ async function describe(node: ServedNode, call: RunCall): Promise<RunAnswer> {
   const { view } = call;
   const { valueBytesMax } = call.query;
   const described = await node.describe(targetOf(call));
-  const { summary, pendingOperations, queue, blockedBy, forkedFrom, forkedTo } = described;
+  const { summary, pendingOperations, queue, blockedBy, variables, attributes, memo, ...others } =
+    described;
   const { leaderNodeId } = summary;
-  const { values, previews } = shownPayloads(described.variables, valueBytesMax, view);
+  const { values, previews } = shownPayloads(variables, valueBytesMax, view);
   const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
     payload === null ? {} : shownValues(decodePayload(payload, field) as JsonObject, view);
   const definition = node.core.registry.get(summary.workflowName, summary.workflowVersion);
@@ -194,13 +195,12 @@ async function describe(node: ServedNode, call: RunCall): Promise<RunAnswer> {
     blockedBy,
     variables: values,
     ...(valueBytesMax === undefined ? {} : { variablePreviews: previews }),
-    attributes: objectOf(described.attributes, "attributes"),
-    memo: objectOf(described.memo, "memo"),
+    attributes: objectOf(attributes, "attributes"),
+    memo: objectOf(memo, "memo"),
     areValuesHidden: view.areHidden,
     leaderNodeId,
     isGraph: definition?.input?.["~standard"].vendor === GRAPH_VENDOR,
-    forkedFrom,
-    forkedTo,
+    ...others,
   };
 }
 

@@ -1,6 +1,7 @@
 /** Schedule routes. They delegate to the schedule's handle. */
 import * as v from "valibot";
-import type { Schedule, ScheduleDescription } from "../api/schedule.ts";
+import type { ScheduleDescription } from "../api/description.ts";
+import type { Schedule } from "../api/schedule.ts";
 import { LIST_RUNS_MAX } from "../model/limits.ts";
 import { parseTime } from "../util/time-text.ts";
 import { scheduleAnswer, schedulesAnswer, triggeredAnswer } from "./answer-schemas.ts";

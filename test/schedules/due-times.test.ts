@@ -1,7 +1,7 @@
 // Goal: the right times get a run. Method: a one-second schedule, advanced manually. A time is late after an outage, and overlapped if the
 // run of an earlier time was in progress.
 import { expect, test } from "vitest";
-import type { OverlapPolicy } from "../../src/api/schedule.ts";
+import type { OverlapPolicy } from "../../src/api/description.ts";
 import { DueTimes } from "../../src/schedules/due-times.ts";
 
 /** Starts a run whenever one may start, up to `until`; each takes `lastsMs`. Returns the times and starts. */
