@@ -1,5 +1,5 @@
-// Goal: a function that keeps the main thread busy costs the group nothing. Method: the Raft hosts run in threads of their own, as by default;
-// the step of one node spins, and what its process and the others do meanwhile is looked at from outside.
+// Goal: a step that blocks the leader's main thread causes no election, but stops all runs until it returns or the watchdog transfers
+// leadership. Method: real processes with their Raft hosts in threads, as by default. The step spins until the test opens a latch.
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,15 +9,29 @@ import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
 
 const NODE_IDS = ["n1", "n2", "n3"];
-/** Many election timeouts. */
-const SPIN_MS = IS_FULL ? 10_000 : 3000;
+/** Timeout of the calls that find the leader blocked: many election timeouts. */
+const CALL_TIMEOUT_MS = IS_FULL ? 10_000 : 3000;
+const THREE_STEPS = { count: 3, lastsMs: 1 };
 
-function otherThan(nodeId: string): string {
-  return NODE_IDS.find((one) => one !== nodeId) ?? "";
+function followersOf(leader: string): string[] {
+  return NODE_IDS.filter((nodeId) => nodeId !== leader);
 }
 
-function spinning(cluster: ProcessCluster): Promise<string> {
-  return cluster.marked((_, workflowId, name) => workflowId === "busy" && name === "spins");
+/** Starts the run "busy", and resolves once its step blocks the leader. Opening the returned latch ends the step. */
+async function block(cluster: ProcessCluster, leader: string): Promise<{ open(): void }> {
+  const [follower = ""] = followersOf(leader);
+  const latch = cluster.latch();
+  const spinning = cluster.marked(
+    (_, workflowId, name) => workflowId === "busy" && name === "spins",
+  );
+  // Not awaited: the leader may be blocked before it has answered.
+  const input = { at: leader, latch: latch.path };
+  cluster
+    .node(follower)
+    .insist("start", "spins", "busy", input)
+    .catch(() => {});
+  expect(await spinning).toBe(leader);
+  return latch;
 }
 
 async function judged(cluster: ProcessCluster): Promise<void> {
@@ -27,36 +41,61 @@ async function judged(cluster: ProcessCluster): Promise<void> {
   expect(violations).toEqual([]);
 }
 
-test(`a step that spins for ${SPIN_MS} ms on the leader causes no election`, async () => {
-  await using cluster = await ProcessCluster.open();
+test("a step that blocks the leader causes no election, and all other runs wait for it", async () => {
+  // Like the default of 15 s, but a slow machine cannot reach it.
+  await using cluster = await ProcessCluster.open({ options: { watchdog: "1h" } });
+  await cluster.workersReady();
   const leader = await cluster.leader();
-  const observer = cluster.node(otherThan(leader));
+  const followers = followersOf(leader).map((nodeId) => cluster.node(nodeId));
+  const observer = cluster.node(followersOf(leader)[0] ?? "");
   const { term } = await observer.insist("info");
-  const begun = spinning(cluster);
-  const latch = cluster.latch();
-  await observer.insist("start", "spins", "busy", { at: leader, latch: latch.path });
-  expect(await begun).toBe(leader);
-  await delay(SPIN_MS);
+  const order: string[] = [];
+
+  // An earlier run, whose step runs on a follower and returns while the leader is blocked.
+  const earlierStep = cluster.latch();
+  const running = cluster.marked((_, workflowId) => workflowId === "earlier");
+  await observer.insist("start", "away", "earlier", { count: 1, latch: earlierStep.path });
+  expect(await running).not.toBe(leader);
+  const earlier = observer.insist("resultOf", "earlier").then(() => order.push("earlier ended"));
+  const latch = await block(cluster, leader);
+  earlierStep.open();
+
+  await Promise.all(
+    followers.map((node) =>
+      expect(node.ask("start", "steps", node.nodeId, THREE_STEPS, CALL_TIMEOUT_MS)).rejects.toThrow(
+        "OutcomeUnknownError",
+      ),
+    ),
+  );
+  order.push("released");
   latch.open();
-  const value = await observer.insist("resultOf", "busy");
-  const after = await observer.insist("info");
-  expect({ term: after.term, leader: after.leaderNodeId }).toEqual({ term, leader });
-  expect(value).toMatch(new RegExp(`^${leader}\\.`));
+  await earlier;
+  expect(order).toEqual(["released", "earlier ended"]);
+
+  for (const node of followers) {
+    await node.insist("start", "steps", node.nodeId, THREE_STEPS);
+    expect(await node.insist("resultOf", node.nodeId)).toHaveLength(3);
+  }
+  expect(await observer.insist("resultOf", "busy")).toMatch(new RegExp(`^${leader}\\.`));
+  expect(await observer.insist("info")).toMatchObject({ term, leaderNodeId: leader });
   await judged(cluster);
 });
 
-test("a main thread that is silent beyond the watchdog does not lead, and its run goes on elsewhere", async () => {
+test("after the watchdog, another leader runs the blocking step again and completes other runs", async () => {
   await using cluster = await ProcessCluster.open({ options: { watchdog: "1s" } });
   const leader = await cluster.leader();
-  const observer = cluster.node(otherThan(leader));
-  const begun = spinning(cluster);
-  const latch = cluster.latch();
-  await observer.insist("start", "spins", "busy", { at: leader, latch: latch.path });
-  expect(await begun).toBe(leader);
-  const value = await observer.insist("resultOf", "busy");
-  // Another one led and ran the step again while the first one still spun.
-  expect(value).not.toMatch(new RegExp(`^${leader}\\.`));
-  expect((await observer.insist("info")).leaderNodeId).not.toBe(leader);
+  const followers = followersOf(leader).map((nodeId) => cluster.node(nodeId));
+  const latch = await block(cluster, leader);
+
+  await Promise.all(
+    followers.map(async (node) => {
+      await node.insist("start", "steps", node.nodeId, THREE_STEPS);
+      expect(await node.insist("resultOf", node.nodeId)).toHaveLength(3);
+      expect(await node.insist("resultOf", "busy")).not.toMatch(new RegExp(`^${leader}\\.`));
+      expect((await node.insist("info")).leaderNodeId).not.toBe(leader);
+    }),
+  );
+  // The former leader was blocked all along.
   latch.open();
   await judged(cluster);
 });
@@ -84,8 +123,7 @@ test("a turn that never returns, on all nodes at once, is blocked after the rest
   await Promise.all(NODE_IDS.map((nodeId) => cluster.start(nodeId)));
   await blocked;
   await cluster.whole();
-  const input = { count: 3, lastsMs: 1 };
-  await cluster.node("n1").insist("start", "steps", "after", input);
+  await cluster.node("n1").insist("start", "steps", "after", THREE_STEPS);
   expect(await cluster.node("n1").insist("resultOf", "after")).toHaveLength(3);
   // Nodes have been told to try it again.
   expect(await cluster.node("n2").insist("resultOf", "busy")).toContain(".1.");

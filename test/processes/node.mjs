@@ -142,10 +142,11 @@ const calls = {
       if (error.code !== "ERR_WORKFLOW_NOT_FOUND") throw error;
     });
   },
-  async start(workflow, workflowId, input) {
+  async start(workflow, workflowId, input, callTimeoutMs) {
     const definition = workflows[/** @type {keyof typeof workflows} */ (workflow)];
     const { started } = await runtime.startWorkflow(definition, /** @type {never} */ (input), {
       workflowId,
+      callTimeout: callTimeoutMs,
     });
     outside.write("started", workflowId);
     return started;

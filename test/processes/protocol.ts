@@ -76,7 +76,12 @@ export interface NodeCalls {
   info(): ClusterInfo;
   /** Waits until everything is applied here that was committed when it was asked. */
   catchUp(): Promise<void>;
-  start(workflow: string, workflowId: string, input?: unknown): Promise<boolean>;
+  start(
+    workflow: string,
+    workflowId: string,
+    input?: unknown,
+    callTimeoutMs?: number,
+  ): Promise<boolean>;
   /** Makes a schedule of one second whose runs may not be lost. */
   schedule(workflow: string, scheduleId: string, input: unknown): Promise<void>;
   unschedule(scheduleId: string): Promise<void>;
