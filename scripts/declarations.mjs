@@ -230,7 +230,9 @@ export function declarations({ from, to, entries }) {
   let earlier = null;
   for (const [name, path, packages = []] of entries) {
     const entry = new Entry(join(from, path), { files, earlier, packages });
-    writeFileSync(join(to, `${name}.d.ts`), entry.text);
+    // The tag names the entry in the API reference (`npm run docs`).
+    const header = `/** @module ${name === "index" ? "raftwork" : `raftwork/${name}`} */\n\n`;
+    writeFileSync(join(to, `${name}.d.ts`), header + entry.text);
     earlier ??= { exported: entry.exported, module: `./${name}.js` };
   }
 }
