@@ -393,7 +393,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     expect(stalled.message).toContain("NonDurableAwaitError");
   });
 
-  test("100 calls with 5 KB per tool result and echoed requests fit a history of 1 MB", async () => {
+  test("100 calls with 5 KB per tool result and echoed requests make a history of about 1 MB", async () => {
     const read = tool({ inputSchema: z.object({}), execute: () => "x".repeat(5000) });
     const model = mock((call) => (rounds(call) < 100 ? [calls("read", {})] : says("done")));
     const answer = model.doGenerate.bind(model);

@@ -81,7 +81,7 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     expect(await runtime.runWorkflow(some, { initialState: { joined: 0 } })).toEqual({ joined: 1 });
   });
 
-  test("a cancelled graph compensates completed nodes, newest first, including one that completes meanwhile", async () => {
+  test("a cancelled graph compensates its completed nodes, newest first", async () => {
     const undone: string[] = [];
     const compensate = (_step: object, { data }: { data: unknown }) => {
       undone.push(String(data));

@@ -263,7 +263,7 @@ describe("an external terminate", () => {
     ]);
   });
 
-  test("does not affect a run that succeeded the specified one", () => {
+  test("does not affect a run that has replaced the specified one", () => {
     const bench = started();
     bench.apply(1001, start({ run: 2, ifRunning: "terminateExisting" }));
     const { results } = bench.apply(1002, terminateCall({ runNumber: 1 }));

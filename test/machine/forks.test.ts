@@ -64,7 +64,7 @@ test("a fork request is applied once, and refused while its workflow id has an a
   expect(bench.apply(15, forked({ request: 8 })).results).toEqual([first]);
 });
 
-test("an active run is forked under another id, and the fork's origin survives a restart", () => {
+test("an active run is forked under another id, and its link to the fork survives a restart", () => {
   const bench = new Bench();
   bench.apply(10, start(), checkpoint("step:a#0"));
   bench.apply(11, forked({ workflowId: "copy", copiedThrough: 1 }));

@@ -421,7 +421,7 @@ describe("the machine", () => {
     expect([...met].toSorted()).toEqual(ALL_THAT_CAN_HAPPEN.toSorted());
   });
 
-  test("applies any command that the decoder accepts (SEED=84)", () => {
+  test("applies arbitrary well-formed commands (SEED=84)", () => {
     const property = fc.property(fc.array(anyCommand, { maxLength: 40 }), (commands) => {
       const bench = new Bench();
       expect(bench.apply(Number.MAX_SAFE_INTEGER, ...commands).results).toHaveLength(

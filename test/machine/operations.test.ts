@@ -121,7 +121,7 @@ describe("a timer", () => {
     expect(bench.apply(2000, timerFired("sleep#1")).results).toEqual([APPLIED]);
   });
 
-  test("never fires when its deadline overflows", () => {
+  test("caps its deadline at the largest safe integer", () => {
     const bench = started();
     bench.apply(2000, timerSet("sleep#0", Number.MAX_SAFE_INTEGER));
     expect(bench.machine.operation(RUN, "sleep#0")?.deadline).toBe(Number.MAX_SAFE_INTEGER);

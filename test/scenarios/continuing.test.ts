@@ -357,7 +357,7 @@ describe.each(MODES)("$mode", (mode) => {
   );
 });
 
-test("continue-as-new is refused where it is not applicable", async () => {
+test("continue-as-new is refused with invalid arguments, and in an update handler", async () => {
   const [mode] = MODES;
   if (mode === undefined) throw new Error("there is no mode");
   const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {

@@ -105,7 +105,7 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(
     mode,
-    "scenario 161: a run changes its attributes, and keeps them when it continues",
+    "scenario 161: a run changes its attributes, and keeps them when it continues as new",
     async () => {
       const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx, round: number) => {
         if (round === 2) {

@@ -289,7 +289,7 @@ test.each<[string, ServeOptions, string]>([
   expect(() => checkServeOptions(options)).toThrow(expect.objectContaining({ field }));
 });
 
-test("a non-loopback host is accepted when anonymous callers have no access, for probes", () => {
+test("a non-loopback host is accepted when anonymous callers have no access", () => {
   const options = { host: "0.0.0.0", auth: { anonymous: "none" } } as const;
   expect(checkServeOptions(options)).toMatchObject(options);
 });

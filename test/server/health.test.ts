@@ -25,7 +25,7 @@ test("an open node is live and ready", async () => {
   expect([status, body.ready]).toEqual([200, true]);
 });
 
-test("probes need no token, and accept any Host header", async () => {
+test("probes need no token, but the health report does", async () => {
   const authenticate = (): null => null;
   await using served = await openServed([], { auth: { authenticate } });
   expect((await at(served, "live")).status).toBe(200);

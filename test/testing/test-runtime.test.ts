@@ -52,7 +52,7 @@ describe("time", () => {
     expect(await run.waitForCompletion()).toMatchObject({ approved: true });
   });
 
-  test("that report identifies runs that are blocked or missing their definition", async () => {
+  test("the report of a stalled call names runs that are blocked or missing their definition", async () => {
     let calls = 0;
     const fickle = defineWorkflow({ name: "fickle", version: 1 }, async (ctx) => {
       calls += 1;

@@ -216,7 +216,7 @@ test("an observer is notified of the start, each iteration and the end, includin
   expect(loop.watched).toEqual(["began", 1, "ended"]);
 });
 
-test("polling stops after it is ended, and the run queue is closed once", () => {
+test("polling ends after stop(), and the run queue is closed once", () => {
   const loop = quiet();
   loop.poll.began();
   loop.poll.stop();

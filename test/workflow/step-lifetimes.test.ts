@@ -164,7 +164,7 @@ describe("timeouts", () => {
     ]);
   });
 
-  test("scenario 33: ten thousand heartbeats write only as many log entries as the timeout requires", async () => {
+  test("scenario 33: ten thousand heartbeats write at most one log entry per half of the heartbeat timeout", async () => {
     const workflow = oneStep(
       async ({ heartbeat }) => {
         for (let at = 0; at < 10_000; at += 1) {

@@ -106,7 +106,7 @@ describe("waits", () => {
     },
   );
 
-  test("a wait that times out returns undefined and consumes no signal; its timer is logged, and an unneeded timer is cancelled", async () => {
+  test("a wait that times out returns undefined and consumes no signal; its timer is committed, and an unneeded timer is cancelled", async () => {
     const workflow = workflowOf(async (ctx) => {
       const late = await ctx.waitForSignal<string>("x", { timeout: "1s" });
       const next = await ctx.waitForSignal<string>("x", { timeout: "1h" });
