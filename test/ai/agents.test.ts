@@ -24,7 +24,7 @@ import {
 describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
   const { generateText, streamText, tool, isStepCount, ToolLoopAgent, Output } = ai;
 
-  /** Runs a function as a workflow of its own. */
+  /** Runs a function as its own workflow. */
   async function run<T>(
     fn: (ctx: WorkflowContext) => Promise<T>,
     look?: (runtime: TestRuntime) => void,
@@ -164,7 +164,7 @@ describe.each(SDKS)("$name", ({ name, ai, mock }) => {
     });
   }
 
-  /** Asks once, and says how long that took. */
+  /** A workflow that calls the model once, and reports how long that took. */
   const asking = (
     model: ReturnType<typeof mock>,
     more?: (ctx: WorkflowContext) => Partial<Parameters<typeof generateText>[0]>,

@@ -10,14 +10,14 @@ import { calls, lastResults, MODES, rounds, SDKS, type Sdk, says } from "./suppo
 describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
   const { generateText, tool, isStepCount } = ai;
 
-  /** A workflow that buys the things of each round, and what it has bought. */
+  /** A workflow that buys the items of each round, and the list of its purchases. */
   function buying(
     things: readonly (readonly { readonly id: string; readonly dollars: number }[])[],
   ) {
     const bought: string[] = [];
     const model = mock((call) => {
       const next = things[rounds(call)];
-      // The provider counts its calls from 0 in each answer.
+      // The provider numbers its tool calls from 0 in each response.
       if (next !== undefined) return next.map((input, at) => calls("buy", input, `call_${at}`));
       return says(JSON.stringify(lastResults(call)));
     });
@@ -46,7 +46,7 @@ describe.each(MODES)("$name, replay $replay", ({ ai, mock, replay }) => {
     return { workflow, bought, open: () => TestRuntime.open({ workflows: [workflow], replay }) };
   }
 
-  /** The open questions, by what they are about. */
+  /** Returns the pending approval requests, keyed by their subject. */
   async function questions(run: {
     describe(): Promise<{ readonly variables: Readonly<Record<string, unknown>> }>;
   }): Promise<Record<string, string>> {
@@ -162,7 +162,7 @@ describe("options", () => {
   const buy = ai.tool({ inputSchema: z.object({}), execute: () => "bought" });
   const shown = ai.tool({ inputSchema: z.object({}) });
 
-  /** What a workflow's function throws. */
+  /** Returns the error that a workflow function throws. */
   async function thrown(fn: (agent: ReturnType<typeof durable>) => unknown): Promise<string> {
     const workflow = defineWorkflow({ name: "w", version: 1 }, async (ctx) => {
       fn(durable(ctx));

@@ -25,7 +25,7 @@ describe.each(MODES)("$mode", (mode) => {
     });
     await using runtime = await openIn(mode, [workflow]);
     expect(await runtime.runWorkflow(workflow)).toEqual({ text: "done", calls: ROUNDS + 1 });
-    // An answer that a killed leader was waiting for is nobody's.
+    // A response that a killed leader was waiting for is lost.
     const paid = mode.name === "M4" ? [ROUNDS + 1, ROUNDS + 2] : [ROUNDS + 1];
     expect(paid).toContain(attempts(runtime, "model"));
     expect(paid).toContain(model.doGenerateCalls.length);

@@ -13,7 +13,7 @@ import { expect, onTestFinished, test } from "vitest";
 
 const SCRIPT = fileURLToPath(new URL("./support/agent-process.mjs", import.meta.url));
 
-/** What a process says until it has come to `place`, where it is killed; "result" is the end of all. */
+/** Returns the output of a process up to `place`, where it is killed; "result" is the end of the run. */
 async function life(dataDir: string, place: string): Promise<string[]> {
   const child = spawn(process.execPath, [SCRIPT, dataDir, place], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -38,7 +38,7 @@ test("after SIGKILL during a model call, a tool call and a pending approval, onl
   expect([paidAgain, others]).toEqual(["model 0", []]);
   expect(search).toMatch(/^search rw-/);
   const asked = await life(dataDir, "asked");
-  // The tool runs again under the key that it had.
+  // The tool runs again with the same key.
   expect(asked).toEqual([search, "model 1", expect.stringMatching(/^asked /)]);
   expect(await life(dataDir, "result")).toEqual([
     asked[2],

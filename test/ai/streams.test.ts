@@ -91,7 +91,7 @@ describe.each(SDKS)("$name", (sdk) => {
       expect(state.messages.map(({ id }) => id)).toEqual(["question", "chat-1"]);
       expect(state.messages.map(textOf)).toEqual(["?", "tea for two"]);
     }
-    // Who loads the page again has the message already.
+    // A reloaded page already has the message.
     await late.chat.resumeStream();
     expect(late.state.messages.map(textOf)).toEqual(["?", "tea for two"]);
   });
@@ -123,7 +123,7 @@ describe.each(SDKS)("$name", (sdk) => {
     await using runtime = await TestRuntime.open({ workflows: [workflow] });
     const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "chat" });
     const early = page(sdk, run);
-    // Version 6 knows no way to take a part back: its pages have to load again.
+    // Version 6 cannot retract a part, so its pages must reload.
     if (sdk.name === "ai 7") await early.chat.resumeStream();
     expect(await run.waitForCompletion()).toBe("three");
     const late = page(sdk, run);

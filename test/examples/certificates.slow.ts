@@ -14,10 +14,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { root } from "./programs.ts";
 
-/** In the guide a node is there. */
+/** The address of a node in the guide. */
 const ADDRESS_THERE = "10.0.0.1";
 
-/** The guide's commands: the authority's, and those for one node. */
+/** The guide's commands: those for the CA, and those for one node. */
 function commands(): [authority: string, node: string] {
   const page = readFileSync(join(root, "docs/guide/clusters.md"), "utf8");
   const [, block = ""] = /^```sh\n(openssl .*?)^```$/ms.exec(page) ?? [];
@@ -48,7 +48,7 @@ test("certificates created as in the guide admit nodes; a wrong address in one i
     listen,
     cluster: { tls },
   });
-  // A cluster that was just founded has no members for a moment.
+  // A cluster that was just bootstrapped has no members for a moment.
   while (amber.cluster.info().members.length === 0) await delay(20);
   const address = amber.cluster.info().members[0]?.address ?? "";
   const lines: LogLine[] = [];

@@ -27,7 +27,7 @@ afterEach(async () => {
   await rm(dataDir, { recursive: true, force: true });
 });
 
-/** Starts a workflow, closes its runtime while it waits for the signal "on", and lets another one bring it to its end. */
+/** Starts a workflow, closes its runtime while it waits for the signal "on", and finishes the run in another runtime. */
 async function overRestart(workflow: AnyWorkflow): Promise<unknown> {
   {
     await using runtime = await WorkflowRuntime.open({ dataDir, workflows: [workflow] });

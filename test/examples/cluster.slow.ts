@@ -26,7 +26,7 @@ test("04: a killed leader is replaced; only the step that was in flight runs aga
     "car 1 1",
     "hut 1 1",
   ]);
-  // Each journey was begun by a node that did not live to end it.
+  // Each journey was started by a node that was killed before it ended.
   for (const [at, table] of [first, second].entries()) {
     const nodes = new Set(table.flatMap(([, , , places = ""]) => places.split(", ")));
     expect(nodes.size).toBe(2);

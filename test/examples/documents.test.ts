@@ -45,7 +45,7 @@ afterAll(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** What the compiler says, each with the line of the document. */
+/** Returns the compiler's diagnostics, each with its line in the document. */
 async function problems(all: readonly Program[]): Promise<string[]> {
   const place = await mkdtemp(join(directory, "compile-"));
   await symlink(join(root, "node_modules"), join(place, "node_modules"));
@@ -67,7 +67,7 @@ async function problems(all: readonly Program[]): Promise<string[]> {
         include: ["*.ts"],
       }),
     ),
-    // Modules, as package.json of a program says.
+    // ES modules, as in the package.json of a user's program.
     writeFile(join(place, "package.json"), '{ "type": "module" }'),
     ...all.map(({ code }, at) => writeFile(join(place, `${at}.ts`), code)),
   ]);
@@ -87,7 +87,7 @@ async function problems(all: readonly Program[]): Promise<string[]> {
     );
 }
 
-/** Runs a program; gives what it prints. */
+/** Runs a program, and returns its output. */
 async function run({ name, runs }: Program): Promise<string> {
   const opened: AnyRuntime[] = [];
   const printed: string[] = [];
@@ -108,7 +108,7 @@ async function run({ name, runs }: Program): Promise<string> {
     compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.CommonJS },
   });
   const names = Object.keys(granted);
-  // A function of its own, so that the program may have names that are taken for granted.
+  // A separate function, so that the program may shadow the predefined names.
   const code = `return (async () => {${outputText}\n})();\n//# sourceURL=${name}`;
   const program = new AsyncFunction("require", "exports", "console", ...names, code);
   const exported: { page?: raftwork.WorkflowDefinition<void, unknown> } = {};
@@ -130,7 +130,7 @@ async function run({ name, runs }: Program): Promise<string> {
   return printed.join("\n");
 }
 
-/** What `WorkflowRuntime.open` is to the documents. */
+/** Replaces `WorkflowRuntime.open` in the documents. */
 function opener(
   opened: AnyRuntime[],
   isServed: boolean,
@@ -158,7 +158,7 @@ function opener(
   };
 }
 
-/** What `serve` is to the documents: the port that they name may be taken. */
+/** Replaces `serve` in the documents, because their port may be in use. */
 async function serveAnywhere(
   runtime: raftwork.WorkflowRuntime,
   options: server.ServeOptions = {},
@@ -167,7 +167,7 @@ async function serveAnywhere(
   return { url: "http://127.0.0.1:7480/" };
 }
 
-/** What a program says that it prints. */
+/** Returns the output that a program's comments announce. */
 function promised({ runs }: Program): string[] {
   return [...runs.matchAll(/console\.log\(.*\); \/\/ (.+)$/gm)].map(([, text = ""]) => text);
 }

@@ -6,14 +6,14 @@ import { root } from "./programs.ts";
 
 /** One option. */
 export interface OptionRow {
-  /** With the options that it is in: `listen.port`. */
+  /** Full path, such as `listen.port`. */
   readonly name: string;
   readonly takes: string;
   readonly defaultValue: string;
   readonly meaning: string;
 }
 
-/** Options that hold others; what is not here is one value. */
+/** Options that contain other options; all others are single values. */
 const GROUPS: Readonly<Record<string, string>> = {
   NodeListenOptions: "src/runtime/host/cluster-options.ts",
   NodeClusterOptions: "src/runtime/host/cluster-options.ts",
@@ -23,7 +23,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   DebounceOptions: "src/api/start-request.ts",
 };
 
-/** Types that say little to a reader. */
+/** Descriptions of types whose names mean little to a reader. */
 const WORDS: Readonly<Record<string, string>> = {
   Duration: "duration",
   'Duration | "forever"': 'duration, `"forever"`',
@@ -50,7 +50,7 @@ const WORDS: Readonly<Record<string, string>> = {
   "string | (abstract new (...args: never[]) => Error)": "classes and names",
 };
 
-/** The options of an interface, with those that are in them. */
+/** Returns the options of an interface, including nested ones. */
 export function optionRows(path: string, name: string, prefix: string = ""): OptionRow[] {
   const file = ts.createSourceFile(
     path,
@@ -81,7 +81,7 @@ export function optionRows(path: string, name: string, prefix: string = ""): Opt
   });
 }
 
-/** The table as it stands in the page. */
+/** Returns the table as it appears on the page. */
 export function optionsTable(rows: readonly OptionRow[]): string {
   const lines = rows.map(
     ({ name, takes: value, defaultValue, meaning }) =>
@@ -90,7 +90,7 @@ export function optionsTable(rows: readonly OptionRow[]): string {
   return ["| option | takes | default | meaning |", "|---|---|---|---|", ...lines].join("\n");
 }
 
-/** A type in the words of a reader. */
+/** Describes a type for a reader. */
 function takes(option: string, type: string): string {
   if (GROUPS[type] !== undefined) return "options";
   const item = /^(?:ReadonlyArray<(.*)>|readonly (.*)\[\])$/s.exec(type);

@@ -67,7 +67,7 @@ function thrownBy(fn: () => void): string {
   return "";
 }
 
-/** The value that a default begins with: `10 s`, `64 MiB`, `100,000`, `"warn"`, `true`. */
+/** Returns the value at the start of a default's text: `10 s`, `64 MiB`, `100,000`, `"warn"`, `true`. */
 function valueOf(defaultValue: string): unknown {
   const text = /^("[^"]*"|true\b|false\b)/.exec(defaultValue)?.[0];
   if (text !== undefined) return JSON.parse(text);

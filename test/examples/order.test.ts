@@ -40,7 +40,7 @@ interface Ended {
   readonly errors: string;
 }
 
-/** Waits for the end; `onOutput` sees what was said so far, each time there is more. */
+/** Waits for the process to exit. `onOutput` receives all output so far whenever there is more. */
 function ended(child: ChildProcess, onOutput: (output: string) => void = () => {}): Promise<Ended> {
   let output = "";
   let errors = "";
@@ -71,7 +71,7 @@ async function chargedOrders(): Promise<string[]> {
   return lines.map((line) => (JSON.parse(line) as { orderId: string }).orderId).sort();
 }
 
-/** Seven for each order; the one that nobody approves is not shipped. */
+/** Seven per order; the order that is never approved is not shipped. */
 const CHECKPOINTS = 20 * 7 - 1;
 const orderIds = Array.from({ length: 20 }, (_, at) => `${1001 + at}`);
 
@@ -96,7 +96,7 @@ slowTest(
       const child = start({ SLOW: "0.2" });
       const before = new Set(committed);
       const killed = await ended(child, (output) => {
-        // A life may tell again what the one before had told of and not yet applied on disk.
+        // A restarted process may report checkpoints again that its predecessor had reported but not yet applied on disk.
         for (const checkpoint of checkpointsOf(output)) committed.add(checkpoint);
         if (committed.size >= before.size + more) child.kill("SIGKILL");
       });
@@ -110,7 +110,7 @@ slowTest(
     expect(last.output).toContain("0 orders started, 20 found");
     expect(receiptsOf(last.output).map((line) => line.slice(0, 4))).toEqual(orderIds);
     expect(await chargedOrders()).toEqual(orderIds);
-    // What had been committed is not done again; only what was not yet applied on disk is told of once more.
+    // Committed steps are not repeated; only checkpoints that were not yet applied on disk are reported again.
     const again = checkpointsOf(last.output);
     expect(new Set([...committed, ...again]).size).toBe(CHECKPOINTS);
     expect(again.length).toBeLessThan(CHECKPOINTS);

@@ -15,9 +15,9 @@ export const root: string = fileURLToPath(new URL("../..", import.meta.url));
 export interface Program {
   /** Document and line, as `docs/guide/steps.md:12`. */
   readonly name: string;
-  /** What is compiled. Its lines have the numbers that they have in the document. */
+  /** The code to compile. Its line numbers match the document. */
   readonly code: string;
-  /** What is run: the same without what is not to be run. */
+  /** The code to run: the same without the `no-run` blocks. */
   readonly runs: string;
 }
 
@@ -58,19 +58,19 @@ export function programsIn(document: string, text: string): Program[] {
   return programs;
 }
 
-/** A block as the inside of a workflow's function, behind its imports. */
+/** Wraps a block, after its imports, as the body of a workflow function. */
 function inWorkflow(block: string): string {
   const imports = /^(?:import .*\n)*/.exec(block)?.[0] ?? "";
   return `${imports}${BODY_BEGIN}${block.slice(imports.length)}});`;
 }
 
-/** `code` behind `before`, at its line. */
+/** Appends `code` to `before`, at its line in the document. */
 function below(before: string, line: number, code: string): string {
   if (code === "") return before;
   return before + "\n".repeat(line - before.split("\n").length) + code;
 }
 
-/** What an example in a doc comment takes for granted: the call that it shows belongs to one of these. */
+/** Declarations that examples in doc comments assume: the call that an example shows belongs to one of these. */
 const EXAMPLE_BEGIN = [
   'import { defineGraph, defineQueue, defineWorkflow, query, signal, update } from "raftwork"; ',
   'import { WorkflowRuntime } from "raftwork"; ',

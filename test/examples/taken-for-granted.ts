@@ -3,7 +3,7 @@ import { simulateReadableStream } from "ai";
 import { MockLanguageModelV4 } from "ai/test";
 import { defineWorkflow, type WorkflowDefinition } from "raftwork";
 
-/** What the examples are about. */
+/** The order that the examples process. */
 export interface Order {
   readonly id: string;
   readonly cents: number;
@@ -18,7 +18,7 @@ interface StepBounds {
 /** An order. */
 export const order: Order = { id: "o-7", cents: 4200, items: ["tea", "cup"] };
 
-/** A payment provider that knows idempotency keys. */
+/** A payment provider that supports idempotency keys. */
 export const payments = {
   charge: async ({ id }: Order, _bounds: StepBounds = {}): Promise<{ id: string }> => ({
     id: `ch-${id}`,

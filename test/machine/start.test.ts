@@ -303,7 +303,7 @@ test("starts of one key that overflow a history start another run, and each run 
     "started w6",
     "existing w6",
   ]);
-  // The first two go on with what they have; the last one waits.
+  // The first two have already started with their inputs; the last one still waits.
   const fire = ["w0", "w3", "w6"].map((workflowId) => timerFired("$start", { workflowId }));
   expect(bench.apply(20, ...fire).results.map(({ type }) => type)).toEqual([
     "applied",

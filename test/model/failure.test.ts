@@ -85,7 +85,7 @@ describe("an error is restored", () => {
     expect(back.cause).toEqual(new Error("c"));
   });
 
-  test("the same from its bytes as from the object", () => {
+  test("from a failure that stores a numeric code as a string, and as a number in its fields", () => {
     const failure = failureOf(new CardDeclined("declined", { cause: new TypeError("t") }));
     expect(failure.code).toBe("402");
     expect(failure.errors).toBeNull();

@@ -20,7 +20,7 @@ function roundTrip(value: unknown): unknown {
   const decoded = decodePayload(bytes, "result");
   const checked = encodeChecked(value, options);
   expect(Buffer.compare(checked.payload, bytes)).toBe(0);
-  // The oracle says whether this is what went in.
+  // The oracle checks that this equals the input.
   expect(isDeepStrictEqual(checked.value, decoded)).toBe(true);
   expect(typeof decoded !== "object" || decoded === null || checked.value !== decoded).toBe(true);
   return decoded;
@@ -387,7 +387,7 @@ describe("values that would not survive the round trip are refused with their pa
 
 describe("typed arrays of a class that this codec does not read", () => {
   test("are refused: newer versions of Node have a Float16Array", () => {
-    // As the engine has it: beside the other classes, not below one of them.
+    // As in the engine: a sibling of the other classes, not a subclass of one.
     const above = Object.getPrototypeOf(Uint16Array.prototype) as object;
     const made = { value: function Float16Array() {} };
     const view = Object.setPrototypeOf(
@@ -494,7 +494,7 @@ describe("bytes that are not a payload", () => {
     expect(() => decodePayload(bytes, "history")).toThrow(/expected history to be a payload/);
   });
 
-  test("are always refused with the same error (SEED=44)", () => {
+  test("cause no error other than MalformedBytesError (SEED=44)", () => {
     const noise = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
       fc.tuple(rich, fc.nat(), fc.nat({ max: 255 })).map(([value, at, byte]) => {

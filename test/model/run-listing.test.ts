@@ -381,7 +381,7 @@ describe("a listing", () => {
     expect([count, read]).toEqual([1, 1]);
     const [running, looked] = found({ statuses: ["completed"], attributes: [ulm] });
     expect([running, looked]).toEqual([6, 56]);
-    // That there are too many to be gathered, and then a page and some more.
+    // Reads enough to see that there are too many to collect, then a little more than a page.
     expect(found({ workflowId: { prefix: "order-" } })).toEqual([10, 101]);
   });
 });

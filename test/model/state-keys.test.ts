@@ -201,7 +201,7 @@ describe("state keys", () => {
       const key = statusKey(run, { status: "running", startedAt });
       const range = statusRange("running", { startedFrom: from, startedBefore: before, below });
       const isBelow = below === null || compare(placeOfStatusKey(key), below) < 0;
-      // A place is one of the span that it is asked for with.
+      // A position must lie within the requested span.
       fc.pre(place === null || before === null || place[1] < before);
       const inSpan = startedAt >= (from ?? 0) && startedAt < (before ?? Number.POSITIVE_INFINITY);
       expect(isIn(key, range)).toBe(inSpan && isBelow);

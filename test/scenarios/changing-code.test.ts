@@ -7,7 +7,7 @@ const ROUNDS = 3;
 
 type Round = (ctx: WorkflowContext) => Promise<string>;
 
-/** A loop of three rounds, each an hour long. */
+/** A loop of three iterations, each an hour long. */
 function looping(round: Round) {
   return defineWorkflow({ name: "looping", version: 1 }, async (ctx): Promise<string[]> => {
     const log: string[] = [];

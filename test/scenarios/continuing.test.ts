@@ -31,7 +31,7 @@ interface Journal {
   readonly until: number;
 }
 
-/** Keeps numbers that it is sent, and continues as new after every third one. */
+/** Stores the numbers that it receives, and continues as new after every third one. */
 const journal = defineWorkflow(
   {
     name: "journal",
@@ -291,7 +291,7 @@ describe.each(MODES)("$mode", (mode) => {
         const seen: unknown[] = [];
         ctx.onSignal("note", async (scoped, note) => {
           seen.push(note);
-          // The second one comes while the function has returned and this one works.
+          // The second signal arrives after the function has returned, while this handler still runs.
           await scoped.sleep("15s");
         });
         await ctx.condition(() => seen.length > 0);

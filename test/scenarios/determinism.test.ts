@@ -40,7 +40,7 @@ describe.each(MODES)("$mode", (mode) => {
     mode,
     "scenario 120: a non-durable await visibly blocks the run, and does not fail it",
     async () => {
-      // As a raw fetch or timer, but it comes when the test says so.
+      // Like a raw fetch or timer, but the test decides when it settles.
       let comes = (): void => {};
       const foreign = new Promise<void>((resolve) => {
         comes = resolve;
@@ -57,7 +57,7 @@ describe.each(MODES)("$mode", (mode) => {
       expect(error).toMatchObject({ code: "ERR_NON_DURABLE_AWAIT" });
       expect(error.message).toContain("step:first#0");
       expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
-      // Nothing is thrown into the function; what it does then has no effect.
+      // Nothing is thrown into the function; its later calls have no effect.
       comes();
       await runtime.sleep("1m");
       expect(runtime.executions("second")).toBe(0);
@@ -104,7 +104,7 @@ describe.each(MODES)("$mode", (mode) => {
     const own = lines.filter(({ level, fields }) => level === "info" && "workflowId" in fields);
     const written = own.map(({ message }) => message);
     const all = ["began", "went on", "woke"];
-    // Only the node that leads writes: a line goes with a leader that dies between the checkpoint and the turn it begins.
+    // Only the leader logs, so a line is lost if the leader dies between a checkpoint and the following turn.
     const expected = mode.name === "M4" ? all.filter((line) => written.includes(line)) : all;
     expect(written).toEqual(expected);
   });
@@ -148,7 +148,7 @@ describe.each(MODES)("$mode", (mode) => {
       runtime.events.on("runBlocked", ({ error }) => found.push(error.name));
       const written = await runtime.runWorkflow(workflow);
       await runtime.sleep("1m");
-      // Live the function sees what its own step wrote; a replay runs no step, and comes to another result, as a follower does.
+      // The live function sees what its step wrote. A replay runs no step and gets a different result, as a follower does.
       expect(written).toBe(mode.replay === "always" ? 0 : 1);
       expect(found).toEqual(mode.name === "M5" ? ["result"] : []);
     },

@@ -2,7 +2,7 @@
 import type { ModeName } from "./modes.ts";
 
 export interface Exception {
-  /** How the scenario's title begins. */
+  /** Prefix of the scenario's title. */
   readonly title: string;
   readonly modes: readonly ModeName[];
   readonly reason: string;

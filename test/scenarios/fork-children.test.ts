@@ -20,7 +20,7 @@ const mail = defineWorkflow({ name: "mail", version: 1 }, async (ctx, to: string
   }
 });
 
-/** Starts a child, and fails until it is mended; then it signals the child and returns its result. */
+/** Starts a child, and fails until it is fixed; then it signals the child and returns its result. */
 function selling(isMended: boolean, options: ChildOptions): WorkflowDefinition<undefined, string> {
   return defineWorkflow({ name: "sale", version: 1 }, async (ctx, _input: undefined) => {
     const child = await ctx.startChild(mail, "ada", options);

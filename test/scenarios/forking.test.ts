@@ -102,7 +102,7 @@ describe.each(MODES)("$mode", (mode) => {
       await run.signal("letter", "hello");
       await run.terminate();
       const fork = await run.fork({ from: "sleep#0", workflowId: "b" }).catch(() => null);
-      // A timer that has not fired is in no history: it is forked from where the run stood.
+      // A timer that has not fired is not in the history, so the run can only be forked from where it stopped.
       expect(fork).toBeNull();
       const copy = await run.fork({ workflowId: "b" });
       await runtime.restart();
@@ -157,7 +157,7 @@ describe.each(MODES)("$mode", (mode) => {
     });
     await runtime.getRun("c").signal("go");
     expect(await run.waitForCompletion()).toBe("gone");
-    // By then the child has told its end, which goes on with the fork.
+    // By then the child has reported its end, which is copied to the fork.
     const fork = await run.fork({ from: "step:work#0" });
     expect(await fork.waitForCompletion()).toBe("gone");
     expect(runtime.executions("work")).toBe(2);
@@ -180,7 +180,7 @@ describe.each(MODES)("$mode", (mode) => {
     );
     await Promise.allSettled(runs.map((run) => run.waitForCompletion()));
     isMended = true;
-    // One of them goes on already when its turn comes.
+    // The callback fails for one of them.
     const progress: number[] = [];
     const result = await runtime.forEachRun(
       { workflowName: "w", status: "failed" },

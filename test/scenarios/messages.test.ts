@@ -215,7 +215,7 @@ describe.each(MODES)("$mode", (mode) => {
       await run.signal("store", 2);
       await run.signal("end");
       const stored = await run.waitForCompletion();
-      // Two handlers at once: a step that has to wait for contact with the followers, or for another leader, comes second.
+      // Two concurrent handlers: a step that has to wait for the leader lease, or for a new leader, finishes second.
       expect(mode.cluster === null ? stored : stored.toSorted((a, b) => a - b)).toEqual([2, 4]);
       expect(runtime.executions("store")).toBe(2);
     },

@@ -13,13 +13,13 @@ import { EXCEPTIONS } from "./exceptions.ts";
 export type ModeName = "M1" | "M1 replay" | "M2" | "M3" | "M4" | "M5";
 
 export interface Mode {
-  /** With the seed, where one is drawn. */
+  /** Includes the seed, if the mode has one. */
   readonly mode: string;
   readonly name: ModeName;
   /** Null for one node. */
   readonly cluster: ClusterMode | null;
   readonly replay: "onEviction" | "always";
-  /** How much later than on one node things may be, in ms of virtual time: calls between nodes, the time until there is another leader. */
+  /** Allowed delay compared with one node, in ms of virtual time: for calls between nodes and for elections. */
   readonly lateMs: number;
 }
 
@@ -54,7 +54,7 @@ function three(
   return { mode, name, cluster: { ...given, seed, kills }, replay: given.replay, lateMs };
 }
 
-/** What a scenario does with its runtime, whatever that is. */
+/** The runtime methods that scenarios use, in any mode. */
 export type ScenarioRuntime = Pick<
   TestRuntime,
   | "startWorkflow"
@@ -90,7 +90,7 @@ export function openIn(
   return TestRuntime.open({ ...options, workflows, replay });
 }
 
-/** Attempts of a step: its executions, and those that a killed leader took with it. */
+/** Returns the number of attempts of a step: its executions, and those lost with a killed leader. */
 export function attempts(runtime: ScenarioRuntime, stepName: string): number {
   return runtime instanceof ClusterRuntime
     ? runtime.attempts(stepName)
@@ -99,7 +99,7 @@ export function attempts(runtime: ScenarioRuntime, stepName: string): number {
 
 const declared = new Set<string>();
 
-/** Declares a scenario in one mode, unless the table of exceptions says why it has no meaning there. */
+/** Declares a scenario in one mode, unless the table of exceptions excludes it there. */
 export function scenario({ mode, name }: Mode, title: string, body: () => Promise<void>): void {
   const isExcepted = EXCEPTIONS.some(
     (one) => title.startsWith(one.title) && one.modes.includes(name),
@@ -108,7 +108,7 @@ export function scenario({ mode, name }: Mode, title: string, body: () => Promis
   declared.add(JSON.stringify([mode, title, isExcepted]));
 }
 
-/** Declares the test that a file's scenarios are in all modes, but for those of the table. */
+/** Declares a test that a file's scenarios run in all modes, except for those in the table of exceptions. */
 export function scenariosAreWhole(): void {
   test("every scenario of this file runs in every mode, or is in the table of exceptions", () => {
     const all = [...declared].map((text) => JSON.parse(text) as [string, string, boolean]);
@@ -121,7 +121,7 @@ export function scenariosAreWhole(): void {
   });
 }
 
-/** What a promise rejects with. */
+/** Returns the error that a promise rejects with. */
 export async function errorOf(promise: Promise<unknown>): Promise<Error & { code?: string }> {
   try {
     await promise;

@@ -3,7 +3,7 @@ import { defineGraph, defineWorkflow } from "raftwork";
 import { describe, expect } from "vitest";
 import { eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
-/** Attempts that follow each other in a minute. */
+/** One attempt per minute. */
 const EACH_MINUTE = { initialInterval: "1m", backoffCoefficient: 1, jitter: "none" } as const;
 
 describe.each(MODES)("$mode", (mode) => {

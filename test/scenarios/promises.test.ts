@@ -16,7 +16,7 @@ import {
 
 type Ids = Record<string, string>;
 
-/** A workflow that tells the ids of the promises that `body` puts into `ids`. */
+/** A workflow that exposes the ids of the promises that `body` puts into `ids`. */
 function telling<T>(body: (ctx: WorkflowContext, ids: Ids) => Promise<T>) {
   const queries = { ids: query<() => Ids>() };
   return defineWorkflow({ name: "w", version: 1, queries }, async (ctx): Promise<T> => {
@@ -68,7 +68,7 @@ describe.each(MODES)("$mode", (mode) => {
       expect(result).toBe(`approved by ${won.join()}`);
       expect(won).toHaveLength(1);
       for (const one of settled) {
-        // The run may have ended before the second settlement came to it.
+        // The run may have ended before the second settlement reached it.
         if (one.status === "rejected") {
           expect((one.reason as { code: string }).code).toMatch(
             /^ERR_(PROMISE_SETTLED|RUN_ENDED)$/,
@@ -152,7 +152,7 @@ describe.each(MODES)("$mode", (mode) => {
         const { code } = await errorOf(runtime.resolvePromise(wrong, 1));
         expect([wrong, code]).toEqual([wrong, expect.stringMatching(/INVALID_ARG|NOT_FOUND/)]);
       }
-      // As somebody would make it who has the link to another promise.
+      // Forged from the link to another promise.
       const bytes = Buffer.from(id.slice(4), "base64url");
       for (const [from, to] of [
         ["approval#0", "approval#1"],
@@ -209,7 +209,7 @@ describe.each(MODES)("$mode", (mode) => {
       await runtime.getRun("order-7").waitForCompletion();
       const again = await start();
       expect(again.runNumber).toBe(2);
-      // The old link is that of the old run.
+      // The old link belongs to the old run.
       expect((await errorOf(runtime.resolvePromise(first, "Eve"))).code).toBe("ERR_RUN_ENDED");
       await runtime.resolvePromise(await idOf(runtime, "order-7"), "Bob");
       expect(await again.waitForCompletion()).toBe("approved by Bob");

@@ -138,7 +138,7 @@ describe.each(MODES)("$mode", (mode) => {
       });
       await using runtime = await openIn(mode, [workflow]);
       const run = await runtime.startWorkflow(workflow);
-      // They are registered behind an await.
+      // The handlers are registered after an await.
       await runtime.sleep("1m");
       for (const name of ["step", "sleep", "set", "register"]) {
         const error = await errorOf(run.query(name));

@@ -29,7 +29,7 @@ interface Span {
   readonly to: number;
 }
 
-/** From when to when each run had its place, those that began first in front. */
+/** Returns the time span in which each run held its slot, in start order. */
 async function spansOf(
   runs: readonly Pick<WorkflowRun, "history" | "workflowId">[],
 ): Promise<Span[]> {
@@ -46,7 +46,7 @@ async function spansOf(
   return spans.toSorted((one, other) => one.from - other.from);
 }
 
-/** Most runs that had a place at the same time. */
+/** Returns the largest number of runs that held a slot at the same time. */
 function mostAtOnce(spans: readonly Span[]): number {
   return Math.max(
     ...spans.map(({ from }) => spans.filter((one) => one.from <= from && one.to > from).length),
@@ -225,7 +225,7 @@ describe.each(MODES)("$mode", (mode) => {
         const run = runtime.getRun(definition, definition.name);
         expect(await run.waitForCompletion()).toBe(9);
         expect(runtime.now() - from).toBeGreaterThanOrEqual(2000);
-        // The next one is another run. It begins though starts never cease.
+        // The next start creates another run, which starts although further starts keep arriving.
         const again = runtime.now();
         let n = 10;
         while ((await runtime.startWorkflow(definition, n, options)).runNumber === 2) {
@@ -335,7 +335,7 @@ describe.each(MODES)("$mode", (mode) => {
     await second.signal("go", "early");
     await third.cancel();
     expect((await errorOf(third.waitForCompletion())).code).toBe("ERR_WORKFLOW_CANCELLED");
-    // It keeps its place while it stands still, and its time does not run before it has one.
+    // A paused run keeps its slot, and a run's timeout does not advance while it is queued.
     await first.pause();
     await runtime.restart();
     await runtime.sleep("10m");

@@ -3,18 +3,18 @@ import { type AnyWorkflow, defineWorkflow, type Saga, type SagaFailedError } fro
 import { describe, expect } from "vitest";
 import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
-/** A killed leader takes an attempt with it: a bound of one would do more than it says. */
+/** A killed leader costs an attempt, so a limit of one attempt would also fail steps that threw nothing. */
 const NO_RANGE_ERRORS = { nonRetryableErrors: [RangeError] };
 const FAST = { initialInterval: 10, jitter: "none" } as const;
 const NAMES = ["reserve", "charge", "ship"] as const;
 
-/** What settles a wait: a value, or an error. */
+/** The outcome of a wait: a value or an error. */
 interface Settlement {
   readonly value?: string;
   readonly error?: string;
 }
 
-/** Steps of a history with an outcome, in order: each once, however often a killed leader began them. */
+/** Returns the steps of a history that have an outcome, in order: each once, however often a killed leader started it. */
 async function stepsOf(run: Parameters<typeof eventsOf>[0]): Promise<string[]> {
   const events = await eventsOf(run);
   return events.flatMap((event) => /^Checkpoint (?<key>.*)$/.exec(event)?.groups?.["key"] ?? []);

@@ -14,7 +14,7 @@ const START = Date.UTC(2026, 0, 1);
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
 
-/** Takes as long as its input says, and gives the time for which it was started. */
+/** Runs for the duration in its input, and returns its scheduled time. */
 const report = defineWorkflow({ name: "report", version: 1 }, async (ctx, lastsMs: number) => {
   if (lastsMs > 0) await ctx.sleep(lastsMs);
   return { scheduledTime: ctx.scheduledTime, lastsMs };
@@ -30,7 +30,7 @@ function timeOf({ workflowId }: Pick<RunSummary, "workflowId">): number {
   return Date.parse(workflowId.slice(workflowId.lastIndexOf("/") + 1));
 }
 
-/** Lets time pass until no run of a schedule is under way. */
+/** Advances time until no scheduled run is in progress. */
 async function settled(runtime: ScenarioRuntime): Promise<RunSummary[]> {
   for (;;) {
     const runs = await runsOf(runtime);
@@ -39,7 +39,7 @@ async function settled(runtime: ScenarioRuntime): Promise<RunSummary[]> {
   }
 }
 
-/** Most runs that were under way at once. */
+/** Returns the largest number of runs that were in progress at the same time. */
 function mostAtOnce(runs: readonly RunSummary[]): number {
   return Math.max(
     ...runs.map(

@@ -12,7 +12,7 @@ import {
   scenariosAreWhole,
 } from "./modes.ts";
 
-/** Runs that begin while others are listed. */
+/** Number of runs that start while others are listed. */
 const NEWCOMERS = IS_SLOW ? 1000 : 16;
 
 async function idsOf(runtime: ScenarioRuntime, filter: RunFilter): Promise<string[]> {
@@ -124,7 +124,7 @@ describe.each(MODES)("$mode", (mode) => {
             return "taken";
           });
         await ctx.setAttributes({ refused });
-        // Not awaited one by one: the last one counts all the same.
+        // Not awaited individually: the last one still wins.
         void ctx.setAttributes({ stage: "weighed" });
         void ctx.setAttributes({ stage: "labelled", total: 12 });
         await ctx.setAttributes({ stage: "packed", tags: ["gift", "red"], hold: null, box: null });

@@ -179,7 +179,7 @@ describe.each(MODES)("$mode", (mode) => {
         });
       }
       await run.signal("scored", { score: 2 });
-      // The caller gives the schema's input; the log and the function have its output.
+      // The caller passes the schema's input; the log and the function get its output.
       expect(await run.waitForCompletion()).toEqual({ id: "1", cents: 300, tags: [], score: 4 });
     },
   );
@@ -231,7 +231,7 @@ describe.each(MODES)("$mode", (mode) => {
     async () => {
       await using runtime = await openIn(mode, [echo, waiter]);
       const limit = 1024 * 1024;
-      // A text is written with two quotes behind one byte.
+      // A string is encoded as one byte followed by the text in two quotes.
       const fits = "x".repeat(limit - 3);
       expect(await runtime.runWorkflow(echo, fits)).toBe(fits);
       const refused = await errorOf(runtime.startWorkflow(echo, `${fits}x`, { workflowId: "big" }));

@@ -39,7 +39,7 @@ describe.each(MODES)("$mode", (mode) => {
       expect(attempts(runtime, "flaky")).toBe(3);
       const failed = "StepAttemptFailed step:flaky#0";
       const events = await eventsOf(run);
-      // The attempt that a killed leader was at counts, and has no outcome to be listed.
+      // The attempt in flight on a killed leader counts, but has no outcome to list.
       const listed = events.filter((event) => event === failed).length;
       expect(mode.name === "M4" ? [1, 2] : [2]).toContain(listed);
       expect(events.filter((event) => event !== failed)).toEqual([
@@ -104,7 +104,7 @@ describe.each(MODES)("$mode", (mode) => {
       await using runtime = await openIn(mode, [workflow], { logger: recordingLogger(lines) });
       await runtime.runWorkflow(workflow, undefined, { workflowId: "p" });
       for (const name of Object.keys(policies)) expect(runtime.executions(name)).toBe(1);
-      // One that throws is reported, and does not try for ever.
+      // A shouldRetry that throws is reported, and ends the retries.
       expect(lines.filter(({ level }) => level === "error")).toMatchObject([
         {
           message: "shouldRetry threw; the step fails",
@@ -221,7 +221,7 @@ describe.each(MODES)("$mode", (mode) => {
       });
       await using runtime = await openIn(mode, [workflow]);
       const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "o" });
-      // Nothing happens between the line behind the await and the kill.
+      // Nothing happens between the line after the await and the kill.
       const passes = runtime.sleep("1h").catch(() => {});
       await hasReturned;
       await runtime.restart();
@@ -245,7 +245,7 @@ describe.each(MODES)("$mode", (mode) => {
       );
       await using runtime = await openIn(mode, [workflow], { stepGrace: 1 });
       const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "o" });
-      // A leader that is killed behind the announcement and before the call leaves nothing to be called.
+      // If the leader is killed after recording the start and before the call, the step is never called.
       const isRunning = async (): Promise<boolean> => (await run.describe()).status === "running";
       while (runtime.executions("once") === 0 && (await isRunning())) await runtime.sleep(1);
       await runtime.restart();
@@ -355,7 +355,7 @@ describe.each(MODES)("$mode", (mode) => {
       await runtime.sleep(200);
       await runtime.restart();
       expect(await run.waitForCompletion()).toBe(attempts(runtime, "beating"));
-      // Once before the restart, once silent, once with all that was told; a killed leader adds one.
+      // Once before the restart, once without heartbeats, once with the last details; a killed leader adds one.
       expect([3, 4]).toContain(attempts(runtime, "beating"));
     },
   );
@@ -454,7 +454,7 @@ describe.each(MODES)("$mode", (mode) => {
             ctx.step("part", async () => {
               atOnce += 1;
               most = Math.max(most, atOnce);
-              // In the runtime's own time, which passes on the way to other nodes, too.
+              // Sleeps in the runtime's time, which also advances during calls to other nodes.
               await runtime.sleep(20);
               atOnce -= 1;
               return at;
@@ -468,11 +468,11 @@ describe.each(MODES)("$mode", (mode) => {
       await using runtime = await openIn(mode, [workflow]);
       const run = await runtime.startWorkflow(workflow);
       while (runtime.executions("behind") === 0) await runtime.sleep(1);
-      // All were durable before the function went on: none of them runs again.
+      // All were durable before the function continued, so none runs again.
       await runtime.restart();
       await run.signal("end");
       expect(await run.waitForCompletion()).toEqual(Array.from({ length: 100 }, (_, at) => at));
-      // More where a leader dies: what it had others do ends there while the next one begins it again.
+      // More if a leader dies: steps that it assigned to other nodes finish there while the next leader starts them again.
       expect(most).toBeGreaterThanOrEqual(100);
       expect(runtime.executions("part")).toBe(100);
     },
@@ -504,7 +504,7 @@ describe.each(MODES)("$mode", (mode) => {
         };
       });
       await using runtime = await openIn(mode, [workflow]);
-      // One more where a killed leader was at the first.
+      // One more if the leader was killed during the first attempt.
       const tries = mode.name === "M4" ? "[12]" : "1";
       const failure = (name: string): unknown =>
         expect.stringMatching(`^Step "${name}" failed after ${tries} attempts: ${name}$`);
@@ -557,7 +557,7 @@ describe.each(MODES)("$mode", (mode) => {
       await using runtime = await openIn(mode, [workflow], { stepGrace: 1 });
       const run = await runtime.startWorkflow(workflow);
       expect(await run.waitForCompletion()).toBe("done");
-      // The process of a killed leader aborts what it was at; whether the next one begins it is left to chance.
+      // A killed leader's process aborts its step in flight; whether the next leader starts it depends on timing.
       expect(
         mode.name === "M4" ? ["ERR_RUN_CLOSED", "ERR_RUNTIME_CLOSED"] : ["ERR_RUN_CLOSED"],
       ).toContain(aborted);

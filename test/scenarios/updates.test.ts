@@ -124,7 +124,7 @@ describe.each(MODES)("$mode", (mode) => {
         return seen;
       });
       await using runtime = await openIn(mode, [workflow]);
-      // They are accepted while it has not begun.
+      // Updates are accepted before the run has started.
       const run = await runtime.startWorkflow(workflow, undefined, { startDelay: "1m" });
       const sent: string[] = [];
       const pending: Promise<unknown>[] = [];
@@ -161,7 +161,7 @@ describe.each(MODES)("$mode", (mode) => {
       const run = await runtime.startWorkflow(workflow, undefined, { workflowId: "w" });
       const sent = await run.startUpdate("pay", { input: 7, updateId: "payment-1" });
       expect(sent).toMatchObject({ workflowId: "w", updateId: "payment-1" });
-      // The same again is the same.
+      // Repeating an update id refers to the same update.
       await run.startUpdate("pay", { input: 7, updateId: "payment-1" });
       await runtime.restart();
       const later = runtime.getRun("w").getUpdate("pay", "payment-1");

@@ -13,7 +13,7 @@ const at = (hours: number): number => START + hours * HOUR;
 let hours: number[] = [];
 let lines: LogLine[] = [];
 
-/** Takes as many hours as its input says. Its runs are forgotten soon. */
+/** Takes as many hours as its input. Its runs are deleted soon. */
 const work = defineWorkflow(
   { name: "work", version: 1, retention: "1h" },
   async (ctx, lasts: number) => {

@@ -181,7 +181,7 @@ test("a caller without permission to see values gets none", async () => {
   expect(text).toContain("s3cret");
 });
 
-test("a token is exchanged for a cookie, which identifies the caller until it is revoked", async () => {
+test("a token is exchanged for a cookie that identifies the caller, and signing out clears the cookie", async () => {
   const { token } = tokens.read;
   const signedIn = await served.post("/session", { token });
   expect(signedIn.body).toMatchObject({ name: "read token", role: "read", hasSession: true });

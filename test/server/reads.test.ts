@@ -95,7 +95,7 @@ test("pages are linked by their cursors", async () => {
   expect(found).toEqual(["order/sleeps", "order/waits", "order/fails", "order/completes"]);
 });
 
-test("the shape of a run reports when its steps ran and failed", async () => {
+test("the shape of a run reports which of its steps failed", async () => {
   const page = await runs("shape=true&prefix=order/fails");
   expect(page.runs[0]?.shape?.map(({ hasFailed }) => hasFailed)).toEqual([false, true]);
 });

@@ -64,7 +64,7 @@ test.each([
   expect(text).toContain(says);
 });
 
-test("a caller without permission to see values cannot search by them", async () => {
+test("a caller without permission to see values cannot search by attributes", async () => {
   await using hidden = await openServed([order], {
     values: "hidden",
     auth: { anonymous: "read" },

@@ -25,7 +25,7 @@ describe("a removed entry", () => {
   test("is freed without a collection of the old generation", () => {
     const flags = ["--expose-gc", "--input-type=module", "--eval", program];
     const left = Number(execFileSync(process.execPath, flags, { encoding: "utf8" }));
-    // 24 MB went through it. A Map leaves 9 to 15 of them behind; these are of the time before the first move.
+    // 24 MB went through the map. A Map retains 9 to 15 MB of that; this remainder is from before the first move.
     expect(left).toBeLessThan(5e6);
   });
 });

@@ -227,7 +227,7 @@ test("compensations resume on the next leader when the first one dies between tw
   expect(world.log).toEqual(["a", "b", "undo b", "waited", "undo a"]);
 });
 
-test("unsupported compensation options are refused where they are passed", async () => {
+test("invalid compensation options are refused where they are passed", async () => {
   const refused: string[] = [];
   const note = (error: unknown): void => {
     refused.push((error as { field: string }).field);

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * A process with an agent that searches, asks, buys and answers. It says on stdout what it does, and stands still for ever where its second
- * argument says: in "model", in "search" or when it has "asked". Arguments: the data directory, and that place.
+ * A process with an agent that searches, asks, buys and answers. It logs its actions to stdout. Arguments: the data directory,
+ * and the point at which it hangs: in "model", in "search" or once it has "asked".
  */
 import { generateText, isStepCount, tool } from "ai";
 import { MockLanguageModelV4 } from "ai/test";

@@ -6,13 +6,13 @@ import { MockLanguageModelV3 } from "ai-6/test";
 import { some } from "../../support/suite.ts";
 
 export type Content = Readonly<Record<string, unknown>> & { readonly type: string };
-/** What a mock model is called with, as far as tests look at it. */
+/** The arguments of a mock model call that the tests use. */
 export interface MockCall {
   readonly prompt: readonly { readonly role: string; readonly content: unknown }[];
   readonly headers?: Readonly<Record<string, string>>;
   readonly abortSignal?: AbortSignal;
 }
-/** What a mock model answers. */
+/** Computes the response of a mock model. */
 export type Answer = (call: MockCall) => readonly Content[] | Promise<readonly Content[]>;
 
 export interface Sdk {
@@ -22,7 +22,7 @@ export interface Sdk {
   readonly mock: (answer: Answer) => MockLanguageModelV4;
 }
 
-// The two tell the process of what only the other one calls old.
+// Each version emits process warnings about features that only the other one deprecates.
 globalThis.AI_SDK_LOG_WARNINGS = false;
 
 export const SDKS: readonly Sdk[] = [
@@ -34,7 +34,7 @@ export const SDKS: readonly Sdk[] = [
   },
 ];
 
-/** Each with functions that stay in memory, and with those that run again after every event. The quick suite has the latter. */
+/** Each SDK without replays, and with a replay after every event. The quick suite has the latter. */
 export const MODES = some(
   SDKS.flatMap((sdk) => (["always", "onEviction"] as const).map((replay) => ({ ...sdk, replay }))),
   SDKS.length,
@@ -122,7 +122,7 @@ export function rounds({ prompt }: MockCall): number {
   return prompt.filter(({ role }) => role === "tool").length;
 }
 
-/** What the model was told of the tools of the last round. */
+/** Returns the tool results of the last round, as the model received them. */
 export function lastResults({ prompt }: MockCall): unknown[] {
   const last = prompt.at(-1)?.content as readonly { readonly output: { value: unknown } }[];
   return last.map(({ output }) => output.value);

@@ -40,10 +40,10 @@ export interface NaiveRun {
   closedAt: number | null;
   /** Types of its events in order. */
   readonly events: string[];
-  /** The same as they came. */
+  /** The commands of the same events. */
   readonly commands: Command[];
   bytes: number;
-  /** What the first of them counts as. */
+  /** Size that the first event counts as, in bytes. */
   firstBytes: number;
   firstSeq: number;
   cancelRequested: boolean;
@@ -65,7 +65,7 @@ interface NaiveRequest {
   answer: string;
   /** The run that holds it. */
   run: NaiveRun | undefined;
-  /** An UpdateCompleted has come. */
+  /** Whether an UpdateCompleted was applied. */
   isAnswered: boolean;
 }
 
@@ -369,7 +369,7 @@ export class NaiveMachine {
     run.pending.push(...new Map([...known, ...waiting]).values());
   }
 
-  /** An event of another run, with the request that it came by. */
+  /** Copies an event of another run, with its request. */
   #takeOver(run: NaiveRun, source: NaiveRun, command: Command): void {
     if (command.type !== "Signal" && command.type !== "Update") {
       this.#event(run, command);

@@ -154,7 +154,7 @@ export class RandomLog {
   #target(): Target {
     const dice = this.#dice;
     const moment = Math.max(0, this.#time + dice.pick([0, 0, -7, 3]));
-    // As ids that grow by time, and now and then do not.
+    // Like time-ordered ids, which are occasionally out of order.
     const ordered = `r-${String(moment).padStart(7, "0")}-${dice.pick(["a", "b", "z"])}`;
     const from = dice.below(8);
     const workflowId = from === 0 ? ordered : from === 1 ? dice.pick(this.#known) : dice.pick(IDS);
@@ -162,7 +162,7 @@ export class RandomLog {
     return { workflowId, run: this.#applied.machine.activeRun(workflowId)?.runId[0] ?? 0 };
   }
 
-  /** Often another one, and often that of the request before. */
+  /** Often a new id, and often that of the previous request. */
   #nextRequest(): number {
     if (this.#dice.chance(2 / 3)) this.#request = (this.#request + 1) % IDS_MAX;
     return this.#request;
