@@ -101,7 +101,7 @@ describe("describe", () => {
     expect(local.closedAt).toBeGreaterThanOrEqual(local.startedAt);
   });
 
-  test("refuses unknown input", async () => {
+  test("refuses unknown options and an unknown run", async () => {
     await using runtime = await TestRuntime.open({ workflows: [echo] });
     const run = await runtime.startWorkflow(echo, 1);
     await expect(run.describe({ consistency: "weak" } as never)).rejects.toThrow("consistency");

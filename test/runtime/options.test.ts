@@ -268,7 +268,7 @@ describe("of a definition", () => {
     expect(() => raftHost({}, { RAFTWORK_RAFT_HOST: "no" })).toThrow(/RAFTWORK_RAFT_HOST.*"no"/);
   });
 
-  test("watchdog: 15 s, at least 500 ms, and refused where nothing could detect a stall", () => {
+  test("watchdog: 15 s, at least 500 ms, and refused with an inline Raft host", () => {
     const watchdogMs = (given: object): number =>
       checkOptions({ dataDir: "/tmp/x", ...given }, {}).watchdogMs;
     expect([watchdogMs({}), watchdogMs({ watchdog: "2s" })]).toEqual([15_000, 2000]);

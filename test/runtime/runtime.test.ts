@@ -536,7 +536,7 @@ describe("failing", () => {
 describe("options", () => {
   const dataDir = "/nowhere";
 
-  test("unknown, not yet supported and invalid options are refused with the field's name", () => {
+  test("unknown and invalid options are refused with the field's name", () => {
     const wrong: [object, string][] = [
       [{ dataDir, dataDirectory: "x" }, "dataDirectory"],
       [{ dataDir, replay: "never" }, "replay"],

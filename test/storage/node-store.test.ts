@@ -271,7 +271,7 @@ describe("a flush", () => {
     await node.close();
   });
 
-  test("is exclusive: a second flush, creating a group and closing must wait for it", async () => {
+  test("is exclusive: a second flush and a new group are refused, and closing waits", async () => {
     const { node } = await started(new MemoryDisk());
     const flushing = node.flush([part({ entries: [entry(2, 1)] })]);
     await expect(node.flush([part({})])).rejects.toThrow(/second flush/);

@@ -91,7 +91,7 @@ describe("random damage never loses anything silently", () => {
   });
 
   test.each(some(seeds(12, 200), 1))(
-    "after a kill, except in the window that the WITNESS does not cover (SEED=%d)",
+    "after a kill, except within the allowed window (SEED=%d)",
     async (seed) => {
       const random = new SeededRandom(seed);
       for (let round = 0; round < 12; round += 1) {

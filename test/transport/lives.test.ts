@@ -166,7 +166,7 @@ describe.each(NETS)("restarts of a node over $name", ({ make }) => {
     { what: "a life that is not known", answered: OLD, opened: "" },
     { what: "a life where none was known", answered: "", opened: NEW },
     { what: "none where none was known", answered: "", opened: "" },
-  ])("a peer that opens a stream with $what keeps the stream that was dialled", async (row) => {
+  ])("a peer that opens a stream in $what keeps the stream that was dialled", async (row) => {
     await using net = make({ silenceMs: SILENCE_MS });
     const a = await net.node("a");
     const b = await HandPeer.meet(net, a, row.answered);

@@ -166,7 +166,7 @@ describe("TLS between nodes", () => {
       reason: "does not match certificate's altnames",
     },
   ])(
-    "$what reaches no peer, reports why, and discloses nothing",
+    "$what reaches no peer, reports why, and never falls back to plaintext",
     async ({ caller, answerer, reason }) => {
       const a = await open("a", caller);
       const b = await node("b", answerer);
