@@ -1,5 +1,5 @@
-// Goal: a node that is killed at any moment loses nothing that it acknowledged and does nothing again that was
-// committed. Method: see crash.ts; the command `npm run crash` kills many more. It runs what was built: dist.
+// Goal: a node that is killed at any moment loses nothing that it acknowledged and repeats nothing that was committed. Method: see
+// crash.ts; `npm run crash` kills it many more times. It runs the built package in dist.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

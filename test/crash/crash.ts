@@ -1,11 +1,11 @@
 /**
- * A node in a process of its own, killed by SIGKILL again and again while it works.
+ * A node in its own process, repeatedly killed by SIGKILL under load.
  *
- * After each death and before the next start the disk is read by the parts below the runtime: either the directory
- * itself, whose locks must be free again, or a copy, so that the next start finds it as the kill has left it.
+ * Between each kill and the restart, the layers below the runtime read the disk: either the directory itself, whose locks must be free
+ * again, or a copy, so that the restart finds it as the kill left it.
  *
- * Caveat: SIGKILL leaves the page cache to the system, so this says nothing about what was synced. The simulation of
- * one node says that, over a disk that forgets everything else.
+ * Caveat: the page cache survives SIGKILL, so this does not test syncing. The one-node simulation does, with a disk that loses unsynced
+ * writes.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";

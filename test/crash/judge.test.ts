@@ -1,4 +1,4 @@
-// Goal: the judge of the crash test finds what it is there for. Method: each contradiction once, by hand.
+// Goal: the checker of the crash test detects each violation. Method: one hand-written case for each.
 import { describe, expect, test } from "vitest";
 import { type Committed, Judge } from "./judge.ts";
 
@@ -41,26 +41,26 @@ describe("effects", () => {
     ["of an attempt that had failed", "rw-two 2 2.1\n", "was known to have failed"],
     ["of one attempt twice", "rw-new 1 2.1\nrw-new 1 2.2\n", "ran twice"],
     ["of another life", "rw-new 1 1.7\n", "is of another life"],
-  ])("an effect %s is found", (_, lines, violation) => {
+  ])("an effect %s is detected", (_, lines, violation) => {
     const judge = new Judge(committed());
     judge.lifeActed(2, lines);
     expect(judge.violations).toEqual([expect.stringContaining(violation)]);
   });
 
-  test("the next attempt of a step without an outcome is in order", () => {
+  test("the next attempt of a step without an outcome is allowed", () => {
     const judge = new Judge(committed());
     judge.lifeActed(2, "rw-two 3 2.1\nrw-new 1 2.2\n");
     expect(judge.violations).toEqual([]);
   });
 
-  test("a line that is cut off is no line", () => {
+  test("a truncated line is ignored", () => {
     const judge = new Judge(committed());
     expect(() => judge.lifeActed(2, "rw-new 1 2.1\nrw-new 2")).toThrow("ends within a line");
   });
 });
 
 describe("acknowledgements", () => {
-  test("what is committed may have been said", () => {
+  test("acknowledgements of committed outcomes are allowed", () => {
     const judge = judgeOfOneLife();
     judge.lifeSaid(1, [
       ["open"],
@@ -85,13 +85,13 @@ describe("acknowledgements", () => {
     [["seen", RUN, "signal", 3]],
     [["ended", RUN, ["1.1"]]],
     [["bad", "a run is blocked"]],
-  ])("%j is found", (line) => {
+  ])("%j is detected", (line) => {
     const judge = judgeOfOneLife();
     judge.lifeSaid(1, [line]);
     expect(judge.violations).toEqual([`life 1: not committed: ${JSON.stringify(line)}`]);
   });
 
-  test("a value of a step that nothing outside knows of is found", () => {
+  test("a step value without a recorded side effect is detected", () => {
     const judge = new Judge(committed());
     judge.lifeSaid(1, [["seen", RUN, "step:s0#0", "1.1"]]);
     expect(judge.violations).toHaveLength(1);
@@ -110,13 +110,13 @@ describe("the end", () => {
     ["a run that failed", changed({ ending: "failed: no" }), "ended as failed: no"],
     ["signals out of order", changed({ signals: [1, 0] }), "got its signals as [1,0]"],
     ["a result of nowhere", changed({ ending: '["3.3"]' }), 'has "3.3" in its result'],
-  ])("%s is found", (_, history, violation) => {
+  ])("%s is detected", (_, history, violation) => {
     const judge = new Judge(history);
     judge.allEnded();
     expect(judge.violations).toEqual([expect.stringContaining(violation)]);
   });
 
-  test("an effect without an outcome is found", () => {
+  test("an effect without an outcome is detected", () => {
     const judge = new Judge(committed());
     judge.lifeActed(2, "rw-new 1 2.1\n");
     judge.allEnded();

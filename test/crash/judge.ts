@@ -1,6 +1,6 @@
 /**
- * What a child said and what its steps did outside, held against what is committed. It decides by that alone, by no
- * clock: an effect is wrong when its outcome was committed before the life began in which it happened.
+ * Checks a child's acknowledgements and the side effects of its steps against the committed log. No clock is used: a side effect is wrong
+ * if its outcome was committed before the process that caused it started.
  */
 import type { CommittedHistory, CommittedRun } from "../support/committed.ts";
 

@@ -1,9 +1,8 @@
 /**
  * `npm run crash -- [--kills 1000] [--seed N]`
  *
- * Kills a node so often and says what was seen; ends with exit code 1 at the first violation, keeps what is on the disk
- * then, and says how to try it again. The seed decides about runs and moments; what a process has come to at its
- * moment is up to the machine.
+ * Kills a node that many times and prints a summary. At the first violation it keeps the data directory, prints how to reproduce it and
+ * exits with code 1. The seed determines runs and kill times; the progress of a process at that time depends on the machine.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

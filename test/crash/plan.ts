@@ -1,4 +1,4 @@
-/** What one life of the child is made of, drawn from the seed, and handed to it as JSON. */
+/** The plan for one child process, drawn from the seed and passed to it as JSON. */
 import type { SeededRandom } from "../../src/util/random.ts";
 
 /** One life of the child process. */

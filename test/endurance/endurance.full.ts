@@ -1,5 +1,5 @@
-// Goal: a node that works for long does not grow: not its heap, not its handles, not its directory. Method: see endurance.ts; this is half a
-// minute of it with wide margins, `npm run endurance` takes an hour. It runs what was built: dist.
+// Goal: a long-running node's heap, handles and directory do not grow. Method: see endurance.ts; this test runs it for half a minute with
+// wide margins, and `npm run endurance` for an hour. It runs the built package in dist.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,7 +13,7 @@ const SAMPLES = 12;
 const TEST_MS = 180_000;
 
 test(
-  "a node at work for 20 seconds keeps its size, and its runs",
+  "a node under load for 20 seconds does not grow, and keeps its runs",
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "raftwork-endurance-"));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));

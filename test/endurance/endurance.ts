@@ -1,8 +1,8 @@
 /**
- * One real node that runs W2 (runs of ten sequential steps of 200 bytes, 64 at a time) for as long as you like, and is looked at from
- * time to time: nothing of it may grow for ever.
+ * One real node runs W2 (runs of ten sequential steps of 200 bytes, 64 at a time) for any duration, and is sampled periodically: nothing
+ * may grow without bound.
  *
- * The node is a process of its own that runs what was built; this one only listens and judges.
+ * The node is a separate process that runs the built package; this process only collects and checks the samples.
  */
 import { fork } from "node:child_process";
 import { once } from "node:events";

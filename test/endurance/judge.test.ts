@@ -1,4 +1,4 @@
-// Goal: the endurance run would see what it is there for. Method: samples made by hand, each rule broken once.
+// Goal: the endurance test detects each kind of leak. Method: hand-written samples that violate each rule once.
 import { describe, expect, test } from "vitest";
 import { judgeEnd, judgeEndurance, LONG_MARGINS, SHORT_MARGINS } from "./judge.ts";
 import type { Sample } from "./plan.ts";
@@ -47,7 +47,7 @@ const END = {
 };
 
 describe("endurance", () => {
-  test("a node that stays as it is has nothing wrong with it", () => {
+  test("a node with constant samples passes", () => {
     expect(
       judgeEndurance(
         samples(0, (one) => one),
@@ -56,7 +56,7 @@ describe("endurance", () => {
     ).toEqual([]);
   });
 
-  test("what grows in the first third, or for one sample, is not held against it", () => {
+  test("growth in the first third, or in a single sample, is tolerated", () => {
     const warm = samples(0, (one, at) => ({ ...one, heapBytes: Math.min(at + 1, 20) * MIB }));
     expect(judgeEndurance(warm, BOUNDS)).toEqual([]);
     const once = samples(0, (one, at) =>
@@ -65,7 +65,7 @@ describe("endurance", () => {
     expect(judgeEndurance(once, BOUNDS)).toEqual([]);
   });
 
-  test("twenty bytes that each run leaves on the heap are found", () => {
+  test("a heap leak of twenty bytes per run is detected", () => {
     const leaking = samples(0, (one) => ({ ...one, heapBytes: one.heapBytes + 20 * one.runs }));
     expect(judgeEndurance(leaking, BOUNDS)).toEqual([
       "heap after gc grew from 31.8 to 39.5 MiB, at most 39.0 are expected",
@@ -80,13 +80,13 @@ describe("endurance", () => {
     ["rows of runs", (one: Sample, at: number) => withRows(one, { runs: at * MIB })],
     ["rows of requests", (one: Sample, at: number) => withRows(one, { requests: at * MIB })],
     ["other rows", (one: Sample, at: number) => withRows(one, { rest: at * MIB })],
-  ])("%s that grows without end is found", (what, changed) => {
+  ])("%s that grows without bound is detected", (what, changed) => {
     expect(judgeEndurance(samples(0, changed), BOUNDS)).toEqual([
       expect.stringContaining(what) as string,
     ]);
   });
 
-  test("one more handle, descriptor or listener is found, and a new type of handle", () => {
+  test("one more handle, descriptor or listener is detected, and so is a new type of handle", () => {
     const more = samples(40, (one) => ({
       ...one,
       handles: { Timeout: 5, TCPSocketWrap: 1 },
@@ -101,7 +101,7 @@ describe("endurance", () => {
     ]);
   });
 
-  test("a directory that goes up and down is judged by where it comes down to", () => {
+  test("a directory whose size fluctuates is judged by its minimum", () => {
     const sawtooth = (floor: (at: number) => number): Sample[] =>
       samples(0, (one, at) => ({
         ...one,
@@ -121,7 +121,7 @@ describe("endurance", () => {
     ).toEqual([expect.stringMatching(/^data directory grew/) as string]);
   });
 
-  test("a timer that is armed at one look and not at another is no leak", () => {
+  test("a timer that is armed in one sample and not in another is not a leak", () => {
     const armed = samples(0, (one, at) => ({
       ...one,
       handles: { Timeout: at % 19 === 0 || at > 40 ? 4 : 3 },
@@ -129,7 +129,7 @@ describe("endurance", () => {
     expect(judgeEndurance(armed, BOUNDS)).toEqual([]);
   });
 
-  test("runs and requests that are kept past their time are found in any sample", () => {
+  test("runs and requests that are retained too long are detected in any sample", () => {
     const runs = samples(59, (one) => withRows(one, { endedRuns: 2001 }));
     expect(judgeEndurance(runs, BOUNDS)).toEqual([
       "sample 60: 2001 ended runs are kept, at most 2000 may be",
@@ -143,21 +143,21 @@ describe("endurance", () => {
     ]);
   });
 
-  test("a run that ended too soon is no proof", () => {
+  test("an endurance run that ended too soon does not pass", () => {
     const few = samples(0, (one) => one).slice(0, 5);
     expect(judgeEndurance(few, { margins: SHORT_MARGINS, endedRunsMax: 2000 })).toEqual([
       "Expected at least 6 samples, got 5",
     ]);
   });
 
-  test("runs that differ when the node is opened again are found", () => {
+  test("runs that differ after the node is reopened are detected", () => {
     expect(judgeEnd(END, ROWS)).toEqual([]);
     expect(judgeEnd({ ...END, newestDigests: ["a", "x", "a"] }, ROWS)).toHaveLength(1);
     expect(judgeEnd({ ...END, allDigests: ["b", "x"] }, ROWS)).toHaveLength(1);
     expect(judgeEnd({ ...END, runs: 0 }, ROWS)).toHaveLength(1);
   });
 
-  test("a database that is larger than its rows, although it was compacted, is found", () => {
+  test("a database that is larger than its rows even after compaction is detected", () => {
     expect(judgeEnd({ ...END, compactedBytes: 49 * MIB }, ROWS)).toEqual([]);
     expect(judgeEnd({ ...END, compactedBytes: 50 * MIB }, ROWS)).toEqual([
       "the compacted database has 50.0 MiB, at most 49.8 are expected",

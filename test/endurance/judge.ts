@@ -1,10 +1,10 @@
 /**
- * Decides whether a node that has worked for long is as it was: what must not grow is compared between the second and the last third of
- * its samples. The first third is for its compiler, its caches and LevelDB's levels to fill.
+ * Decides whether a long-running node has grown, by comparing the second and the last third of its samples. The first third is warm-up for
+ * the compiler, the caches and LevelDB's levels.
  *
- * Medians are compared: one sample in the middle of a full collection says nothing, a leak raises all of them. Of the data directory, and
- * of rss, which has the tables mapped, the lowest are compared: LevelDB compacts behind what is written, so that the directory goes up
- * and down between what is really there and several times as much, the higher the faster the machine is at the moment.
+ * Medians are compared: a single sample during a full collection is noise, while a leak raises all of them. For the data directory and for
+ * rss, which includes the mapped tables, minimums are compared: LevelDB compacts after the writes, so the directory fluctuates between the
+ * size of the live data and several times that, the more the faster the machine currently is.
  */
 import type { EnduranceEnd, RowBytes, Sample } from "./plan.ts";
 

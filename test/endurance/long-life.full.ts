@@ -1,5 +1,5 @@
-// Goal: a run that lives for ever needs no more memory and disk after 100,000 iterations than after 20,000 (scenario 107). Method: a process
-// of the built package, which continues its run as new every 500 iterations and keeps ended ones for a second.
+// Goal: a run that never ends needs no more memory and disk after 100,000 iterations than after 20,000 (scenario 107). Method: a process
+// of the built package, which continues its run as new every 500 iterations and retains ended runs for a second.
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -40,7 +40,7 @@ const PROGRAM = (dataDir: string): string => `
   console.log(JSON.stringify({ result: await run.waitForCompletion() }));
   await runtime.close();`;
 
-test("a run of 100,000 iterations ends with the right count, in the memory and on the disk that it had after 20,000", async () => {
+test("a run of 100,000 iterations ends with the right count, using the memory and disk space that it used after 20,000", async () => {
   const directory = await mkdtemp(join(tmpdir(), "raftwork-long-life-"));
   try {
     const args = ["--expose-gc", "--input-type=module", "--eval", PROGRAM(join(directory, "data"))];

@@ -1,8 +1,9 @@
 /**
  * `npm run endurance -- [--minutes 60] [--nodes 1] [--json]`
  *
- * One node works for so long, and is looked at every minute, or 30 times when that is more often. Says what was seen each time, and at the
- * end whether anything has grown; exit code 1 with the reasons then. With --json stdout has one JSON line for each look and one for the end.
+ * Runs one node for that long and samples it every minute, or 30 times if that is more often. Prints each sample, and at the end whether
+ * anything has grown; if so, it prints the reasons and exits with code 1. With --json, stdout has one JSON line per sample and one for the
+ * result.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,4 @@
-/** What the endurance run and its node process tell each other. */
+/** Messages between the endurance test and its node process. */
 
 /** What the node process is started with. */
 export interface EndurancePlan {

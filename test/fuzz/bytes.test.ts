@@ -1,5 +1,5 @@
-// Goal: no bytes from a disk or from another node do more than be refused. Method: bytes of all kinds for everything that reads bytes; each
-// input ends in a value or in the one typed error, in little memory, and changes nothing but its result. The seed is in the name.
+// Goal: the worst that bytes from a disk or another node can cause is a refusal. Method: arbitrary bytes for every decoder; each input
+// yields a value or the expected typed error, uses little memory, and has no side effect. The seed is in the test name.
 import { getHeapStatistics } from "node:v8";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
@@ -49,7 +49,7 @@ function decoded({ decode }: Target, bytes: Uint8Array): [unknown] | null {
 
 describe.each(fuzzSeeds())("bytes (SEED=%d)", (seed) => {
   test.each(targets)(
-    "$name: any are read or refused with one error",
+    "$name: any input is decoded or refused with one type of error",
     (target) => {
       const property = fc.property(hostile(target.valid), (bytes) => {
         const copy = bytes.slice();
@@ -64,7 +64,7 @@ describe.each(fuzzSeeds())("bytes (SEED=%d)", (seed) => {
     FUZZ_TEST_MS,
   );
 
-  test.each(targets)("$name: what is right is read", (target) => {
+  test.each(targets)("$name: valid input is decoded", (target) => {
     const property = fc.property(target.valid, (bytes) => {
       // Of hostile JSON nothing is promised.
       if (target.name !== "payload of hostile JSON") expect(decoded(target, bytes)).not.toBeNull();
@@ -74,7 +74,7 @@ describe.each(fuzzSeeds())("bytes (SEED=%d)", (seed) => {
 });
 
 describe("nesting", () => {
-  test("brackets in brackets are read or refused, and no more", () => {
+  test("deeply nested brackets are decoded or refused, and cause nothing worse", () => {
     const text = "[".repeat(200_000) + "]".repeat(200_000);
     const [target] = PAYLOAD_TARGETS;
     for (const format of [0, 1]) {
@@ -82,7 +82,7 @@ describe("nesting", () => {
     }
   });
 
-  test("causes that go deeper than any that is written are refused", () => {
+  test("causes nested deeper than any that is written are refused", () => {
     // Tag and length around what is inside, thousands of times: failures and groups of unknown fields.
     const around = (tag: number, inside: number[]): number[] => {
       const { length } = inside;

@@ -1,6 +1,6 @@
-// Goal: whatever users call with, the call works or says what is wrong with it, and nobody else's run is hurt (scenarios 35 and 112 on every
-// entry point). Method: one node for all inputs, whose every public call is made with odd values, from outside and from inside of a run; after
-// each, a run that is started next completes, and at the end one that has waited all the while. The seed is in the name.
+// Goal: with any arguments, a call works or reports what is wrong, and harms no other run (scenarios 35 and 112 on every entry point).
+// Method: one node for all inputs; every public call is made with odd values, from outside and inside a run. After each call a new run
+// must complete, and at the end so must one that waited throughout. The seed is in the test name.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
@@ -45,7 +45,7 @@ async function expectAlive(runtime: TestRuntime, count: number): Promise<void> {
 
 describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
   slowTest(
-    "from outside: each works or says what is wrong with it",
+    "from outside: each works or reports what is wrong",
     async () => {
       await using runtime = await TestRuntime.open({ workflows: [echo, waiting, bystander], seed });
       const patient = await runtime.startWorkflow(bystander, undefined, { workflowId: "patient" });
@@ -67,7 +67,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
   );
 
   slowTest(
-    "from inside of a run: each works, or fails that run and says why",
+    "from inside a run: each works, or fails that run with the reason",
     async () => {
       let calls: readonly (typeof oddContextCall extends fc.Arbitrary<infer Call>
         ? Call
@@ -107,7 +107,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
   );
 
   test(
-    "about the cluster: no member is lost, and none is asked for what cannot be",
+    "about the cluster: odd arguments to remove and leave lose no member",
     async () => {
       const nodes = ["n1", "n2", "n3"];
       const cluster = await TestCluster.open({ nodes, seed, workflows: [echo] });

@@ -1,6 +1,6 @@
-// Goal: a row of a node's state that cannot be read, behind a right checksum, is told as damage of the data directory, with the row's key,
-// wherever it is found: when the node opens, when it works, when somebody asks. Method: a node with a run that sleeps and one that has
-// ended; one row of it is written anew with a byte that no decoder takes.
+// Goal: a state row that has a valid checksum but cannot be decoded is reported as corruption of the data directory, with the row's key,
+// wherever it is found: on opening, during execution, or by a read. Method: a node with a sleeping run and an ended one; one row is
+// rewritten with a byte that no decoder accepts.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import {
@@ -64,7 +64,7 @@ async function errorOf(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-describe("a row of the state that cannot be read", () => {
+describe("a state row that cannot be decoded", () => {
   test.each([
     ["of the machine", "/machine"],
     ["of the members", "/members"],
@@ -72,13 +72,13 @@ describe("a row of the state that cannot be read", () => {
     ["of a run that sleeps", "/run/asleep"],
     ["of what it waits for", "/operation/asleep"],
     ["of its newest event", "/history/asleep"],
-  ])("%s keeps the node from opening, by its key", async (_, part) => {
+  ])("%s keeps the node from opening, and the error names its key", async (_, part) => {
     const cluster = await makeNode();
     const key = await damage(cluster, part, NOTHING_SENSIBLE);
     expectDamage(await errorOf(cluster.wait(cluster.start("n1"))), key);
   });
 
-  test("of an event that is read when its run wakes up stops the node, by its key", async () => {
+  test("of an event that is read when its run wakes up stops the node, and the error names its key", async () => {
     const cluster = await makeNode();
     const key = await damage(cluster, "/history/asleep\u{0}11/10", NOTHING_SENSIBLE);
     await cluster.wait(cluster.start("n1"));
@@ -92,7 +92,7 @@ describe("a row of the state that cannot be read", () => {
   test.each([
     ["of a run that has ended", "/run/ended"],
     ["of its last event", "/history/ended"],
-  ])("%s is told to whoever asks for it, by its key", async (_, part) => {
+  ])("%s is reported to the caller that reads it, with its key", async (_, part) => {
     const cluster = await makeNode();
     const key = await damage(cluster, part, NOTHING_SENSIBLE);
     await cluster.wait(cluster.start("n1"));
@@ -114,7 +114,7 @@ describe("a row of the state that cannot be read", () => {
   });
 });
 
-test("an event of a newer version is no damage", async () => {
+test("an event of a newer version is not corruption", async () => {
   const cluster = await makeNode();
   // A command whose number nobody knows yet.
   const command = Uint8Array.of(0xfa, 0x3f, 0x00);

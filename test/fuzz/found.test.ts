@@ -1,4 +1,4 @@
-// What the fuzzers have found, each by a name of its own: what came, and how it must end.
+// Regression tests for the fuzzers' findings: each names the input and the required outcome.
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import {
@@ -88,7 +88,7 @@ describe("calls", () => {
     ["a cycle", cyclic],
     ["an object without prototype", Object.create(null)],
     ["a symbol", Symbol("odd")],
-  ])("%s as a name was a TypeError in query, update and events", async (_what, name) => {
+  ])("%s as a name causes no TypeError in query, update and events", async (_what, name) => {
     const ends = defineWorkflow({ name: "ends", version: 1 }, async () => 1);
     await using runtime = await TestRuntime.open({ workflows: [ends] });
     const run = await runtime.startWorkflow(ends);
@@ -99,7 +99,7 @@ describe("calls", () => {
   });
 
   test.each([null, 5, { abortSignal: "odd" }, { odd: 1 }])(
-    "options of events.once: %o was a TypeError, or passed over",
+    "options of events.once: %o causes no TypeError, and is not ignored",
     async (options) => {
       await using runtime = await TestRuntime.open();
       const once = (): unknown => runtime.events.once("fatal", options as never);
@@ -108,7 +108,7 @@ describe("calls", () => {
   );
 
   test.each([undefined, null, { name: 1n }, { name: cyclic }])(
-    "defineGraph(%o) was a TypeError",
+    "defineGraph(%o) causes no TypeError",
     (options) => {
       expect(() => defineGraph(options as never)).toThrow(InvalidArgumentError);
     },
@@ -133,7 +133,7 @@ describe("calls", () => {
 });
 
 describe("members", () => {
-  test("a member's name of anything but text was looked for, and was a TypeError when it was told", async () => {
+  test("a member name that is not a string is refused without a TypeError", async () => {
     const [alone, one] = [await openAlone(), await TestCluster.open({ nodes: ["n1"], seed: 1 })];
     const admins = [alone.cluster, one.node("n1").cluster];
     for (const admin of admins) {
@@ -148,7 +148,7 @@ describe("members", () => {
     await one.close();
   });
 
-  test("options of a removal or a leave were passed over by a node that is alone", async () => {
+  test("a standalone node does not ignore the options of a removal or a leave", async () => {
     const alone = await openAlone();
     for (const odd of [null, 5, { odd: 1 }, { callTimeout: "soon" }]) {
       const refused = { code: "ERR_INVALID_ARGUMENT" };
@@ -159,7 +159,7 @@ describe("members", () => {
   });
 });
 
-test("a child by a name that is no text ended the node: it was written into the log, and could not be read", async () => {
+test("a child whose name is not a string does not stop the node with an unreadable log entry", async () => {
   const calls = defineWorkflow({ name: "calls", version: 1 }, async (ctx) =>
     ctx.runChild("\ud800", 1),
   );
@@ -170,7 +170,7 @@ test("a child by a name that is no text ended the node: it was written into the 
   });
 });
 
-test("what a member had published was read in a timer: a row that is none ended the process", async () => {
+test("an invalid row of a member's published definitions, read in a timer, does not end the process", async () => {
   const cluster = await TestCluster.open({ nodes: ["n1"], seed: 1 });
   // Until the leader has written down what it can run.
   await cluster.until(() => cluster.core("n1").group.published("n1") !== undefined);
@@ -208,7 +208,7 @@ describe("payloads", () => {
     ["a text", '{"json":null,"meta":{"values":"Error","w":0}}'],
     ["a text below", '{"kson":"","meta":{"values":{"":"x","symbol":null},"v":0}}'],
     ["a text in a leaf", '{"json":{},"meta":{"values":{"a":["map","x"]},"v":1}}'],
-  ])("%s in place of a tree of annotations was followed until the stack was full", (_, text) => {
+  ])("%s in place of an annotation tree does not overflow the stack", (_, text) => {
     const bytes = Uint8Array.of(1, ...Buffer.from(text));
     expect(() => decodePayload(bytes, "input")).toThrow(MalformedBytesError);
     expect(() => decodePayload(bytes, "input")).toThrow("annotations are no tree");

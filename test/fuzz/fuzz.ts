@@ -1,4 +1,4 @@
-/** What all fuzzers have in common: seeds, time, and what is done to bytes that were right. */
+/** Shared by all fuzzers: seeds, time, and mutations of valid bytes. */
 import * as fc from "fast-check";
 import { IS_FULL, testSeed } from "../support/suite.ts";
 

@@ -1,6 +1,6 @@
-// Goal: a node that is asked anything by another one answers or refuses, and goes on. Method: whole nodes on virtual time and a network in
-// memory; a stranger calls every method of all of them with bytes of all kinds, most of them almost right. No node stops, none logs an error
-// of its own, and a run that is started afterwards completes on all of them. The seed is in the name.
+// Goal: a node answers or refuses any request from another node, and keeps running. Method: whole nodes on virtual time and an in-memory
+// network; an unknown node calls every method of each with arbitrary bytes, most of them almost valid. No node stops or logs an internal
+// error, and a run that is started afterwards completes on all of them. The seed is in the test name.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -122,7 +122,7 @@ async function expectAlive(cluster: TestCluster, workflowId: string): Promise<vo
 
 describe.each(fuzzSeeds())("calls between nodes (SEED=%d)", (seed) => {
   test(
-    "whatever a stranger asks is answered or refused, and the nodes go on",
+    "any request from an unknown node is answered or refused, and the nodes keep running",
     async () => {
       const cluster = await TestCluster.open({
         nodes: NODES,

@@ -1,5 +1,5 @@
-// Goal: whatever a runtime is configured with, it is opened or told what is wrong. Method: options of all kinds, each known one right, odd or
-// absent; they are checked options then, or an InvalidArgumentError that names a field. The seed is in the name.
+// Goal: with any options, a runtime opens or reports what is wrong. Method: arbitrary options, each known one valid, odd or absent; the
+// result is checked options or an InvalidArgumentError that names a field. The seed is in the test name.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -96,7 +96,7 @@ function checked(given: unknown): ReturnType<typeof checkOptions> | null {
 
 describe.each(fuzzSeeds())("options (SEED=%d)", (seed) => {
   test(
-    "whatever is given is checked, or refused by the name of what is wrong",
+    "any options are accepted, or refused with the name of the invalid field",
     () => {
       const property = fc.property(oddOptions(KNOWN), (given) => {
         const options = checked(given);
@@ -109,7 +109,7 @@ describe.each(fuzzSeeds())("options (SEED=%d)", (seed) => {
   );
 
   test.each(Object.keys(KNOWN))(
-    "%s alone: any value is taken or refused",
+    "%s alone: any value is accepted or refused",
     (key) => {
       const beside = { dataDir: "data", nodeId: "n1", listen: { port: 0 } };
       const property = fc.property(odd, (value) => {

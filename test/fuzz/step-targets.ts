@@ -1,4 +1,4 @@
-/** What nodes tell each other of single runs, as targets of the fuzzers: steps that another node carries out, and questions. */
+/** Fuzz targets for messages between nodes about single runs: remote steps and queries. */
 import * as fc from "fast-check";
 import { raftwork } from "../../src/gen/raftwork.js";
 import * as steps from "../../src/model/step-messages.ts";

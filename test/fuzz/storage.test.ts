@@ -1,6 +1,6 @@
-// Goal: a directory whose rows say anything is opened, or refused as damaged, whatever its checksums say. Method: a store with all kinds of
-// rows, of which one is written anew with bytes of all kinds and a right checksum, as an error of ours or another version may have left it.
-// It opens, and all of its log can be read, or it is refused by the typed error. The seed is in the name.
+// Goal: a directory with arbitrary rows opens or is refused as corrupt, even if its checksums are valid. Method: a store with all kinds of
+// rows, of which one is rewritten with arbitrary bytes and a valid checksum, as a bug or another version might leave it. Either it opens
+// and its whole log can be read, or it is refused with the typed error. The seed is in the test name.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
@@ -83,7 +83,7 @@ async function read(backend: StorageBackend): Promise<void> {
 
 describe.each(fuzzSeeds())("rows (SEED=%d)", (seed) => {
   test(
-    "with any content behind a right checksum are opened, or refused as damaged",
+    "with any content and a valid checksum are opened, or refused as damaged",
     async () => {
       const rows = await rowsOf(await makeDisk());
       const changes = fc.oneof(
@@ -140,7 +140,7 @@ describe.each(fuzzSeeds())("rows (SEED=%d)", (seed) => {
   );
 
   slowTest(
-    "of a node's state stop that node by a typed error, or are read",
+    "of a node's state are read, or stop that node with a typed error",
     async () => {
       const rows = await rowsOf((await makeNode(seed)).disk("n1"));
       const state = rows.filter(([key, value]) => key.includes("/state/") && value.length > 0);

@@ -1,4 +1,4 @@
-/** Everything that reads bytes which may come from a disk or from another node, each with bytes that are right. */
+/** Every decoder of bytes that may come from a disk or another node, each with valid samples. */
 import { crc32 } from "node:zlib";
 import * as fc from "fast-check";
 import * as messages from "../../src/cluster/messages.ts";

@@ -1,4 +1,4 @@
-/** Odd values by fast-check: what callers without types may give, and what users' code may bring along. */
+/** Odd values from fast-check, such as untyped callers may pass and user code may produce. */
 import * as fc from "fast-check";
 
 /** Values that no library should be surprised by, each made anew. */

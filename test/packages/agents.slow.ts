@@ -1,6 +1,6 @@
 /**
- * Goal: agents work in projects of users: with the older version of the AI SDK, whose types are others, and with the OpenAI Agents SDK. Method:
- * the packed package is installed beside them. Models are mocks.
+ * Goal: agents work in user projects with the older version of the AI SDK, whose types differ, and with the OpenAI Agents SDK. Method: the
+ * packed package is installed next to them. Models are mocks.
  */
 import { fileURLToPath } from "node:url";
 import { expect, onTestFinished, test } from "vitest";
@@ -67,7 +67,7 @@ await runtime.close();
 `;
 
 test(
-  "ai 6: types and calls are those of its version",
+  "ai 6: types and calls match that version",
   async () => {
     const project = await projectWith("ai@6.0.343", "zod@4.6.7", "@types/node@20");
     const compilerOptions = {
@@ -116,7 +116,7 @@ await runtime.close();
 `;
 
 test(
-  "the OpenAI Agents SDK takes a durable model through its adapter",
+  "the OpenAI Agents SDK accepts a durable model through its adapter",
   async () => {
     const versions = ["@openai/agents@0.18.0", "@openai/agents-extensions@0.18.0"];
     const project = await projectWith(...versions, "ai@7.1.5", "zod@4.6.7");

@@ -1,4 +1,7 @@
-/** Goal: programs that a bundler has made run when Raftwork is kept out of the bundle, by the line in docs/guide/projects.md; else they say that line. */
+/**
+ * Goal: bundled programs run if Raftwork is kept out of the bundle by the line in docs/guide/projects.md; otherwise their error names that
+ * line.
+ */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
@@ -35,7 +38,7 @@ test.each(["cjs", "esm"])(
   60_000,
 );
 
-test("a program that has Raftwork in its bundle says which line helps", async () => {
+test("a program that bundles Raftwork reports the configuration line that fixes it", async () => {
   await project.write({ "whole.js": program("./data-whole") });
   const args = ["--bundle", "--platform=node", "--log-level=error"];
   await project.run("esbuild", "whole.js", ...args, "--outfile=made/whole.cjs");
@@ -59,7 +62,7 @@ test("webpack", async () => {
   expect(await project.run("node", "made/webpack.cjs")).toBe(PRINTED);
 }, 120_000);
 
-test("routes of a Next.js server, one of them the page", async () => {
+test("routes of a Next.js server, including the dashboard", async () => {
   await project.write({
     "next.config.js": 'module.exports = { serverExternalPackages: ["raftwork"] };',
     "app/layout.js":

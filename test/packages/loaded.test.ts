@@ -1,4 +1,4 @@
-/** Goal: a program loads only what it uses. Method: processes of the built package, asked which packages they have loaded. */
+/** Goal: a program loads only what it uses. Method: processes of the built package report the packages that they have loaded. */
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
@@ -18,20 +18,20 @@ async function packagesWith(file: string): Promise<readonly string[]> {
 
 const SERVER = ["hono", "@hono/node-server", "valibot"];
 
-test("a program without a server loads nothing of it", async () => {
+test("a program without a server loads no server code", async () => {
   const loaded = await packagesWith("index.js");
   const later = ["prom-client", "@valibot/to-json-schema", "rate-limiter-flexible", "yaml"];
   expect(loaded.filter((name) => [...SERVER, ...later].includes(name))).toEqual([]);
 });
 
-test("a server loads what it needs for its first answer", async () => {
+test("a server loads what it needs for its first response", async () => {
   const loaded = await packagesWith("server.js");
   expect(loaded).toEqual(expect.arrayContaining(SERVER));
   expect(loaded).not.toContain("rate-limiter-flexible");
   expect(loaded).not.toContain("@valibot/to-json-schema");
 });
 
-test("agents take types from the SDK, and load nothing of it", async () => {
+test("agents use the SDK's types, and load none of its code", async () => {
   const own = await packagesWith("index.js");
   expect(await packagesWith("ai.js")).toEqual(own);
 });

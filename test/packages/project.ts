@@ -1,4 +1,4 @@
-/** A project of a user in a folder of its own, in which the packed package is installed beside others. */
+/** A user project in its own folder, with the packed package installed next to others. */
 import { execFile } from "node:child_process";
 import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";

@@ -1,6 +1,6 @@
 /**
- * Goal: runs that wait with much in memory do not fill the heap. Method: a process of the built package whose heap holds a part of them at
- * most; each comes back with all that it had.
+ * Goal: large waiting runs do not fill the heap. Method: a process of the built package whose heap can hold only some of them; each is
+ * reloaded with all its data.
  */
 import { execFile } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -54,7 +54,7 @@ const PROGRAM = `
   console.log(whole);
   await runtime.close();`;
 
-test(`${RUNS} runs that wait with 420 KB each come and go in a heap of ${HEAP_MEBIBYTES} MiB`, async () => {
+test(`${RUNS} waiting runs of 420 KB each are evicted and reloaded in a heap of ${HEAP_MEBIBYTES} MiB`, async () => {
   const folder = await mkdtemp(join(tmpdir(), "raftwork-resident-"));
   // The tests' own environment asks for a host in the main thread.
   const env = { ...process.env, RAFTWORK_RAFT_HOST: undefined };

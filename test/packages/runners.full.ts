@@ -1,4 +1,4 @@
-/** Goal: tests of users run with the usual runners, by the lines in docs/guide/projects.md. */
+/** Goal: users' tests work with the usual runners, configured as in docs/guide/projects.md. */
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Project } from "./project.ts";
 
@@ -47,7 +47,7 @@ test("a run ends", async () => {
 
 const RICH = 'new Map([["since", new Date(0)], ["cents", 100n]])';
 
-test("Jest with CommonJS runs as it is while values are plain JSON", async () => {
+test("Jest with CommonJS needs no configuration while values are plain JSON", async () => {
   await project.write({
     "plain/jest.config.cjs": 'module.exports = { transform: { "\\\\.ts$": "@swc/jest" } };',
     "plain/plain.test.ts": userTest("", '{ name: "Ada" }', "expect"),
@@ -55,7 +55,7 @@ test("Jest with CommonJS runs as it is while values are plain JSON", async () =>
   await project.run("jest", "--rootDir", "plain", "--config", "plain/jest.config.cjs");
 }, 120_000);
 
-test("Jest with CommonJS takes every value with one more line, and the error without it has that line", async () => {
+test("Jest with CommonJS supports every value with one more line, which the error names if it is missing", async () => {
   const line = 'transformIgnorePatterns: ["/node_modules/(?!(superjson|copy-anything|is-what)/)"]';
   const transform = 'transform: { "\\\\.[jt]s$": "@swc/jest" }';
   await project.write({

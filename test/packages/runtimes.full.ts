@@ -1,4 +1,4 @@
-/** Goal: the installed package runs in Bun and Deno, from CommonJS that TypeScript made, and loads little. */
+/** Goal: the installed package runs in Bun and Deno and from CommonJS emitted by TypeScript, and loads little. */
 import { cp } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -26,7 +26,7 @@ test.each([
   ["Bun", ["bun"]],
   ["Deno", ["deno", "run", "--allow-all"]],
 ])(
-  "%s runs the example of the orders, and Node goes on with its data",
+  "%s runs the orders example, and Node continues with its data",
   async (name, [command = "", ...args]) => {
     const receipts = await project.run(command, ...args, "examples/01-order.ts");
     for (let order = 1001; order <= 1020; order += 1)

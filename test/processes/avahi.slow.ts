@@ -1,4 +1,4 @@
-// Goal: what a node says by multicast DNS is what other programs understand. Method: avahi, in a network of the test's own.
+// Goal: other programs understand a node's multicast DNS records. Method: avahi, in a private test network.
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";

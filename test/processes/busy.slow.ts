@@ -100,7 +100,7 @@ test("after the watchdog, another leader runs the blocking step again and comple
   await judged(cluster);
 });
 
-test("a turn that never returns, on all nodes at once, is blocked after the restart, and other runs go on", async () => {
+test("a turn that never returns, on all nodes at once, is blocked after the restart, and other runs continue", async () => {
   await using cluster = await ProcessCluster.open({ options: { turnTimeout: "500ms" } });
   const leader = await cluster.leader();
   const client = cluster.node(leader);

@@ -1,6 +1,6 @@
 /**
- * Goal: what is different in containers, where each node has interfaces, names and a name server of its own. Method: processes of the built
- * package in network namespaces that the test makes. Where a machine cannot make them that is said, and the rule by itself is looked at.
+ * Goal: nodes work in containers, where each has its own interfaces, names and name server. Method: processes of the built package in
+ * network namespaces that the test creates. If the machine cannot create them, the test reports that and checks the rule in isolation.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -44,7 +44,7 @@ async function firstLine(child: ChildProcess): Promise<unknown> {
   throw new Error("the process has said nothing");
 }
 
-test("nodes that listen at all interfaces find each other where their list says", async () => {
+test("nodes that listen on all interfaces find each other at their listed addresses", async () => {
   const network = openNetwork(3);
   if (network === null) {
     const cluster = { initialNodes: [{ nodeId: "n1", address: "10.77.0.1:7400" }] };
@@ -76,7 +76,7 @@ test("nodes that listen at all interfaces find each other where their list says"
   }
 });
 
-test("a silent name server leaves the program its own lookups", async () => {
+test("an unresponsive name server does not block the program's own lookups", async () => {
   const network = openNetwork(1);
   if (network === null) {
     let begun = 0;

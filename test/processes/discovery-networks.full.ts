@@ -1,5 +1,5 @@
-// Goal: multicast DNS works between machines, with nodes of the last release, and when a machine gets another address.
-// Method: `raftwork start` on the hosts of a network of the test's own.
+// Goal: multicast DNS works between machines, with nodes of the last release, and when a machine's address changes. Method: `raftwork
+// start` on the hosts of a private test network.
 import { execFile, execFileSync } from "node:child_process";
 import { copyFile, mkdir, symlink } from "node:fs/promises";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// Goal: three processes that are started together, configured by their environment alone, form one cluster by each way to find each
-// other; one that comes late joins it. Method: `raftwork start` of the built package; who votes is asked over the nodes' own calls.
+// Goal: with each discovery method, three processes that start together and are configured only by their environment form one cluster, and
+// a later one joins it. Method: `raftwork start` of the built package; the voters are queried through the nodes' own calls.
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import packet from "dns-packet";
@@ -70,7 +70,7 @@ test.each(
     return rounds.map((round) => ({ way, round }));
   }),
 )(
-  "by $way three nodes are one cluster, and a fourth one joins it (round $round)",
+  "by $way three nodes form one cluster, and a fourth one joins it (round $round)",
   async ({ way }) => {
     const ports = await freePorts(4);
     const discovery = JSON.stringify(await WAYS[way]?.(ports));
@@ -88,7 +88,7 @@ test.each(
   60_000,
 );
 
-test("a node that finds nobody waits, says so, and is one of three when the others come", async () => {
+test("a node that finds no peers waits, logs that, and forms a cluster of three when the others start", async () => {
   const ports = await freePorts(3);
   const discovery = JSON.stringify(await WAYS["dns"]?.(ports));
   const together = {

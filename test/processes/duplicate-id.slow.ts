@@ -1,10 +1,10 @@
-// Goal: a node id that is given twice does not cost the cluster a member. Method: `raftwork start` of the built package.
+// Goal: a duplicate node id does not cost the cluster a member. Method: `raftwork start` of the built package.
 import { expect, onTestFinished, test } from "vitest";
 import { freePorts, StartedNodes } from "./started-node.ts";
 
 const NODES = ["amber", "birch", "cedar"] as const;
 
-test("a second node with the name of a living one is refused; the first one stays", async () => {
+test("a second node with a live node's id is refused, and the first one stays", async () => {
   const nodes = await StartedNodes.open();
   onTestFinished(() => nodes.close());
   const ports = await freePorts(4);

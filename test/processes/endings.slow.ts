@@ -1,7 +1,7 @@
 /**
- * Goal: however a process or the thread of a node ends, it ends as it was told to, never by a fault in native code (exit code 139), and the data can
- * be opened by the next. Method: processes of the built package (ending.mjs) that end at random moments of their work, several beside each other,
- * so that they have to wait for processors.
+ * Goal: however a node's process or thread is ended, it exits as requested, never by a fault in native code (exit code 139), and the next
+ * process can open the data. Method: processes of the built package (ending.mjs) that end at random moments of their work, several at
+ * once, so that they compete for processors.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -76,13 +76,13 @@ async function end(processes: number, ways: readonly Way[]): Promise<void> {
 }
 
 test(
-  `${EXITS} processes that call process.exit() while their node is at work end by that (SEED=${SEED})`,
+  `${EXITS} processes that call process.exit() while their node is busy exit as requested (SEED=${SEED})`,
   () => end(EXITS, [EXIT]),
   TEST_MS,
 );
 
 test(
-  `processes and threads end as they are told to in every other way, too (SEED=${SEED})`,
+  `processes and threads also end as requested in every other way (SEED=${SEED})`,
   () => end(EACH_OTHER * OTHERS.length, OTHERS),
   TEST_MS,
 );

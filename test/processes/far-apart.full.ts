@@ -1,6 +1,6 @@
-// Goal: three processes that are further apart than an election timeout finish runs, and go on when their leader is killed. Method: the
-// switchboard holds each byte back for 200 ms in either direction, from the first connection on. How many round trips a step
-// and a failover take is tested on virtual time, in test/cluster/far-apart.test.ts.
+// Goal: three processes whose latency exceeds an election timeout finish runs, and continue when their leader is killed. Method: the
+// switchboard delays each byte by 200 ms in either direction, from the first connection on. The round trips of a step and of a failover
+// are tested on virtual time, in test/cluster/far-apart.test.ts.
 import { expect, test } from "vitest";
 import { judge } from "./judge.ts";
 import { ProcessCluster } from "./process-cluster.ts";
@@ -9,7 +9,7 @@ const WAY_MS = 200;
 const STEPS = 10;
 const KILLS = 3;
 
-test(`processes ${WAY_MS} ms apart finish runs, and go on when their leader is killed`, async () => {
+test(`processes ${WAY_MS} ms apart finish runs, and continue when their leader is killed`, async () => {
   await using cluster = await ProcessCluster.open({ delayMs: WAY_MS });
   const input = { count: STEPS, lastsMs: 20 };
   for (let kill = 0; kill < KILLS; kill += 1) {

@@ -1,4 +1,4 @@
-/** What goes wrong in one round of a soak, drawn from its seed. */
+/** The faults of one round of a soak test, drawn from its seed. */
 import type { SeededRandom } from "../../src/util/random.ts";
 import type { LinkState } from "./switchboard.ts";
 

@@ -1,5 +1,5 @@
-// Goal: a graph loses no branch and does nothing twice, whoever dies. Method: three processes run graphs of a thousand nodes each, while
-// one of them, the leader more often than not, is killed again and again. Then the histories are counted.
+// Goal: a graph loses no branch and does nothing twice, whichever process dies. Method: three processes run graphs of a thousand nodes
+// each, while one of them, usually the leader, is killed repeatedly. Then the events in the histories are counted.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";

@@ -1,5 +1,5 @@
-// Goal: the judge of the process tests sees what contradicts a guarantee, and nothing else. Method: the traces of one step that ran on two
-// nodes, as they are, and with one line changed.
+// Goal: the checker of the process tests detects violated guarantees, and nothing else. Method: the traces of one step that ran on two
+// nodes, unchanged and with one line changed.
 import { describe, expect, test } from "vitest";
 import { ELECTION_TIMEOUT_MS, judge } from "./judge.ts";
 import type { OutsideLine, PlainEvent, StartDetails } from "./protocol.ts";
@@ -63,7 +63,7 @@ function verdictOf({ lines = {}, events = EVENTS, status = "completed" }: Change
   return judge({ outside, runs: [{ workflowId: RUN, status, events }] });
 }
 
-test("a step that runs again on the next leader is in order", () => {
+test("a step that runs again on the next leader is allowed", () => {
   expect(verdictOf({})).toEqual({
     violations: [],
     starts: 3,
@@ -119,19 +119,19 @@ describe("starts", () => {
       "it was started and has no outcome",
     ],
     ["in a term that another led", { "n3.1": [["leads", 3, 310]] }, "term 3 is led by n2.1 and by"],
-  ])("a start %s is found", (_, lines, violation) => {
+  ])("a start %s is detected", (_, lines, violation) => {
     const { violations } = verdictOf({ lines });
     expect(violations).toContainEqual(expect.stringContaining(violation));
   });
 
-  test("a retry by a deposed leader within an election timeout is in order", () => {
+  test("a retry by a deposed leader within an election timeout is allowed", () => {
     const lines = { "n3.1": [start("n3.1", { attempt: 2, notBeforeMs: late })] };
     const failed = event("StepAttemptFailed", KEY, { attempt: 1, error: "Error: no" });
     expect(verdictOf({ lines, events: [failed, ...EVENTS] }).violations).toEqual([]);
   });
 });
 
-describe("what was acknowledged", () => {
+describe("acknowledgements", () => {
   test.each<[OutsideLine]>([
     [["started", "n9.1-1-1-1"]],
     [["signalled", RUN, 1]],
@@ -142,26 +142,26 @@ describe("what was acknowledged", () => {
     [["seen", RUN, "signal", 1]],
     [["applied", RUN, "step:s0#1", 400]],
     [["ended", RUN, ["n2.1.1"]]],
-  ])("%j is found when it is not committed", (line) => {
+  ])("%j is detected when it is not committed", (line) => {
     const { violations } = verdictOf({ lines: { "n3.1": [line] } });
     expect(violations).toEqual([`n3.1: not committed: ${JSON.stringify(line)}`]);
   });
 });
 
-describe("what is committed", () => {
-  test("a value that no step has made is found", () => {
+describe("the committed log", () => {
+  test("a value that no step produced is detected", () => {
     const events = [...EVENTS, event("Checkpoint", "step:s1#0", "n1.1.8")];
     expect(verdictOf({ events }).violations).toEqual([
       `${RUN} step:s1#0: "n1.1.8" is committed, and was made nowhere`,
     ]);
   });
 
-  test("signals out of order are found", () => {
+  test("signals out of order are detected", () => {
     const events = [event("Signal", "tick", 1), ...EVENTS];
     expect(verdictOf({ events }).violations).toEqual([`${RUN} got its signals as [1,0]`]);
   });
 
-  test("a run that has not ended is found", () => {
+  test("a run that has not ended is detected", () => {
     expect(verdictOf({ status: "running" }).violations).toEqual([`${RUN} is running`]);
   });
 });

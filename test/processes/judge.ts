@@ -1,12 +1,12 @@
 /**
- * Holds what processes did outside against what is committed, by the wording of the guarantees:
+ * Checks the side effects of processes against the committed log, following the wording of the guarantees:
  *
- * - G3: a node that has applied a step's checkpoint never starts that step again, and no later leader does. A leader cut off starts
- *   nothing later than one election timeout after its last contact with a majority. An attempt that was interrupted counts.
- * - G1: what was acknowledged is committed, and the only outcome of its operation. G5: a signal is in the history once.
+ * - G3: a node that has applied a step's checkpoint never starts that step again, and no later leader does. A partitioned leader starts
+ *   nothing more than one election timeout after it last reached a majority. An interrupted attempt counts.
+ * - G1: an acknowledged outcome is committed, and is the only outcome of its operation. G5: a signal is in the history once.
  *
- * Times are compared only where the guarantee has one, and by bounds that a slow machine does not move: a step began *after* the moment
- * that its line has, another leader was elected *before* the moment that its line has.
+ * Times are compared only where the guarantee names one, and with bounds that hold on a slow machine: a step started *after* the time in
+ * its line, and another leader was elected *before* the time in its line.
  */
 import { checkTiming } from "../../src/replica/options.ts";
 import type { OutsideLine, PlainEvent, PlainRun, StartDetails } from "./protocol.ts";

@@ -161,7 +161,7 @@ test("the pods of the manifests form a cluster, and survive slices without endpo
   expect(warnings()).toMatchObject(PODS.map(() => [warning]));
 });
 
-test("a missing Role and a misspelt service are one warning each", async () => {
+test("a missing Role and a misspelt service cause one warning each", async () => {
   if (plane === null) return;
   const deployment = await deploy(plane, "mistakes");
   const nodes = await openNodes();

@@ -1,5 +1,5 @@
-// Goal: nodes find each other by the endpoints of a Kubernetes service while its API server does all that one may do.
-// Method: the packed package beside the real client library, processes of `raftwork start`, and an API server of the test's own.
+// Goal: nodes find each other by the endpoints of a Kubernetes service, whatever its API server may legitimately do. Method: the packed
+// package with the real client library, processes of `raftwork start`, and a stand-in API server.
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

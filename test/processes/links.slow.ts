@@ -1,7 +1,6 @@
 /**
- * Goal: a follower that cannot be dialled says so to its probes, its log and the command line.
- * Method: three processes of `raftwork start`; the third advertises a proxy, which then refuses
- * connections.
+ * Goal: a follower that cannot be dialled reports that in its probes, its log and the command line. Method: three processes of `raftwork
+ * start`; the third advertises a proxy, which then refuses connections.
  */
 import { execFile } from "node:child_process";
 import { once } from "node:events";
@@ -38,7 +37,7 @@ async function openProxy(port: number, targetPort: number): Promise<(isBlocked: 
   };
 }
 
-test("a follower that cannot be dialled is not ready, and says why", async () => {
+test("a follower that cannot be dialled is not ready, and reports why", async () => {
   const [port1 = 0, port2 = 0, port3 = 0, proxyPort = 0, http1 = 0, http3 = 0] = await freePorts(6);
   const block = await openProxy(proxyPort, port3);
   const nodes = await StartedNodes.open();

@@ -1,5 +1,5 @@
-// Goal: nodes that were away for long, that lost their disk or that are new come back under load, and can lead then; a majority is enough
-// for all of that. Method: processes whose logs keep few entries, and runs that make many.
+// Goal: nodes that were down for long, lost their disk or are new catch up under load, and can then lead; a majority is enough for all of
+// that. Method: processes whose logs retain few entries, and runs that write many.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { IS_FULL } from "../support/suite.ts";
@@ -66,7 +66,7 @@ async function bringToLead(
 }
 
 test(
-  `a node that was away for ${AWAY_ENTRIES} entries, a wiped one and a new one come back under load, and lead`,
+  `a node that missed ${AWAY_ENTRIES} entries, a wiped one and a new one catch up under load, and lead`,
   async () => {
     await using cluster = await ProcessCluster.open({
       laterIds: ["n4"],

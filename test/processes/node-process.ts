@@ -1,4 +1,4 @@
-/** NodeProcess is one life of a node: a process, and what can be asked of it or done to it. */
+/** One process instance of a node, with the requests and faults that a test can send to it. */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";

@@ -1,6 +1,6 @@
 /**
- * Goal: steps that last go on whoever else dies or leads, and no committed one runs again. Method: five nodes of the built package; those
- * that lead, or carry out the steps, are killed by SIGKILL, stopped or cut off; what steps did outside is held against what is committed.
+ * Goal: long-running steps continue whichever other node dies or leads, and no committed step runs again. Method: five nodes of the built
+ * package; leaders and workers are killed by SIGKILL, paused or partitioned; side effects of steps are checked against the committed log.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
@@ -43,7 +43,7 @@ const MORE_STRIKES: readonly Strike[] = [
 ];
 
 test.each(IS_FULL ? [...STRIKES, ...MORE_STRIKES] : STRIKES)(
-  "steps that last go on when $name",
+  "long-running steps continue when $name",
   async ({ killed, cutOff }) => {
     await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
     const leader = await cluster.leader();
@@ -101,7 +101,7 @@ const ABSENCES: readonly [string, Absence][] = [
 ];
 
 test.each(IS_FULL ? ABSENCES : ABSENCES.slice(0, 1))(
-  "steps that last on a leader that %s go on there when another one leads",
+  "long-running steps on a leader that %s continue there when another node leads",
   async (_, absence) => {
     await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
     const leader = await cluster.leader();

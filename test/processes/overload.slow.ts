@@ -1,6 +1,5 @@
-// Goal: twice and ten times as many callers as there is room for do no harm: those for whom there is no room are refused at once with OverloadedError
-// and leave nothing, the others are served, and memory stays bounded. Method: processes with little room
-// in flight, on one node and on three.
+// Goal: an overload of twice and ten times the capacity does no harm: excess calls are refused at once with OverloadedError and have no
+// effect, the others are served, and memory stays bounded. Method: processes with a small in-flight limit, on one node and on three.
 import { expect, test } from "vitest";
 import { IS_FULL } from "../support/suite.ts";
 import { ProcessCluster } from "./process-cluster.ts";
@@ -22,7 +21,7 @@ const THREE = ["n1", "n2", "n3"];
 const TIMES = IS_FULL ? [2, 10] : [10];
 
 test.each([ALONE, THREE].flatMap((nodeIds) => TIMES.map((times) => [times, nodeIds] as const)))(
-  "%d times as many callers as there is room for on %j: some are refused, all others are served",
+  "with callers at %d times the capacity on %j, some are refused and all others are served",
   async (times, nodeIds) => {
     await using cluster = await ProcessCluster.open({
       nodeIds,

@@ -1,6 +1,6 @@
 /**
- * ProcessCluster is a cluster of nodes that are processes on this machine: each with a directory of its own, all connections through a
- * switchboard. Nodes can be killed, paused, cut off, wiped and started again. At the end nothing of it is left.
+ * A cluster of processes on this machine, each with its own directory, and all connected through a switchboard. Nodes can be killed,
+ * paused, partitioned, wiped and restarted. Everything is cleaned up at the end.
  */
 import {
   existsSync,

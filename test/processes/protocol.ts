@@ -1,4 +1,4 @@
-/** What the parent and the node processes of a test say to each other. */
+/** Messages between the parent and the node processes of a test. */
 import type { ClusterInfo } from "raftwork";
 
 /** What a process is started with. */

@@ -1,5 +1,5 @@
-// Goal: the scenarios that are about processes hold over processes. Method: three nodes of the built package, killed by SIGKILL; what steps
-// did outside is held against what is committed.
+// Goal: the scenarios about processes hold with real processes. Method: three nodes of the built package, killed by SIGKILL; side effects
+// of steps are checked against the committed log.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { judge, type Verdict } from "./judge.ts";
@@ -89,7 +89,7 @@ test.each(["the node that ran it", "all nodes"])(
   },
 );
 
-test("scenario 44: a sleep goes on when the leader is killed, and ends once", async () => {
+test("scenario 44: a sleep continues when the leader is killed, and ends once", async () => {
   await using cluster = await ProcessCluster.open();
   const { leader, follower } = await followerOf(cluster);
   const asleep = cluster.marked((nodeId, _, name) => nodeId === leader && name === "sleeps");
@@ -109,7 +109,7 @@ test("scenario 44: a sleep goes on when the leader is killed, and ends once", as
   await judged(cluster);
 });
 
-test("scenario 93: runs that wait are cancelled through a follower; what cleans up goes on when the leader is killed", async () => {
+test("scenario 93: waiting runs are cancelled through a follower, and their cleanup continues when the leader is killed", async () => {
   await using cluster = await ProcessCluster.open();
   const { follower } = await followerOf(cluster);
   const kinds = ["step", "sleep", "signal", "condition"];
@@ -142,7 +142,7 @@ test("scenario 93: runs that wait are cancelled through a follower; what cleans 
   expect(starts).toBe(2 * kinds.length + startsAgain);
 });
 
-test("scenario 128: a hundred runs go on when their leader is killed; only what was not acknowledged runs again", async () => {
+test("scenario 128: a hundred runs resume when their leader is killed; only unacknowledged work runs again", async () => {
   await using cluster = await ProcessCluster.open();
   const { follower } = await followerOf(cluster);
   const runs = Array.from({ length: 100 }, (_, at) => `run ${at}`);
@@ -168,7 +168,7 @@ test("scenario 128: a hundred runs go on when their leader is killed; only what 
   expect(results.flat().some((value) => !value.startsWith(`${leader}.`))).toBe(true);
 });
 
-test("scenario 132: what was acknowledged is there after all processes were killed at once", async () => {
+test("scenario 132: nothing acknowledged is lost when all processes are killed at once", async () => {
   await using cluster = await ProcessCluster.open();
   const runs = Array.from({ length: 30 }, (_, at) => `run ${at}`);
   const begun = marks(cluster, 100);

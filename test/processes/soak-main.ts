@@ -1,8 +1,7 @@
 /**
  * `npm run soak -- [--minutes 30] [--seed N]`
  *
- * Says every minute what was done so far, and at the end what was seen; ends with exit code 1 when something is wrong, and says how to try
- * it again.
+ * Prints progress every minute and a summary at the end. On a failure it prints how to reproduce it and exits with code 1.
  */
 import { parseArgs } from "node:util";
 import { runSoak, type SoakReport } from "./soak.ts";

@@ -1,5 +1,5 @@
-// Goal: three processes that are killed, paused, cut off and wiped while they work keep what they promise. Method: see soak.ts; the command
-// `npm run soak` does it for longer. It runs what was built: dist.
+// Goal: three processes keep their guarantees while they are killed, paused, partitioned and wiped under load. Method: see soak.ts; `npm
+// run soak` runs it for longer. It runs the built package in dist.
 import { expect, test } from "vitest";
 import { testSeed } from "../support/suite.ts";
 import { runSoak } from "./soak.ts";

@@ -1,8 +1,8 @@
 /**
- * A soak: three processes run random workflows with effects outside, while a seed decides who is killed, paused, cut off, slowed down and
- * wiped. Then everything heals, all runs must end, and what was done outside is held against what is committed.
+ * A soak test: three processes run random workflows with side effects, while a seed decides which is killed, paused, partitioned, slowed
+ * down and wiped. Then everything heals, all runs must end, and the side effects are checked against the committed log.
  *
- * The seed decides about faults and programs; what the processes have come to at each moment is up to the machine.
+ * The seed determines faults and programs; the progress of the processes at each moment depends on the machine.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { LevelBackend } from "../../src/storage/level-backend.ts";

@@ -1,4 +1,4 @@
-/** Processes of `raftwork start` that are configured by their environment alone, and say who votes. */
+/** Processes of `raftwork start` that are configured only by their environment, and report the voters. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { EventEmitter, on, once } from "node:events";
 import { copyFile, mkdtemp, rm } from "node:fs/promises";

@@ -1,5 +1,5 @@
-// Goal: nodes that live keep their leader, and run no committed step again, although each of them is stopped for moments all the time.
-// Method: SIGSTOP and SIGCONT by the dice, while runs go on through all nodes.
+// Goal: live nodes keep their leader and rerun no committed step, although each is briefly paused all the time. Method: SIGSTOP and
+// SIGCONT at random, while runs execute through all nodes.
 import { setTimeout as delay } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
@@ -17,7 +17,7 @@ const BETWEEN_MS = { from: 100, to: 500 };
 /** The first one, and two until the others have learned how long living leaders are silent. */
 const LEADERS_MAX = 3;
 
-test(`nodes that are stopped for up to ${STOP_MS.to} ms keep their leader (SEED=${SEED})`, async () => {
+test(`nodes that are paused for up to ${STOP_MS.to} ms keep their leader (SEED=${SEED})`, async () => {
   await using cluster = await ProcessCluster.open();
   const random = new SeededRandom(SEED);
   const between = ({ from, to }: typeof STOP_MS): number => from + random.next() * (to - from);

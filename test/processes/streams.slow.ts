@@ -1,6 +1,6 @@
 /**
- * Goal: a step that writes on one node is read on all others, whole and in order, whoever is killed meanwhile. Method: three nodes of the built
- * package; the one that leads, or the one that writes, is killed by SIGKILL in the middle.
+ * Goal: a stream that a step writes on one node is read on all others, complete and in order, whichever node is killed meanwhile. Method:
+ * three nodes of the built package; the leader or the writer is killed by SIGKILL midway.
  */
 import { expect, test } from "vitest";
 import { ProcessCluster } from "./process-cluster.ts";
@@ -8,7 +8,7 @@ import { ProcessCluster } from "./process-cluster.ts";
 const NODE_IDS = ["n1", "n2", "n3"];
 const INPUT = { count: 800, everyMs: 5 };
 
-test.each(["leader", "writer"])("a stream is whole when the %s is killed", async (role) => {
+test.each(["leader", "writer"])("a stream is complete when the %s is killed", async (role) => {
   await using cluster = await ProcessCluster.open({ nodeIds: NODE_IDS });
   await cluster.workersReady();
   const leader = await cluster.leader();

@@ -1,5 +1,5 @@
-// Goal: the network of the process tests does what it is told, so that what they show is true. Method: a server that echoes, and clients that
-// say who they are.
+// Goal: the network of the process tests behaves as configured, so that their results can be trusted. Method: an echo server, and clients
+// that identify themselves.
 import { once } from "node:events";
 import { createConnection, createServer, type Server, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
@@ -49,7 +49,7 @@ async function echoed(socket: Socket, text: string): Promise<void> {
   expect(await heard).toEqual([text]);
 }
 
-test("what is said over an open link arrives, without the line that names the two", async () => {
+test("data sent over an open link arrives, without the header line that names both ends", async () => {
   const { dial } = await openPair();
   await echoed(dial(), "hello");
 });
@@ -58,7 +58,7 @@ test.each([
   ["there", "a", "b"],
   ["back", "b", "a"],
 ])(
-  "what is said over a link that is held on the way %s arrives when it heals",
+  "data sent over a link that is held on the way %s arrives when it heals",
   async (_, from, to) => {
     const { board, dial } = await openPair();
     const socket = dial();
@@ -78,7 +78,7 @@ test.each([
   },
 );
 
-test("a connection over a held link comes about when it heals", async () => {
+test("a connection over a held link is established when it heals", async () => {
   const { board, dial, server } = await openPair();
   board.set("b", "a", { type: "held" });
   let accepted = 0;
@@ -94,7 +94,7 @@ test("a connection over a held link comes about when it heals", async () => {
   expect(await heard).toEqual(["patience"]);
 });
 
-test("nobody hears over a held link that the other one is gone", async () => {
+test("neither end of a held link notices that the other one is gone", async () => {
   const { board, dial, server } = await openPair();
   const accepted = once(server, "connection");
   const socket = dial();
@@ -121,7 +121,7 @@ test("a link that is broken resets its connections and refuses new ones", async 
   await echoed(dial(), "after");
 });
 
-test("a slow link delays what is said, in order", async () => {
+test("a slow link delays data, and keeps its order", async () => {
   const { board, dial } = await openPair();
   const socket = dial();
   await echoed(socket, "before");

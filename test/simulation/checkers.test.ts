@@ -1,5 +1,5 @@
-// Goal: a checker that never says no is worth nothing. Method: each rule is broken once, by hand, in the
-// smallest history that breaks it; and kept once, in one that looks much like it.
+// Goal: each checker can fail. Method: each rule is violated once, by hand, in the smallest history that violates it, and satisfied once
+// in a very similar history.
 import { describe, expect, test } from "vitest";
 import type { BasicStatus } from "../../src/raft/status.ts";
 import {
@@ -73,28 +73,28 @@ function statusOf(fields: Partial<BasicStatus>): BasicStatus {
 }
 
 describe("logs", () => {
-  test("same index and term with another past break log matching", () => {
+  test("the same index and term with different prefixes violate log matching", () => {
     const check = new LogCheck(ORIGIN);
     logOf(check, entry(2, 1, "a"), entry(3, 2, "c"));
     const other = logOf(check, entry(2, 2, "b"));
     expect(breaks(() => check.push(other, entry(3, 2, "c")))).toBe("log matching");
   });
 
-  test("same index and another term do not", () => {
+  test("the same index with different terms does not", () => {
     const check = new LogCheck(ORIGIN);
     logOf(check, entry(2, 1, "a"), entry(3, 2, "c"));
     const other = logOf(check, entry(2, 2, "b"));
     expect(breaks(() => check.push(other, entry(3, 3, "c")))).toBe("nothing");
   });
 
-  test("a gap and a falling term are seen", () => {
+  test("a gap and a decreasing term are detected", () => {
     const check = new LogCheck(ORIGIN);
     const log = logOf(check, entry(2, 3));
     expect(breaks(() => check.push(log, entry(4, 3)))).toBe("contiguous log");
     expect(breaks(() => check.push(log, entry(3, 2)))).toBe("terms never decrease");
   });
 
-  test("two entries committed at one index break state machine safety", () => {
+  test("two entries committed at one index violate state machine safety", () => {
     const check = new LogCheck(ORIGIN);
     expect(check.commit(logOf(check, entry(2, 1)), 2, 1)).toBe(true);
     expect(check.commit(logOf(check, entry(2, 1)), 2, 1)).toBe(false);
@@ -102,13 +102,13 @@ describe("logs", () => {
     expect(breaks(() => check.commit(other, 2, 2))).toBe("state machine safety");
   });
 
-  test("a commit that leaves one out is seen", () => {
+  test("a commit that skips an entry is detected", () => {
     const check = new LogCheck(ORIGIN);
     const log = logOf(check, entry(2, 1), entry(3, 1));
     expect(breaks(() => check.commit(log, 3, 1))).toBe("commit order");
   });
 
-  test("a leader without what was committed before breaks leader completeness", () => {
+  test("a leader that is missing committed entries violates leader completeness", () => {
     const check = new LogCheck(ORIGIN);
     check.commit(logOf(check, entry(2, 2)), 2, 2);
     const empty = logOf(check);
@@ -118,7 +118,7 @@ describe("logs", () => {
     expect(breaks(() => check.lead(empty, 2))).toBe("nothing");
   });
 
-  test("applying what is not committed, or other entries, or to another state, is seen", () => {
+  test("applying uncommitted or different entries, or reaching a different state, is detected", () => {
     const check = new LogCheck(ORIGIN);
     expect(breaks(() => check.apply(entry(2, 1), 7))).toBe("applied is committed");
     check.commit(logOf(check, entry(2, 1, "a")), 2, 1);
@@ -131,7 +131,7 @@ describe("logs", () => {
 });
 
 describe("roles", () => {
-  test("two leaders of one term break election safety", () => {
+  test("two leaders in one term violate election safety", () => {
     const check = new RoleCheck();
     expect(check.lead(1, 4)).toBe(true);
     expect(check.lead(1, 4)).toBe(false);
@@ -139,7 +139,7 @@ describe("roles", () => {
     expect(breaks(() => check.lead(2, 4))).toBe("election safety");
   });
 
-  test("two votes in one term are seen, also over a restart", () => {
+  test("two votes in one term are detected, even across a restart", () => {
     const check = new RoleCheck();
     check.vote(1, 2, 4);
     check.vote(1, 2, 4);
@@ -178,7 +178,7 @@ describe("followers", () => {
     return breaks(() => check.advance(statusOf({}), statusOf({ term: 3, vote: 3 })));
   }
 
-  test("a vote for somebody else before the time is over that was said is seen", () => {
+  test("a vote for another candidate before the promised time is over is detected", () => {
     expect(votesAfter(7, 7)).toBe("followers stand by their leader");
     expect(votesAfter(8, 7)).toBe("nothing");
     // Everybody bears an election timeout.
@@ -186,13 +186,13 @@ describe("followers", () => {
     expect(votesAfter(4, 0)).toBe("nothing");
   });
 
-  test("one whose leader hands over, or that starts anew, is free", () => {
+  test("a follower is released from its promise by a leadership transfer or a restart", () => {
     const request = makeMessage({ type: "timeoutNow", to: 1, from: 2, term: 2 });
     expect(votesAfter(1, 7, (check) => check.hear(1, request, statusOf({})))).toBe("nothing");
     expect(votesAfter(1, 7, (check) => check.start(1))).toBe("nothing");
   });
 
-  test("a leader that counts on more than a majority has said is seen", () => {
+  test("a leader that relies on more than a majority has promised is detected", () => {
     const check = new StandingCheck(core);
     const conf = { ...EMPTY_CONF_STATE, voters: [1, 2, 3] };
     check.start(3);
@@ -229,7 +229,7 @@ describe("durability", () => {
       rule: "acknowledged is durable",
     },
     { what: "was replaced since", index: 9, term: 1, leaderTermAt: null, rule: "nothing" },
-  ])("what is acknowledged $what", ({ index, term, leaderTermAt, rule }) => {
+  ])("an acknowledged entry that $what", ({ index, term, leaderTermAt, rule }) => {
     const check = checkWith({});
     const message = makeMessage({ ...acknowledgement, index, term });
     const disk = diskOf(entry(2, 2));
@@ -246,7 +246,7 @@ describe("durability", () => {
     expect(breaks(() => checkWith({}).vote(diskOf(entry(2, 2)), message))).toBe(rule);
   });
 
-  test("a commit without a durable majority of each half is seen", () => {
+  test("a commit without a durable majority of each half is detected", () => {
     const check = checkWith({
       1: diskOf(entry(2, 2)),
       2: diskOf(entry(2, 2)),
@@ -267,7 +267,7 @@ describe("durability", () => {
     expect(breaks(() => check.commit(2, confState))).toBe("committed is durable on a quorum");
   });
 
-  test("a heartbeat that commits what its receiver does not share is seen", () => {
+  test("a heartbeat that commits entries that its receiver does not have is detected", () => {
     const check = checkWith({ 1: diskOf(entry(2, 2)), 2: diskOf(entry(2, 1)) });
     const heartbeat = (to: number, commit: number) =>
       breaks(() => check.heartbeat(makeMessage({ type: "heartbeat", from: 3, to, commit })));
@@ -300,7 +300,7 @@ describe("configurations", () => {
     expect(breaks(() => check.apply(2, step.to))).toBe(step.rule);
   });
 
-  test("two members with different configurations at one index are seen", () => {
+  test("two members with different configurations at one index are detected", () => {
     const check = new ConfCheck(1, conf([1]));
     check.apply(5, conf([1, 2]));
     expect(breaks(() => check.apply(5, conf([1, 2])))).toBe("nothing");
@@ -309,7 +309,7 @@ describe("configurations", () => {
     expect(breaks(() => check.restore(7, conf([1])))).toBe("equal configurations");
   });
 
-  test("a second change, a campaign or a write before the first one is through is seen", () => {
+  test("a second change, a campaign or a write that ignores a pending change is detected", () => {
     const check = new ConfCheck(1, conf([1]));
     const change = { index: 9, before: 6 };
     expect(breaks(() => check.append(1, change, 5))).toBe("one change at a time");
@@ -321,7 +321,7 @@ describe("configurations", () => {
   });
 });
 
-describe("what only a whole run can break", () => {
+describe("violations that need a whole simulation", () => {
   const seed = Array.from({ length: 50 }, (_, at) => at).find((at) => {
     const { voters, workload } = planOf({ seed: at });
     return voters.length === 3 && workload.thinkMean === 20;
@@ -334,11 +334,11 @@ describe("what only a whole run can break", () => {
     return breaks(() => simulation.run());
   }
 
-  test("a run that nobody disturbs breaks nothing", () => {
+  test("an undisturbed simulation has no violation", () => {
     expect(ruleOf(() => {})).toBe("nothing");
   });
 
-  test("an entry applied behind the core's back is seen", () => {
+  test("an entry applied without the core's knowledge is detected", () => {
     const rule = ruleOf(({ members }) => {
       const [member] = members;
       const { machine } = member ?? {};
@@ -347,7 +347,7 @@ describe("what only a whole run can break", () => {
     expect(rule).toBe("equal states");
   });
 
-  test("a state that forgot entries is seen", () => {
+  test("a state that lost entries is detected", () => {
     const rule = ruleOf((simulation) => {
       const [member] = simulation.members;
       const saved = member?.machine.save() ?? NO_BYTES;
@@ -356,7 +356,7 @@ describe("what only a whole run can break", () => {
     expect(rule).toBe("applied in order");
   });
 
-  test("a group that cannot heal is seen", () => {
+  test("a group that cannot recover is detected", () => {
     const rule = ruleOf((simulation) => {
       // Nobody hears anything any more, not even when the faults are over.
       for (const member of simulation.members) member.deliver = () => {};

@@ -1,4 +1,4 @@
-/** `npm run sim`: runs seeds of the core simulator until told to stop or something breaks. */
+/** `npm run sim`: runs seeds of the core simulator until it is stopped or a seed fails. */
 import { parseArgs } from "node:util";
 import { FAULTS, type Fault } from "./core/plan.ts";
 import { runSeed } from "./core/run-seed.ts";

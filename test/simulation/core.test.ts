@@ -1,5 +1,5 @@
-// Goal: whole groups of cores keep every promise under faults. Method: a few dozen short seeds of the simulator,
-// each with all checkers on and a healing phase; `npm run sim` runs many more, and longer ones.
+// Goal: whole groups of cores keep every guarantee under faults. Method: a few dozen short seeds of the simulator, each with all checkers
+// on and a healing phase; `npm run sim` runs more and longer ones.
 import { describe, expect, test } from "vitest";
 import { FAULTS, planOf } from "./core/plan.ts";
 import { runSeed } from "./core/run-seed.ts";
@@ -22,7 +22,7 @@ function expectGood(result: ReturnType<typeof runSeed>): void {
 }
 
 describe("groups of cores", () => {
-  test.each(SMOKE)("keep every promise and heal (SEED=%d)", (seed) => {
+  test.each(SMOKE)("keep every guarantee and recover (SEED=%d)", (seed) => {
     expectGood(runSeed({ seed, events: 4000 }));
   });
 
@@ -30,7 +30,7 @@ describe("groups of cores", () => {
     expectGood(runSeed({ seed, events: 5000 }));
   });
 
-  test("commit, elect and answer: a seed is not empty", () => {
+  test("commit, elect and answer, so a seed does real work", () => {
     const result = runSeed({ seed: 5, events: 10_000, without: FAULTS });
     if (!result.isGood) throw new Error(result.report);
     expect(result.summary.committed).toBeGreaterThan(50);
@@ -46,7 +46,7 @@ describe("a seed", () => {
     expect(second).toEqual(first);
   });
 
-  test("gives other events than its neighbour", () => {
+  test("gives different events than the next seed", () => {
     const hashes = [11, 12].map((seed) => {
       const result = runSeed({ seed, events: 2000 });
       return result.isGood ? result.summary.hash : result.report;
@@ -54,7 +54,7 @@ describe("a seed", () => {
     expect(hashes[0]).not.toBe(hashes[1]);
   });
 
-  test("without one class of faults keeps all its other decisions", () => {
+  test("keeps all its other decisions when one fault class is disabled", () => {
     const seed = Array.from({ length: 50 }, (_, at) => at).find((at) =>
       planOf({ seed: at }).faults.has("loss"),
     );
@@ -65,7 +65,7 @@ describe("a seed", () => {
     expect([...less.faults]).toEqual([...whole.faults].filter((fault) => fault !== "loss"));
   });
 
-  test("switches every class of faults on in some plans and off in others", () => {
+  test("enables every fault class in some plans and disables it in others", () => {
     const plans = Array.from({ length: 200 }, (_, seed) => planOf({ seed }));
     for (const fault of FAULTS) {
       const count = plans.filter(({ faults }) => faults.has(fault)).length;

@@ -1,9 +1,8 @@
 /**
- * `npm run sim:host -- [--seeds N] [--seconds S] [--from N] [--seed N] [--without crash,wipe] [--lines 60]
- * [--logs]`
+ * `npm run sim:host -- [--seeds N] [--seconds S] [--from N] [--seed N] [--without crash,wipe] [--lines 60] [--logs]`
  *
- * Runs seeds of the host simulation until their number or the time is reached. Ends with exit code 1 at the first that fails, and
- * says how to repeat it.
+ * Runs seeds of the host simulation up to the seed or time limit. At the first failure it prints how to reproduce it and exits with code
+ * 1.
  */
 import { parseArgs } from "node:util";
 import { FAULTS, type Fault } from "./host/plan.ts";

@@ -1,5 +1,5 @@
-// Goal: whole nodes keep their promises whatever goes wrong. Method: the host simulator (host/simulation.ts); `npm run sim:host` runs
-// many more seeds.
+// Goal: whole nodes keep their guarantees under any faults. Method: the host simulator (host/simulation.ts); `npm run sim:host` runs many
+// more seeds.
 import { describe, expect, test } from "vitest";
 import { some } from "../support/suite.ts";
 import { FAULTS, planOf } from "./host/plan.ts";
@@ -17,20 +17,20 @@ const FOUND = [69, 82, 214, 483, 582, 9168, 20108];
 
 describe("clusters of whole nodes", () => {
   test.each(some([...Array.from({ length: SEEDS }, (_, at) => at + 1), ...FOUND], 4))(
-    "keep their promises (SEED=%d)",
+    "keep their guarantees (SEED=%d)",
     async (seed) => {
       const result = await runHostSeed({ seed });
       expect(result.isGood ? "" : result.report).toBe("");
     },
   );
 
-  test("a seed takes the same course each time", async () => {
+  test("a seed is deterministic", async () => {
     const [one, other] = [await runHostSeed({ seed: 12 }), await runHostSeed({ seed: 12 })];
     expect(one).toMatchObject({ isGood: true });
     expect(other).toEqual(one);
   });
 
-  test("a class of faults can be left out of a seed, and nothing else changes in its plan", () => {
+  test("disabling a fault class changes nothing else in a seed's plan", () => {
     const { faults, ...plan } = planOf({ seed: 3 });
     const [first] = faults;
     if (first === undefined) throw new Error("seed 3 has no faults");
@@ -39,7 +39,7 @@ describe("clusters of whole nodes", () => {
     expect([...left]).toEqual([...faults].slice(1));
   });
 
-  test("every class of faults is in some of a hundred seeds", () => {
+  test("every fault class occurs within a hundred seeds", () => {
     const drawn = new Set(
       Array.from({ length: 100 }, (_, seed) => [...planOf({ seed }).faults]).flat(),
     );

@@ -1,5 +1,5 @@
-// Goal: the judge of histories is right. Method: histories known good and known bad, from the literature and by hand,
-// and random ones judged by trying all orders.
+// Goal: the linearizability checker is correct. Method: known good and bad histories, from the literature and written by hand, and random
+// ones that are checked by trying all orders.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { explain, type HistoryOperation, judge } from "./linearizability.ts";
@@ -149,7 +149,7 @@ describe("registers", () => {
     expect(judge(history(lines), registerModel).outcome).toBe(outcome);
   });
 
-  test("operations that meet at one moment overlap", () => {
+  test("operations that touch at one instant overlap", () => {
     const lines: Line<RegisterInput, number>[] = [
       [1, 0, 5, write(1), 0],
       [2, 5, 6, read, 0],
@@ -177,7 +177,7 @@ describe("counters and lists", () => {
     expect(judge(history(bad), counterModel).outcome).toBe("illegal");
   });
 
-  test("two readers must see two appends in one order", () => {
+  test("two readers must see two appends in the same order", () => {
     const lines = (second: number[]): Line<ListInput, readonly number[]>[] => [
       [1, 0, 9, append(1), []],
       [2, 0, 9, append(2), []],
@@ -190,11 +190,11 @@ describe("counters and lists", () => {
   });
 });
 
-describe("parts", () => {
+describe("partitions", () => {
   const model = keyed(registerModel);
   const at = (key: number, input: RegisterInput) => ({ key, input });
 
-  test("keys are judged by themselves, and the wrong one is named", () => {
+  test("keys are checked separately, and the failing one is named", () => {
     const lines: Line<{ key: number; input: RegisterInput }, number>[] = [
       [1, 0, 1, at(1, write(5)), 0],
       [2, 2, 3, at(2, read), 0],
@@ -205,7 +205,7 @@ describe("parts", () => {
     expect(judged.part.map(({ input }) => input.key)).toEqual([1, 1]);
   });
 
-  test("many keys with many operations are feasible only by parts", () => {
+  test("many keys with many operations are feasible only when partitioned", () => {
     const lines: Line<{ key: number; input: RegisterInput }, number>[] = [];
     for (let key = 0; key < 30; key += 1) {
       for (let at = 0; at < 6; at += 1) {
@@ -218,7 +218,7 @@ describe("parts", () => {
     expect(judged.steps).toBeLessThan(20_000);
   });
 
-  test("a search that takes too long says that it does not know", () => {
+  test("a search that takes too long reports an unknown result", () => {
     const lines: Line<RegisterInput, number>[] = [];
     for (let at = 0; at < 24; at += 1) lines.push([at, 0, 100, write(at + 1), 0]);
     lines.push([50, 101, 102, read, 999]);
@@ -226,7 +226,7 @@ describe("parts", () => {
   });
 });
 
-describe("given orders", () => {
+describe("supplied orders", () => {
   const lines: Line<RegisterInput, number>[] = [
     [1, 0, 10, write(5), 0],
     [2, 1, 2, read, 0],
@@ -243,7 +243,7 @@ describe("given orders", () => {
     expect(explain(operations, registerModel, by([2, 1, 3]))).toBeNull();
   });
 
-  test("an order with wrong outputs, against the moments, or without an answered one is refused", () => {
+  test("an order is refused if it has wrong outputs, contradicts real time, or omits an answered operation", () => {
     expect(explain(operations, registerModel, by([1, 2, 3]))).toContain("wrong output");
     expect(explain(operations, registerModel, by([3, 2, 1]))).not.toBeNull();
     expect(explain(operations, registerModel, by([2, 1]))).toContain("never happened");
@@ -271,7 +271,7 @@ describe("against an oracle that tries all orders", () => {
     output: fc.integer({ min: 0, max: 2 }),
   });
 
-  test("random histories of registers are judged the same (SEED=42)", () => {
+  test("random register histories get the same verdict (SEED=42)", () => {
     const judged = { linearizable: 0, illegal: 0, unknown: 0 };
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 6 }), (drawn) => {

@@ -1,14 +1,12 @@
 /**
- * Whether a history of concurrent operations could have happened one at a time, each at a moment
- * between its call and its return.
+ * Checks whether a history of concurrent operations could have happened one at a time, each at a moment between its call and its return.
  *
- * The search is that of Wing and Gong with the cache of Lowe, as in Porcupine: take any operation that
- * was called before the first return, try it on the model, go on with the rest, remember which sets of
- * operations with which states led nowhere. A history is split by a model into parts that can be judged
- * by themselves (P-compositionality), which is what makes long histories feasible.
+ * The search is that of Wing and Gong with Lowe's cache, as in Porcupine: take any operation that was called before the first return, try
+ * it on the model, continue with the rest, and remember the combinations of operations and states that failed. The model partitions a
+ * history into parts that can be checked separately (P-compositionality), which makes long histories feasible.
  *
- * An operation without an answer may have happened at any moment after its call, or never: its return
- * lies at Infinity and it need not be placed.
+ * An operation without a response may have happened at any moment after its call, or never: its return is at Infinity and it need not be
+ * placed.
  */
 
 /** An operation as its client saw it. */

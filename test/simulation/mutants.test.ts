@@ -1,5 +1,5 @@
-// Goal: planted bugs stay plantable, and the machine that plants them works. Method: every patch is tried on the sources
-// of now; one bug of each kind is built and run. `npm run sim:mutants` runs them all.
+// Goal: planted bugs still apply, and the tool that plants them works. Method: every patch is tried on the current sources; one bug of
+// each kind is built and run. `npm run sim:mutants` runs them all.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
@@ -20,7 +20,7 @@ describe("planted bugs", () => {
     if (scenario !== undefined) expect(scenarios).toContain(scenario);
   });
 
-  test("have names that tell them apart", () => {
+  test("have unique names", () => {
     expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
   });
 

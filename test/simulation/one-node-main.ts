@@ -1,8 +1,7 @@
 /**
  * `npm run sim:one-node -- [--seeds 300] [--from 1] [--seconds 90] [--seed N]`
  *
- * Runs seeds until their number or the time is reached; ends with exit code 1 at the first that fails, and says how
- * to repeat it.
+ * Runs seeds up to the seed or time limit. At the first failure it prints how to reproduce it and exits with code 1.
  */
 import { parseArgs } from "node:util";
 import { runSeed } from "./one-node.ts";

@@ -1,6 +1,6 @@
 /**
- * The outside world of the one-node simulation: what steps did to it, what was acknowledged, and what runs have
- * seen. It outlives every process, and complains as soon as something contradicts what it knows.
+ * The outside world of the one-node simulation: side effects of steps, acknowledged calls, and the values that runs have seen. It outlives
+ * every process, and fails at the first contradiction.
  */
 import type { Scheduler } from "../../src/util/scheduler.ts";
 import { CommittedHistory, type CommittedLog } from "../support/committed.ts";

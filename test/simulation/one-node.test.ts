@@ -7,7 +7,7 @@ import { runSeed, type SeedReport } from "./one-node.ts";
 
 const SEEDS = 100;
 
-describe("one node that dies again and again", () => {
+describe("one node that crashes repeatedly", () => {
   const reports: SeedReport[] = [];
 
   test.each(
@@ -21,7 +21,7 @@ describe("one node that dies again and again", () => {
     expect(report.violations).toEqual([]);
   });
 
-  slowTest("these seeds died at every kind of crash point, and steps did run", () => {
+  slowTest("these seeds covered every kind of crash point, and ran steps", () => {
     const points = new Set(reports.flatMap(({ crashPoints }) => crashPoints));
     for (const point of CRASH_POINTS) {
       expect(points).toContain(`database:${point}`);
@@ -35,7 +35,7 @@ describe("one node that dies again and again", () => {
     expect(sum(({ effects }) => effects)).toBeGreaterThan(5 * SEEDS);
   });
 
-  test("a seed takes the same course each time", async () => {
+  test("a seed is deterministic", async () => {
     expect(await runSeed(7)).toEqual(await runSeed(7));
   });
 });

@@ -1,11 +1,10 @@
 /**
- * One node, many deaths: the real node (core, host, storage, machine, engine) on virtual time over a disk that forgets
- * what was not synced, running random workflows and dying at random crash points of the disk and at random moments.
+ * One node that crashes repeatedly: the real node (core, host, storage, machine, engine) on virtual time, with a disk that loses unsynced
+ * writes. It runs random workflows and dies at random crash points of the disk and at random moments.
  *
- * Checked: a run once acknowledged is never unknown; what a run has seen it sees again; a step whose result was
- * consumed or is committed never runs again; what was acknowledged is committed; every run ends; the result of a run never
- * changes. After each life, before the next one begins, the disk is read by the parts below the runtime: its state, with
- * the log behind it, equals that of the same log applied to an empty machine.
+ * Checks: an acknowledged run is never lost; a run sees the same values on replay; a step whose result was consumed or is committed never
+ * runs again; acknowledged calls are committed; every run ends; a run's result never changes. Between a crash and the restart, the layers
+ * below the runtime read the disk: its state plus the log after it must equal the same log applied to an empty machine.
  */
 import { RunEndedError } from "../../src/errors/index.ts";
 import { RETENTION } from "../../src/model/limits.ts";

@@ -1,4 +1,4 @@
-// Goal: what the simulator stands on is right. Method: properties against naive oracles, and the disk by hand.
+// Goal: the simulator's building blocks are correct. Method: properties against naive oracles, and hand-written cases for the disk.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { EMPTY_CONF_STATE, makeEntry, makeMessage, NO_BYTES } from "../../src/raft/types.ts";
@@ -9,7 +9,7 @@ import { encodeOperation, Machine, type Operation } from "./core/machine.ts";
 import { applyPatch } from "./mutants/build.ts";
 
 describe("the event queue", () => {
-  test("gives events by time, then in the order they came (SEED=7)", () => {
+  test("returns events by time, then in insertion order (SEED=7)", () => {
     const step = fc.oneof(fc.integer({ min: 0, max: 20 }), fc.constant("pop" as const));
     fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
@@ -34,7 +34,7 @@ describe("the event queue", () => {
   });
 });
 
-describe("dice", () => {
+describe("random numbers", () => {
   test("of one purpose do not depend on those of another", () => {
     const first = diceFor(5, "network");
     const again = diceFor(5, "network");
@@ -77,16 +77,19 @@ describe("the disk", () => {
     expect(disk.hasWaiting || disk.isFlying).toBe(false);
   });
 
-  test.each([true, false])("shows the core what waits only when told to: %s", (visibleAtOnce) => {
-    const disk = diskWith(visibleAtOnce);
-    disk.enqueue(work(2));
-    expect(disk.lastIndex()).toBe(visibleAtOnce ? 2 : 1);
-    disk.start(1);
-    disk.land();
-    expect(disk.lastIndex()).toBe(2);
-  });
+  test.each([true, false])(
+    "shows queued writes to the core only if configured to: %s",
+    (visibleAtOnce) => {
+      const disk = diskWith(visibleAtOnce);
+      disk.enqueue(work(2));
+      expect(disk.lastIndex()).toBe(visibleAtOnce ? 2 : 1);
+      disk.start(1);
+      disk.land();
+      expect(disk.lastIndex()).toBe(2);
+    },
+  );
 
-  test("writes over what another leader had written, and drops what followed it", () => {
+  test("overwrites another leader's entries, and drops the entries after them", () => {
     const disk = diskWith(true);
     for (const index of [2, 3, 4]) disk.enqueue(work(index));
     disk.enqueue(work(3, 5));
@@ -95,7 +98,7 @@ describe("the disk", () => {
     expect([2, 3, 4].map((index) => disk.term(index))).toEqual([2, 5, "unavailable"]);
   });
 
-  test("a snapshot of the own state keeps the entries behind it", () => {
+  test("a snapshot of the member's own state keeps the entries after it", () => {
     const disk = diskWith(true);
     for (const index of [2, 3, 4]) disk.enqueue(work(index));
     disk.start(10);
@@ -120,7 +123,7 @@ describe("the state machine", () => {
   const apply = (machine: Machine, index: number, data: Uint8Array) =>
     machine.apply(makeEntry({ index, term: 1, data }));
 
-  test("does a repeated operation once, and gives its first result", () => {
+  test("applies a repeated operation once, and returns its first result", () => {
     const machine = new Machine(sizes);
     const add = operation({ kind: "increment", key: 3, value: 1 });
     expect(apply(machine, 1, add)?.kind).toBe("increment");
@@ -141,7 +144,7 @@ describe("the state machine", () => {
     expect(other.save()).toEqual(machine.save());
   });
 
-  test("has another hash for the same state on another path", () => {
+  test("has a different hash for the same state reached by a different path", () => {
     const one = new Machine(sizes);
     const other = new Machine(sizes);
     apply(one, 1, operation({ padding: 0 } as Partial<Operation>));
@@ -154,7 +157,7 @@ describe("the state machine", () => {
 describe("patches", () => {
   const patch = { file: "a.ts", original: "if (x)", replacement: "if (true)" };
 
-  test("replace what is there exactly once", () => {
+  test("replace text that occurs exactly once", () => {
     expect(applyPatch("a; if (x) b;", patch)).toBe("a; if (true) b;");
   });
 

@@ -1,4 +1,4 @@
-// Goal: bugs that were found once stay found. Method: each is played by hand on a few cores.
+// Goal: known bugs do not return. Method: each is scripted on a few cores.
 import { describe, expect, test } from "vitest";
 import { SCENARIOS } from "./scenarios/scenarios.ts";
 

@@ -1,6 +1,6 @@
 /**
- * The configurations a group goes through: the same for all members, one step at a time, and nobody
- * acts on one that is known to be old.
+ * Checks a group's configurations: all members go through the same ones, one step at a time, and no member acts on one that it knows to be
+ * outdated.
  */
 import { type ConfState, type PeerId } from "../../../src/raft/types.ts";
 import { expectRule } from "./violation.ts";

@@ -1,4 +1,4 @@
-/** Dice for a purpose: taking away one purpose of a seed leaves the draws of all others as they were. */
+/** Independent random streams, one per purpose: removing one purpose from a seed leaves the draws of all others unchanged. */
 import { SeededRandom } from "../../../src/util/random.ts";
 
 export class Dice extends SeededRandom {

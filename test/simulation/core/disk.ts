@@ -1,9 +1,8 @@
 /**
- * The disk of one member: a queue of writes, one of them in flight, and what is durable.
+ * The disk of one member: a queue of writes, one write in flight, and the durable state.
  *
- * Invariants: writes become durable in the order in which they were asked for; a write in flight may
- * carry several, and a crash keeps it as a whole or loses it as a whole; what waits behind it is lost.
- * Entries, term, vote and commit index of one write are one record.
+ * Invariants: writes become durable in the order of their requests. The write in flight may combine several; a crash keeps or loses it as
+ * a whole, and loses all queued writes. Entries, term, vote and commit index of one write are one record.
  */
 import { limitEntries } from "../../../src/raft/entry-size.ts";
 import type {

@@ -1,4 +1,4 @@
-/** What leaves a member must be durable there; what is committed must be durable on a quorum. */
+/** Checks that a member sends only what is durable on its disk, and that committed entries are durable on a quorum. */
 import { majorityOf } from "../../../src/raft/quorum.ts";
 import type { ConfState, Message, PeerId } from "../../../src/raft/types.ts";
 import type { Disk } from "./disk.ts";

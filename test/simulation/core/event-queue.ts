@@ -1,8 +1,7 @@
 /**
- * What happens next: a binary heap of events on virtual time. Plain numbers, no timers, no promises.
+ * A binary heap of events on virtual time. It uses plain numbers, with no timers or promises.
  *
- * Invariant: events come out by time, then in the order in which they went in, so that a run is a
- * function of its seed alone.
+ * Invariant: events come out by time, then in insertion order, so that a run depends only on its seed.
  */
 import type { Message, PeerId } from "../../../src/raft/types.ts";
 

@@ -1,7 +1,4 @@
-/**
- * What goes wrong: each class of faults has its own dice and its own clock, so that a seed without one
- * class is the same seed in all else.
- */
+/** Fault injection. Each fault class has its own random stream and clock, so disabling one class leaves the rest of a seed unchanged. */
 import type { PeerId } from "../../../src/raft/types.ts";
 import { type Dice, diceFor } from "./dice.ts";
 import { EVENT } from "./event-queue.ts";

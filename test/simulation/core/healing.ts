@@ -1,6 +1,6 @@
 /**
- * The phase in which nothing goes wrong any more: the group must find a leader, serve a write and a
- * read, leave joint configurations and bring every member up to date, within a number of election timeouts.
+ * The fault-free final phase. Within a number of election timeouts the group must elect a leader, serve a write and a read, leave joint
+ * configurations and bring every member up to date.
  */
 import type { Member } from "./member.ts";
 import { leaveJoint } from "./membership.ts";

@@ -1,4 +1,4 @@
-/** The simulated state machine as a model: what clients may see of one key. */
+/** A model of the simulated state machine: the results that clients may see for one key. */
 import type { Model } from "../linearizability.ts";
 import { mix } from "./dice.ts";
 import type { KeyCall } from "./workload.ts";

@@ -1,9 +1,8 @@
 /**
- * One member of the simulated group: the process (a RawNode and a state machine) on its disk.
+ * One member of the simulated group: a process (a RawNode and a state machine) and its disk.
  *
- * It does what a host must do, in the order in which a host must do it, and shows every output to the
- * checkers before it has an effect. Invariants: work of a former process is never done; a snapshot
- * that the core has taken is known here before older entries are applied.
+ * The member performs a host's duties in the required order, and passes every output to the checkers before it takes effect. Invariants:
+ * work of an earlier process is never done; a snapshot that the core has accepted is known here before older entries are applied.
  */
 import { RawNode } from "../../../src/raft/raw-node.ts";
 import type { BasicStatus } from "../../../src/raft/status.ts";

@@ -1,6 +1,6 @@
 /**
- * Changes of the configuration: one replica at a time, or several at once through a joint
- * configuration; also at members that do not lead, which send the request on.
+ * Configuration changes: one replica at a time, or several at once through a joint configuration. They are also requested on followers,
+ * which forward them.
  */
 import type {
   ConfChange,

@@ -1,8 +1,7 @@
 /**
- * The network: every directed link may lose, duplicate, delay and re-order, be cut or be slow.
+ * The network: every directed link may lose, duplicate, delay and reorder messages, be cut or be slow.
  *
- * It also remembers messages, to deliver some again much later: to a receiver that has crashed since,
- * from a sender that does not lead any more.
+ * It also stores messages and redelivers some much later: to a receiver that has crashed since, or from a sender that no longer leads.
  */
 import type { Message, PeerId } from "../../../src/raft/types.ts";
 import { type Dice, diceFor } from "./dice.ts";

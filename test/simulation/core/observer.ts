@@ -1,6 +1,6 @@
 /**
- * What the checkers know of one member: the log that its outputs describe, and how much of it was
- * compared with what is committed. Sees every output before it has an effect.
+ * The checkers' view of one member: the log that its outputs describe, and how much of it was compared with the committed log. Sees every
+ * output before it takes effect.
  */
 import type { BasicStatus } from "../../../src/raft/status.ts";
 import type { ConfState, Message, PeerId, Ready } from "../../../src/raft/types.ts";

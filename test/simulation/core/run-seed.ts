@@ -1,4 +1,4 @@
-/** Runs one seed and says what came of it. */
+/** Runs one seed and returns its result. */
 import type { PlanOptions } from "./plan.ts";
 import { type RunSummary, Simulation } from "./simulation.ts";
 import { Violation } from "./violation.ts";

@@ -1,9 +1,8 @@
 /**
- * One seed from beginning to end: a group, its clients and its faults on virtual time, then a phase in
- * which nothing goes wrong any more and everything must come right.
+ * Simulates one seed: a group, its clients and its faults on virtual time, then a fault-free phase in which the group must recover.
  *
- * Invariants: nothing here reads a clock or the dice of the process; one event at a time; a seed with
- * the same options gives the same events.
+ * Invariants: nothing here reads the process's clock or random numbers; events run one at a time; a seed with the same options gives the
+ * same events.
  */
 import {
   EMPTY_CONF_STATE,

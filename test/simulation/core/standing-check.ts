@@ -1,8 +1,9 @@
 /**
- * Who stands by a leader. A follower that has answered a heartbeat votes for nobody else for as long as it has said, in its own ticks, and
- * never for less than an election timeout; a leader counts on no more than a majority has said.
+ * Checks leader leases. A follower that has answered a heartbeat votes for no other candidate for the time that it promised, in its own
+ * ticks, and for at least an election timeout. A leader relies on no more than a majority has promised.
  *
- * What releases a follower: the leader hands over, its host forgets the leader or campaigns, it hears of a later term, or it restarts.
+ * A follower is released when the leader transfers leadership, its host forgets the leader or campaigns, it sees a later term, or it
+ * restarts.
  */
 import type { BasicStatus } from "../../../src/raft/status.ts";
 import {

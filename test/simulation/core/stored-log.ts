@@ -1,5 +1,5 @@
 /**
- * A log as a disk holds it: a snapshot, the entry it or a compaction ends with, and what follows.
+ * A log as stored on disk: a snapshot, the base entry that it or a compaction ends with, and the entries after that.
  *
  * Invariants: entries are contiguous from base + 1; snapshot.index >= base unless nothing was compacted.
  */

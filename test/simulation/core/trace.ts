@@ -1,7 +1,4 @@
-/**
- * The events of a run: a hash over all of them, by which two runs are compared, and the last few, to be
- * read when something broke.
- */
+/** The trace of a run: a hash of all events, to compare two runs, and the last few events, to debug a failure. */
 import { MESSAGE_TYPES, type Message } from "../../../src/raft/types.ts";
 import { mix } from "./dice.ts";
 import { EVENT_NAMES, type SimEvent } from "./event-queue.ts";

@@ -1,4 +1,4 @@
-/** A broken promise of the group, found by a checker. Never thrown by the code under test. */
+/** A violated guarantee of the group, found by a checker. Never thrown by the code under test. */
 export class Violation extends Error {
   override readonly name = "Violation";
   /** The name of the broken rule. */

@@ -1,9 +1,8 @@
 /**
- * Clients: each does one operation after the other, retries what gets no answer at another member, and
- * gives up in the end. What it saw goes into a history for the linearizability checker.
+ * Clients: each runs one operation at a time, retries an unanswered one on another member, and eventually gives up. Results go into a
+ * history for the linearizability checker.
  *
- * Reads are checked at once, too: the index of a read must not lie before anything that was committed
- * anywhere when the read was asked for.
+ * Reads are also checked immediately: a read index must cover everything that was committed anywhere when the read was requested.
  */
 import type { PeerId, ReadState } from "../../../src/raft/types.ts";
 import type { HistoryOperation } from "../linearizability.ts";

@@ -1,4 +1,4 @@
-/** What members, workload and faults see of the simulation around them. */
+/** The interface of the simulation that members, workload and faults use. */
 import type { Message, PeerId, ReadState } from "../../../src/raft/types.ts";
 import type { ConfCheck } from "./conf-check.ts";
 import type { DurabilityCheck } from "./durability-check.ts";

@@ -1,6 +1,6 @@
 /**
- * Chains is what was sent to runs that continue as new: each message belongs to exactly one run of its chain. What the last event of a run
- * says to be carried over is what the next one begins with, in the same entry and order.
+ * Checks messages to runs that continue as new: each message belongs to exactly one run of its chain. The next run starts with the
+ * messages that the previous run's last event carries over, in the same entry and order.
  */
 import type { Effect } from "../../../src/machine/effects.ts";
 import { type Command, encodeCommand } from "../../../src/model/command.ts";

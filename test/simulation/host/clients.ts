@@ -1,6 +1,6 @@
 /**
- * Clients call on any node, and on another one when the first does not answer: they start runs, send signals and updates under ids of their own,
- * settle promises, pause and end runs, look at them, and wait for their results. What was acknowledged must be committed at that moment.
+ * Clients call any node, and another one if the first does not respond. They start runs, send signals and updates with their own ids,
+ * settle promises, pause, end and inspect runs, and wait for results. An acknowledged call must be committed at that moment.
  */
 import { RaftworkError } from "../../../src/errors/index.ts";
 import type { WorkflowRuntime } from "../../../src/runtime/workflow-runtime.ts";

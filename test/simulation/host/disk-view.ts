@@ -1,4 +1,4 @@
-/** What is durable on a simulated disk, read without opening it: what a process that started now would find. */
+/** Reads the durable contents of a simulated disk without opening it, as a process that started now would find them. */
 import type { StateRow } from "../../../src/model/state-reader.ts";
 import { unseal } from "../../../src/storage/base/checksum.ts";
 import {

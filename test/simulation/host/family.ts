@@ -1,6 +1,6 @@
 /**
- * Runs that reach runs, at random: children that are awaited, left behind, cancelled with a scope, and have children of their own; signals
- * to itself; runs that are nobody's children.
+ * Random interactions between runs: children that are awaited, abandoned, cancelled with a scope, or have their own children; signals of a
+ * run to itself; runs without a parent.
  */
 
 import type { WorkflowDefinition } from "../../../src/api/definition.ts";

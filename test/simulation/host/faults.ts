@@ -1,4 +1,4 @@
-/** What goes wrong: each class of faults has its own dice and its own clock, so that a seed without one class is the same in all else. */
+/** Fault injection. Each fault class has its own random stream and clock, so disabling one class leaves the rest of a seed unchanged. */
 import { type Dice, diceFor } from "../core/dice.ts";
 import type { HostCluster } from "./host-cluster.ts";
 import { CLOCK_SKEWS_MS, type HostNode } from "./host-node.ts";

@@ -1,4 +1,4 @@
-/** A disk whose answers wait while the process that asked is stopped: the disk goes on, the process hears of it later. */
+/** A disk whose completions are held while the requesting process is paused: the disk keeps working, and the process is notified later. */
 import type { StorageBackend } from "../../../src/storage/table/key-value-store.ts";
 import type { ProcessScheduler } from "./process-scheduler.ts";
 

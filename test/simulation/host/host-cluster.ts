@@ -1,4 +1,4 @@
-/** HostCluster is all nodes of one simulated run: who there is, who joins and leaves, where they are, and what is durable on how many. */
+/** All nodes of one simulated run: membership, joins and leaves, addresses, and which entries are durable on how many nodes. */
 import type { ConfState } from "../../../src/raft/types.ts";
 import type { Dice } from "../core/dice.ts";
 import { expectRule } from "../core/violation.ts";

@@ -1,4 +1,4 @@
-/** HostNode is one node of the simulated cluster: its disk, its address, and the processes that have lived on them, one at a time. */
+/** One node of the simulated cluster: its disk, its address, and its successive processes. */
 import type { RuntimeEvents } from "../../../src/api/events.ts";
 import { HISTORY_LIMITS, RETENTION } from "../../../src/model/limits.ts";
 import type { Member } from "../../../src/model/members.ts";

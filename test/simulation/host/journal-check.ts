@@ -1,6 +1,6 @@
 /**
- * What a disk's journal must be like when a process starts, and when it begins a file: everything that was ever durable there is there, or
- * is in the state; what it calls committed is what all have committed; and any of its files could be the first one.
+ * Checks a disk's journal when a process starts and when it starts a file: everything that was ever durable is in the journal or in the
+ * state; its committed entries match the cluster's; and any of its files could be the first one.
  */
 
 import { JournalDamage } from "../../../src/storage/journal/journal-record.ts";

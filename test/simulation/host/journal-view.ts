@@ -1,8 +1,8 @@
 /**
- * JournalView is what a simulated disk's journal says of the group, frame by frame as they became durable. It remembers: what files said
- * that are gone by now is still known, if it was asked before they went, so that a start can be held against all that was durable before it.
+ * The group's data in a simulated disk's journal, read frame by frame as they became durable. Frames that were read before their file was
+ * removed are remembered, so that a restart can be checked against everything that was durable before it.
  *
- * Invariants: each frame is read once; its number is one above that of the one before, whatever else lies in the files.
+ * Invariants: each frame is read once; frame numbers are consecutive, whatever else the files contain.
  */
 import type { Entry, HardState } from "../../../src/raft/types.ts";
 import {

@@ -1,4 +1,4 @@
-/** Kinship is what is committed of runs that call others: what they have sent, and which children they have. */
+/** Tracks the committed calls between runs: the messages that they have sent, and their children. */
 import type { Effect } from "../../../src/machine/effects.ts";
 import { decodeBatch } from "../../../src/model/batch.ts";
 import { type ChildPolicy, decodeCommand, type ParentRef } from "../../../src/model/command.ts";

@@ -1,6 +1,6 @@
 /**
- * LifeCheck compares what one process does with what all of them have committed: its entries, its state at every index that it
- * saves, its leadership, and which functions of steps it calls.
+ * Compares one process with the cluster's committed log: its entries, its state at every index that it saves, its leadership, and the step
+ * functions that it calls.
  */
 
 import type { StepContext } from "../../../src/api/context.ts";

@@ -1,4 +1,4 @@
-/** LogTap stands between one process's log and its workflows, and tells an observer what passes. It changes nothing. */
+/** Sits between one process's log and its workflows, and reports the traffic to an observer without changing it. */
 import type {
   AppliedPosition,
   LogEvent,

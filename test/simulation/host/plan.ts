@@ -1,6 +1,6 @@
 /**
- * What a seed decides before its first event: sizes, options, latencies, runs, and which faults there are. As in the simulator of
- * cores, each seed switches whole classes of faults on or off, and some seeds have none.
+ * The plan that a seed draws before its first event: sizes, options, latencies, runs, and enabled faults. As in the core simulator, each
+ * seed enables or disables whole fault classes, and some seeds have no faults.
  */
 import type { ReplicaLimits, TimingOptions } from "../../../src/replica/options.ts";
 import { JOURNAL_FILE_BYTES } from "../../../src/storage/journal/journal.ts";

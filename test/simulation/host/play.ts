@@ -1,6 +1,6 @@
 /**
- * The larger random workflow of the host simulator: what the one-node program has, and handlers of signals and updates, conditions, promises, scopes with
- * timeouts, steps with timeouts and heartbeats, steps that run at most once, failures, and what is left to do after a cancellation.
+ * The larger random workflow of the host simulator. It extends the one-node program with signal and update handlers, conditions, promises,
+ * scopes with timeouts, steps with timeouts and heartbeats, at-most-once steps, failures, and cleanup after a cancellation.
  */
 import type { StepContext, StepOptions } from "../../../src/api/context.ts";
 import type { WorkflowDefinition } from "../../../src/api/definition.ts";

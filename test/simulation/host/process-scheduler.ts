@@ -1,6 +1,6 @@
 /**
- * ProcessScheduler is the clock and the timers of one process on the simulation's virtual time: it can be stopped, as by SIGSTOP,
- * and killed; it has a wall clock of its own; and it knows what still waits in it.
+ * The clock and timers of one process on the simulation's virtual time. It can be paused, as by SIGSTOP, and killed; it has its own wall
+ * clock; and it tracks its pending timers.
  */
 import type { Scheduler, TimerHandle } from "../../../src/util/scheduler.ts";
 

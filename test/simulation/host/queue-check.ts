@@ -1,7 +1,7 @@
 /**
- * QueueCheck counts the steps of the queue that are under way for the leader that begins another one: those of its own term, and those of
- * earlier terms that the log says go on. What a leader may have given up does not count: that of nodes that were out of somebody's reach,
- * and what nobody waits for any more.
+ * Counts the queue's steps in flight whenever a leader starts another one: those of its own term, and those of earlier terms that the log
+ * records as continuing. Steps that a leader may have abandoned do not count: those on nodes that were unreachable from some node, and
+ * those that are no longer pending.
  */
 import type { StepContext } from "../../../src/api/context.ts";
 import { expectRule } from "../core/violation.ts";

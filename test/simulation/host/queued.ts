@@ -1,4 +1,4 @@
-/** A workflow whose steps all stand in one queue, with those of other runs: some last for longer than their leader leads. */
+/** A workflow whose steps all share one queue with those of other runs. Some steps outlast their leader's term. */
 import type { StepOptions } from "../../../src/api/context.ts";
 import type { WorkflowDefinition } from "../../../src/api/definition.ts";
 import { defineQueue, defineWorkflow } from "../../../src/index.ts";

@@ -1,9 +1,10 @@
 /**
- * Reach knows when each node can last have asked a majority and heard of it, as somebody who sees the whole network does. A leader
- * starts no step later than one election timeout after that: the shortest one, or what the majority has told it if that is more.
+ * Tracks, with a view of the whole network, the latest time at which each node can have sent a heartbeat that a majority answered. A
+ * leader starts no step more than one election timeout after that: the shortest timeout, or the one that the majority promised if that is
+ * longer.
  *
- * A question and its answer need not find both ways open at once, nor those to all others: what waits in a stream that is cut comes
- * when it heals. What counts is when the question can have left.
+ * A heartbeat and its response do not need both directions, or all links, open at once: messages that wait in a cut stream arrive when it
+ * heals. The time that counts is when the heartbeat can have been sent.
  */
 import { expectRule } from "../core/violation.ts";
 import type { HostNode, Life } from "./host-node.ts";

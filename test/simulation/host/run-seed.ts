@@ -1,4 +1,4 @@
-/** Runs one seed of the host simulation and says what came of it. */
+/** Runs one seed of the host simulation and returns its result. */
 import { Violation } from "../core/violation.ts";
 import type { HostPlan, PlanOptions } from "./plan.ts";
 import { HostSimulation, type HostSummary } from "./simulation.ts";

@@ -1,6 +1,6 @@
 /**
- * A workflow that continues as new again and again, at random moments: signals and cancellations meet its clean-up, and the last run gives
- * back all that its handlers were given.
+ * A workflow that repeatedly continues as new at random moments: signals and cancellations race with its cleanup, and the last run returns
+ * everything that its handlers received.
  */
 import type { WorkflowDefinition } from "../../../src/api/definition.ts";
 import { defineWorkflow } from "../../../src/index.ts";

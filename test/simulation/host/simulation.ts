@@ -1,7 +1,7 @@
 /**
- * One simulated run: a cluster of whole nodes (core, host, storage schema, transport, machine, engine, the functions of users) on
- * virtual time, over disks that forget what was not synced and a network that loses, delays and cuts, with clients that call on any
- * node. First things go wrong; then everything heals, and every run must end, the same on every node.
+ * One simulated run: a cluster of whole nodes (core, host, storage schema, transport, machine, engine, user functions) on virtual time,
+ * with disks that lose unsynced writes, a network that loses, delays and partitions, and clients that call any node. Faults come first;
+ * then everything heals, and every run must end with the same result on every node.
  */
 import { Clients } from "./clients.ts";
 import { Faults } from "./faults.ts";

@@ -1,6 +1,6 @@
 /**
- * StatePrint is a digest of a state that is kept up to date row by row: the sum of the hashes of its rows, so that the order in
- * which they came does not matter. Two states with equal prints have equal rows.
+ * A digest of a state that is updated row by row: the sum of the rows' hashes, so that their order does not matter. Two states with equal
+ * digests have equal rows.
  */
 import type { StateChanges, StateRow } from "../../../src/model/state-reader.ts";
 

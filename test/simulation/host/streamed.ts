@@ -1,6 +1,6 @@
 /**
- * A workflow whose steps write to a stream while they work, and a reader who goes from node to node: whatever dies meanwhile, it finds the
- * chunks of one attempt after the other, each attempt from its beginning, without a gap, and a reset between.
+ * A workflow whose steps write to a stream, and a reader that moves from node to node. Whatever crashes, the reader must see the attempts
+ * in order, each from its first chunk and without a gap, with a reset between them.
  */
 import type { WorkflowDefinition } from "../../../src/api/definition.ts";
 import type { StreamPart } from "../../../src/api/streams.ts";

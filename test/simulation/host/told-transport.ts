@@ -1,4 +1,4 @@
-/** ToldTransport is a transport that shows what a node says to leaders: for how long it stands by them. */
+/** A transport that exposes a node's promises to leaders: how long it will vote for no other node. */
 import { NodeTransport, type NodeTransportOptions } from "../../../src/transport/node-transport.ts";
 import type { GroupMessage } from "../../../src/transport/transport.ts";
 

@@ -1,4 +1,4 @@
-/** What happened in a run: a hash over all of it, by which two runs are compared, and the last lines, to be read when it broke. */
+/** The trace of a run: a hash of all events, to compare two runs, and the last lines, to debug a failure. */
 import { mix } from "../core/dice.ts";
 
 const KEPT = 20_000;

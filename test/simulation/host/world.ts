@@ -1,4 +1,4 @@
-/** World is what all parts of one simulated run share: its plan, time, network, trace, what is committed, and the first rule that broke. */
+/** State shared by all parts of one simulated run: its plan, time, network, trace, committed log, and the first violation. */
 import { MemoryNetwork } from "../../../src/testing/memory-network.ts";
 import { VirtualScheduler } from "../../../src/testing/virtual-scheduler.ts";
 import { Violation } from "../core/violation.ts";

@@ -1,6 +1,6 @@
 /**
- * A few cores on disks that write when told to, for scenarios that are played by hand: which message
- * arrives when, which write becomes durable, who crashes.
+ * A few cores on disks that write on demand, for scripted scenarios: the script decides which message arrives when, which write becomes
+ * durable, and which member crashes.
  */
 import { RawNode } from "../../../src/raft/raw-node.ts";
 import {

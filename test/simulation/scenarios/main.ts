@@ -1,4 +1,4 @@
-/** Plays one scenario, for the planted bugs that only a scenario can show. */
+/** Runs one scenario, for planted bugs that only a scenario can reveal. */
 import { SCENARIOS } from "./scenarios.ts";
 
 const [, , name = ""] = process.argv;

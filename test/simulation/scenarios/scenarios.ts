@@ -1,7 +1,4 @@
-/**
- * Scenarios played by hand, by name. Each one is a bug that was found here or elsewhere, as short as it
- * could be made; it throws when the bug is back.
- */
+/** Scripted scenarios, by name. Each is a minimal reproduction of a bug that was found here or elsewhere, and throws if the bug is back. */
 import type { ConfChange } from "../../../src/raft/conf-change.ts";
 import { makeEntry, makeMessage, NO_BYTES } from "../../../src/raft/types.ts";
 import { UnstableLog } from "../../../src/raft/unstable-log.ts";

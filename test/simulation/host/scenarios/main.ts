@@ -1,4 +1,4 @@
-/** Plays one scenario of the host, for the planted bugs that only a scenario can show. */
+/** Runs one host scenario, for planted bugs that only a scenario can reveal. */
 import { HOST_SCENARIOS } from "./scenarios.ts";
 
 const [, , name = ""] = process.argv;

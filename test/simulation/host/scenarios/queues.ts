@@ -1,4 +1,4 @@
-/** Promises of queues that a node has to keep over its restart. */
+/** Guarantees of queues that a node must keep across a restart. */
 import { defineWorkflow } from "../../../../src/api/definition.ts";
 import { defineQueue } from "../../../../src/api/queue.ts";
 import { TestRuntime } from "../../../../src/testing/index.ts";

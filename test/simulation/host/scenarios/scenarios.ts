@@ -1,4 +1,4 @@
-/** Promises of the host that can be broken without a simulated run that shows it soon, or at all: about real sockets, and rare moments. */
+/** Guarantees of the host whose violation a simulated run would reveal late or never: those about real sockets and rare timings. */
 
 import { readFileSync } from "node:fs";
 import { connect } from "node:tls";

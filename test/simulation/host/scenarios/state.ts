@@ -1,4 +1,4 @@
-/** Promises of the state at moments that a simulated run hardly meets. */
+/** Guarantees of the state in situations that a simulated run rarely reaches. */
 import { defineWorkflow } from "../../../../src/api/definition.ts";
 import { Harness } from "../../../workflow/harness.ts";
 

@@ -1,4 +1,4 @@
-/** Promises about steps that other nodes carry out, at moments that a simulated run hardly meets. */
+/** Guarantees of remote steps in situations that a simulated run rarely reaches. */
 import type { StepOptions } from "../../../../src/api/context.ts";
 import { defineQueue } from "../../../../src/api/queue.ts";
 import {

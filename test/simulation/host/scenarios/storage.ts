@@ -1,4 +1,4 @@
-/** Promises of the storage at moments that a simulated run meets once in thousands of seeds. */
+/** Guarantees of the storage in situations that a simulated run reaches once in thousands of seeds. */
 import type { ConfState } from "../../../../src/raft/types.ts";
 import {
   type NodeIdentity,
