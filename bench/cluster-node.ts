@@ -1,6 +1,6 @@
 /**
- * One node of a benchmark's cluster, in a process of its own: the built package, the workflows of all workloads, and a parent
- * that asks over IPC. It ends when its parent does.
+ * One node of a benchmark cluster, in its own process. It runs the built package with the workflows of all workloads, serves its parent's
+ * requests over IPC, and exits with the parent.
  */
 import { createHash } from "node:crypto";
 import { join } from "node:path";
@@ -14,20 +14,20 @@ import { SyncedPut } from "./node.ts";
 import { makePrograms } from "./programs.ts";
 import { workloads } from "./workflows.ts";
 
-/** What a node is told at its start. */
+/** Startup configuration of a node. */
 export interface NodePlan {
   readonly nodeId: string;
-  /** Different for each process. */
+  /** Unique id of this process instance. */
   readonly life: string;
   readonly directory: string;
   readonly effectsPath: string;
   readonly nodes: ReadonlyArray<{ readonly nodeId: string; readonly address: string }>;
 }
 
-/** What a parent may ask. */
+/** Requests that the parent can send. */
 export interface NodeCalls {
   info(): ClusterInfo;
-  /** Waits until everything is applied here that was committed when it was asked. */
+  /** Waits until this node has applied everything that was committed at the time of the call. */
   catchUp(): Promise<void>;
   /** Runs a workload on this node. */
   measure(workload: string, seconds: number): Promise<Figure[]>;
@@ -35,28 +35,28 @@ export interface NodeCalls {
   cpuMs(): number;
   startFailover(workflowId: string): Promise<void>;
   resultOf(workflowId: string): Promise<string[]>;
-  /** Values of the steps in the run's history, by number of the step. */
+  /** Values of the steps in the run's history, by step number. */
   committedOf(workflowId: string): Promise<string[]>;
-  /** Over all runs with their results and histories. */
+  /** Digest of all runs, with their results and histories. */
   digest(): Promise<{ readonly runs: number; readonly events: number; readonly digest: string }>;
   close(): Promise<void>;
 }
 
-/** A question on its way to a node. */
+/** A request to a node. */
 export interface NodeQuestion {
   readonly id: number;
   readonly call: keyof NodeCalls;
   readonly args: readonly unknown[];
 }
 
-/** What a node sends: an answer, or news. */
+/** A message from a node: a response or a notification. */
 export type NodeMessage =
   | { readonly type: "answer"; readonly id: number; readonly value: unknown }
   | { readonly type: "failure"; readonly id: number; readonly text: string }
   | { readonly type: "news"; readonly news: NodeNews };
 
 const PAGE = 1000;
-/** A run that does not exist: to describe it is a linearizable read and nothing else. */
+/** A run that does not exist, so describing it costs only a linearizable read. */
 const NO_RUN = "no such run";
 
 const plan = JSON.parse(process.argv[2] ?? "") as NodePlan;
@@ -152,7 +152,7 @@ async function digest(): ReturnType<NodeCalls["digest"]> {
   return { runs: count, events, digest: hash.digest("hex") };
 }
 
-// Listeners of W5 only: events of the other workloads would cost more than what they measure.
+// Only W5 has listeners: in the other workloads, events would cost more than the work being measured.
 runtime.events.on("workflowStarted", ({ workflowName }) => {
   if (workflowName === "failover") watchCheckpoints();
 });

@@ -1,6 +1,6 @@
 /**
- * A cluster of three nodes, each a process on this machine, for benchmarks. W1 to W4 are driven from inside the leader's process, as
- * users would; this process only asks and waits. Each workload ends with the comparison of all runs, results and histories, of all nodes.
+ * A benchmark cluster of three nodes, each a process on this machine. W1 to W4 are driven from inside the leader's process, as user code
+ * would; this process only sends requests and waits. Each workload ends by comparing all runs, results and histories across the nodes.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
@@ -14,19 +14,19 @@ import type { NodeNews } from "./failover-program.ts";
 import type { Figure } from "./figures.ts";
 import { makeDirectory } from "./node.ts";
 
-/** The clone that this file is in. */
+/** The clone that contains this file. */
 const OWN_TREE = fileURLToPath(new URL("..", import.meta.url));
 const NODE_IDS = ["n1", "n2", "n3"];
-/** Below the ports that systems give to connections that go out: one of those could take a dead node's port. */
+/** Below the ephemeral port range, because an outgoing connection could otherwise take a dead node's port. */
 const PORTS = { from: 10_000, count: 20_000 };
-/** How often nodes are asked whether the cluster is whole, and how long, in ms. */
+/** Interval and timeout for polling whether the cluster is healthy, in ms. */
 const ASK_EVERY_MS = 20;
 const WHOLE_WITHIN_MS = 60_000;
 
-/** Hears what nodes say. */
+/** Receives notifications from nodes. */
 export type NewsListener = (nodeId: string, news: NodeNews) => void;
 
-/** One life of a node. */
+/** One process instance of a node. */
 class NodeProcess {
   readonly nodeId: string;
   readonly #child: ChildProcess;
@@ -77,7 +77,7 @@ class NodeProcess {
     return this.#child.pid ?? 0;
   }
 
-  /** It stands still until it may go on. */
+  /** Pauses the process until it is resumed. */
   stop(): void {
     this.#child.kill("SIGSTOP");
   }
@@ -86,7 +86,7 @@ class NodeProcess {
     this.#child.kill("SIGCONT");
   }
 
-  /** Nothing of it runs from here on. */
+  /** Kills the process; none of its code runs after this. */
   kill(): void {
     this.#child.kill("SIGKILL");
   }
@@ -105,7 +105,7 @@ class NodeProcess {
 /** Three nodes. */
 export class BenchCluster {
   readonly effectsPath: string;
-  /** Called for what nodes say, beside what this class needs of it. */
+  /** Called for every notification from a node, in addition to this class's own handling. */
   onNews: NewsListener = () => {};
   readonly #tree: string;
   readonly #directory: string;
@@ -122,8 +122,8 @@ export class BenchCluster {
   }
 
   /**
-   * Runs `measure` on a fresh cluster that is whole, and removes everything afterwards. The nodes are those of another clone when its
-   * folder is given; it has to be built.
+   * Runs `measure` on a fresh, healthy cluster, and removes everything afterwards. If the folder of another clone is given, the nodes run
+   * its code; that clone must be built.
    */
   static async with<T>(
     measure: (cluster: BenchCluster) => Promise<T>,
@@ -147,7 +147,7 @@ export class BenchCluster {
     }
   }
 
-  /** Nodes that live. */
+  /** The live nodes. */
   get living(): NodeProcess[] {
     return [...this.#nodes.values()].filter((node) => node.isAlive);
   }
@@ -159,7 +159,7 @@ export class BenchCluster {
     return node;
   }
 
-  /** Starts a node, also one that was killed; resolves when its runtime is open. */
+  /** Starts or restarts a node; resolves when its runtime is open. */
   async start(nodeId: string): Promise<void> {
     this.#lives += 1;
     await new Promise<void>((resolve, reject) => {
@@ -183,7 +183,7 @@ export class BenchCluster {
     });
   }
 
-  /** Waits until all nodes live, vote, see each other and have applied what is committed. Gives back who leads. */
+  /** Waits until all nodes are alive, vote, see each other and have applied all committed entries. Returns the leader. */
   async whole(): Promise<string> {
     const end = performance.now() + WHOLE_WITHIN_MS;
     for (;;) {
@@ -207,7 +207,7 @@ export class BenchCluster {
     }
   }
 
-  /** @throws {Error} when nodes have said that something is wrong, or disagree about any run. */
+  /** @throws {Error} if a node has reported a problem, or the nodes disagree about any run. */
   async compare(): Promise<void> {
     if (this.#wrong.length > 0) throw new Error(this.#wrong.join("\n"));
     await this.whole();
@@ -218,7 +218,7 @@ export class BenchCluster {
   }
 }
 
-/** W1 to W4 in the leader's process of a cluster of three, and what a follower uses for it. */
+/** Measures W1 to W4 in the leader's process of a cluster of three, and a follower's resource use meanwhile. */
 export function measureCluster(
   workload: string,
   { seconds, tree }: { readonly seconds: number; readonly tree?: string | undefined },
@@ -239,7 +239,7 @@ export function measureCluster(
   }, tree);
 }
 
-/** Ports of this machine that nobody listens on at the moment. */
+/** Returns ports that are currently free on this machine. */
 async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {

@@ -1,6 +1,6 @@
 /**
- * What keeps processes from running: others that spin, stops for moments (as containers and virtual machines have them), and a quota of
- * processor time as control groups give it. The quota needs Linux: it reads what a process has used in /proc.
+ * Ways to starve processes: other processes that spin, short pauses (as in containers and virtual machines), and a CPU quota as enforced
+ * by control groups. The quota needs Linux, because it reads a process's CPU time from /proc.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -16,10 +16,10 @@ export interface Disturbed {
 export type Calm = () => void;
 
 const SPINNING = 8;
-/** Stops last 50 to 300 ms, and begin 100 to 500 ms after the end of the one before. */
+/** Pauses last 50 to 300 ms, and start 100 to 500 ms after the previous one has ended. */
 const STOP_MS = { from: 50, to: 300 };
 const BETWEEN_MS = { from: 100, to: 500 };
-/** A tenth of a processor: once a process has used 10 ms, it stands still until the period is over. */
+/** A tenth of a processor: once a process has used 10 ms, it is paused for the rest of the period. */
 const PERIOD_MS = 100;
 const QUOTA_MS = 10;
 const CHECK_INTERVAL_MS = 2;
@@ -44,7 +44,7 @@ function each(nodes: readonly Disturbed[], disturb: (node: Disturbed) => Calm): 
 function busy(): Calm {
   const spinning: ChildProcess[] = [];
   for (let count = 0; count < SPINNING; count += 1) {
-    // They end by themselves when nobody ends them.
+    // The spinners exit by themselves if they are never killed.
     const program = "const end = Date.now() + 120_000; while (Date.now() < end);";
     spinning.push(spawn(process.execPath, ["-e", program], { stdio: "ignore" }));
   }
@@ -95,7 +95,7 @@ function quota(node: Disturbed): Calm {
 /** Processor time that all threads of a process have used. */
 function processorMs(pid: number): number {
   const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-  // The name of the program, in brackets, may have spaces. User and system time are the 12th and 13th field behind it.
+  // The program name, in parentheses, may contain spaces. User and system time are the 12th and 13th fields after it.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) * CLOCK_TICK_MS;
 }

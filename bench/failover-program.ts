@@ -1,6 +1,6 @@
 /**
- * The workflow of W5, and what a node says of it. Ten steps of 50 ms. Each execution of a step begins with one line in a file
- * outside (appended, one write), and returns a value of its own: which execution was committed can be read from the history.
+ * The workflow of W5, and the notifications that a node sends about it. It has ten steps of 50 ms. Each execution of a step first appends
+ * one line to an external file, in one write, and returns a unique value, so the history shows which execution was committed.
  */
 import { openSync, writeSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -9,17 +9,17 @@ import { RESULT_BYTES } from "./programs.ts";
 
 /** Steps of a run. */
 export const FAILOVER_STEPS = 10;
-/** How long a step works. */
+/** Duration of a step. */
 export const FAILOVER_STEP_MS = 50;
 
-/** Told to the parent. Times are of the system's monotonic clock in ms, the same for all processes. */
+/** Notifications to the parent. Times are in ms on the system's monotonic clock, which all processes share. */
 export type NodeNews =
   | { readonly type: "open" }
-  /** A step's function was called; its line is outside. */
+  /** A step's function was called, and its line is in the external file. */
   | StepBegan
   /** The checkpoint of an operation is applied on this node. */
   | CheckpointSeen
-  /** The run's function was given a value, on this node: acknowledged. */
+  /** The run's function received a value on this node, so the value is acknowledged. */
   | {
       readonly type: "valueSeen";
       readonly workflowId: string;
@@ -28,7 +28,7 @@ export type NodeNews =
     }
   | { readonly type: "wrong"; readonly text: string };
 
-/** A step's function was called; its line is outside. */
+/** A step's function was called, and its line is in the external file. */
 export interface StepBegan {
   readonly type: "stepBegan";
   readonly workflowId: string;
@@ -50,7 +50,7 @@ export function clockMs(): number {
   return Number(process.hrtime.bigint()) / 1e6;
 }
 
-/** Makes the workflow; `life` is different for each process. */
+/** Creates the workflow; `life` is unique to each process. */
 export function failoverProgram(options: {
   readonly effectsPath: string;
   readonly life: string;

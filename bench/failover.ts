@@ -1,11 +1,11 @@
 /**
- * W5: SIGKILL of the leader in the middle of a run of ten steps of 50 ms, 20 ms into the fifth. Measured by the monotonic clock of the
- * system, which all processes share: from the kill until a step begins on another node, and until the next checkpoint is applied there.
- * The killed node is started again, and is a voter that has caught up, before the next kill.
+ * W5: SIGKILL of the leader in the middle of a run of ten steps of 50 ms, 20 ms into the fifth. Measured on the system's monotonic clock,
+ * which all processes share: from the kill until a step starts on another node, and until the next checkpoint is applied there. Before the
+ * next kill, the killed node is restarted and has caught up as a voter.
  *
- * What ran again is not decided by clocks. Each execution of a step has a line outside and a value of its own. The history says which
- * execution was committed; a line of the same step behind the line of that one is a committed step that ran again: whoever drives a run
- * has applied what was committed before.
+ * Repeated steps are detected without clocks. Each execution of a step writes a line to an external file and returns a unique value. The
+ * history shows which execution was committed. A later line for the same step means that a committed step ran again, which is a bug,
+ * because a leader has applied everything that was committed earlier.
  */
 import { readFileSync } from "node:fs";
 import { BenchCluster } from "./cluster.ts";
@@ -18,21 +18,21 @@ import {
 } from "./failover-program.ts";
 import { type Figure, percentile, Samples } from "./figures.ts";
 
-/** Number of the step that the kill interrupts, from 0, and how far it has come then. */
+/** Number of the step that the kill interrupts, from 0, and the time into that step. */
 const KILLED_STEP = 4;
 const KILL_AFTER_MS = 20;
 const NEXT_WITHIN_MS = 30_000;
 
-/** What a kill led to. */
+/** Measurements of one kill. */
 interface Kill {
   readonly toStepMs: number;
   readonly toCheckpointMs: number;
 }
 
-/** Waits for news of a node. */
+/** Waits for notifications from nodes. */
 class Newsroom {
   readonly #waits = new Set<(nodeId: string, news: NodeNews) => void>();
-  /** Values that functions were given, by workflow id and number of the step. */
+  /** Values that functions received, by workflow id and step number. */
   readonly acknowledged = new Map<string, string>();
   readonly contradictions: string[] = [];
 
@@ -46,7 +46,7 @@ class Newsroom {
     for (const wait of this.#waits) wait(nodeId, news);
   }
 
-  /** The first news that fit from now on. */
+  /** Resolves with the next matching notification. */
   async next<T extends NodeNews>(
     fits: (nodeId: string, news: NodeNews) => news is T,
     what: string,
@@ -127,7 +127,7 @@ async function killOnce(
     (nodeId, news): news is StepBegan => nodeId !== leader && isBegan(news),
     "a step on another node",
   );
-  // The interrupted step has no checkpoint before it runs again; those before it may be heard of late.
+  // The interrupted step has no checkpoint until it runs again; checkpoints of earlier steps may be reported late.
   const key = `step:work#${KILLED_STEP}`;
   const checkpoint = newsroom.next(
     (nodeId, news): news is CheckpointSeen =>
@@ -151,7 +151,7 @@ async function killOnce(
   return { toStepMs: next.timeMs - killedMs, toCheckpointMs: done.timeMs - killedMs };
 }
 
-/** The run ends on all nodes with the values that are in the histories of all of them; gives these. */
+/** Checks that the run ends on all nodes with the values that are in all their histories. Returns those values. */
 async function checkRun(cluster: BenchCluster, workflowId: string): Promise<readonly string[]> {
   await cluster.whole();
   const seen = await Promise.all(
@@ -168,7 +168,7 @@ async function checkRun(cluster: BenchCluster, workflowId: string): Promise<read
   return values;
 }
 
-/** Executions beyond the first of each step, and those that came behind the committed one. */
+/** Counts executions beyond the first of each step, and those after the committed one. */
 export function countAgain(
   effects: string,
   committed: ReadonlyMap<string, readonly string[]>,
@@ -193,7 +193,7 @@ export function countAgain(
   return { steps, committedSteps };
 }
 
-/** Values that functions were given and that are not the committed ones. */
+/** Counts values that functions received and that differ from the committed ones. */
 function countLost(
   acknowledged: ReadonlyMap<string, string>,
   committed: ReadonlyMap<string, readonly string[]>,

@@ -1,4 +1,4 @@
-/** Figures of a benchmark: percentiles, and the one JSON line each that goes to stdout. */
+/** Benchmark results: percentiles, and the JSON line that is printed to stdout for each figure. */
 
 /** One measured figure. */
 export interface Figure {
@@ -16,7 +16,7 @@ export function percentile(samples: Float64Array, share: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(sorted.length * share))] ?? Number.NaN;
 }
 
-/** Writes a figure: one JSON line, or a line for people. */
+/** Prints a figure as one JSON line or as readable text. */
 export function print(figure: Figure, isJson: boolean): void {
   const value = Number(figure.value.toPrecision(5));
   const line = isJson
@@ -25,7 +25,7 @@ export function print(figure: Figure, isJson: boolean): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Samples that grow without being copied for each. */
+/** A growing list of samples that is not copied on each addition. */
 export class Samples {
   #values: Float64Array<ArrayBuffer> = new Float64Array(4096);
   #length = 0;

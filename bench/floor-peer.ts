@@ -1,6 +1,6 @@
 /**
- * A peer of the bare engine (floor.ts), in a process of its own: takes frames over gRPC, writes what has come with one synced batch, answers
- * with the number of the last one. It ends when its parent does.
+ * A peer of the bare engine (floor.ts), in its own process. It receives frames over gRPC, writes them in one synced batch, and responds
+ * with the number of the last one. It exits with its parent.
  */
 import { once } from "node:events";
 import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-js";
@@ -16,7 +16,7 @@ const db = new Level<string, Uint8Array>(directory, {
 });
 await db.open();
 
-/** Frames of one stream: those that come while a batch is written go with the next one. */
+/** Handles one stream. Frames that arrive while a batch is written go into the next batch. */
 function append(stream: ServerDuplexStream<Buffer, Buffer>): void {
   let waiting: Buffer[] = [];
   let isWriting = false;

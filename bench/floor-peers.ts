@@ -1,4 +1,4 @@
-/** The two other processes of the bare engine (floor.ts), as the one that runs it sees them. */
+/** The client side of the bare engine's two peer processes (floor.ts). */
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -15,7 +15,7 @@ interface Peer {
   readonly stream: ClientDuplexStream<Buffer, Buffer>;
 }
 
-/** Two processes that write what they are sent. */
+/** Two processes that write the frames that they receive. */
 export class FloorPeers {
   readonly #peers: readonly Peer[];
   #number = 0;
@@ -41,7 +41,7 @@ export class FloorPeers {
     );
   }
 
-  /** Sends rows to both; resolves when one of them has them on its disk. One call at a time. */
+  /** Sends rows to both peers; resolves when they are durable on one. Only one call may be in flight. */
   replicate(rows: string): Promise<void> {
     this.#number += 1;
     const frame = Buffer.allocUnsafe(NUMBER_BYTES + Buffer.byteLength(rows));
@@ -68,7 +68,7 @@ async function startPeer(directory: string): Promise<Peer> {
   const [port] = (await once(child, "message")) as [number];
   const client = new Client(`127.0.0.1:${port}`, credentials.createInsecure());
   const stream = client.makeBidiStreamRequest(floorService.append.path, asItIs, asItIs);
-  // It is cancelled at the end.
+  // The stream is cancelled at the end.
   stream.on("error", () => {});
   return { child, client, stream };
 }

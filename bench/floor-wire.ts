@@ -1,12 +1,12 @@
-/** What the processes of the bare engine say to each other: frames as they are, a number first. */
+/** The wire format between the processes of the bare engine: raw frames, each prefixed with a number. */
 import type { ServiceDefinition } from "@grpc/grpc-js";
 
-/** Each frame, and each answer, begins with its number. */
+/** Each frame and each response starts with its number. */
 export const NUMBER_BYTES = 4;
-/** Large enough that no table is written beside a node's rounds. */
+/** Large enough that LevelDB writes no table during a node's rounds. */
 export const WRITE_BUFFER_BYTES: number = 256 * 1024 * 1024;
 
-/** Frames need no writing and no reading. */
+/** Frames need no serialization. */
 export const asItIs = (bytes: Buffer): Buffer => bytes;
 
 /** One stream of frames, and of the numbers of those that are durable. */

@@ -1,10 +1,10 @@
 /**
- * The floor of W1 and W2: a bare engine that runs the same functions, and does of durable execution only what cannot be left out. Each value
- * goes to LevelDB before its function goes on, and to the disk of one of two other processes; whatever waits goes with one synced batch and
- * one frame. No elections, no log, no replay, no history, and nothing is executed elsewhere.
+ * The baseline for W1 and W2: a bare engine that runs the same functions with only the unavoidable work of durable execution. Before a
+ * function continues, its value is written to LevelDB and to the disk of one of two other processes; all pending values share one synced
+ * batch and one frame. There are no elections, log, replay, history or remote steps.
  *
- * Machines like those that this runs on have good and bad minutes. So it takes its rounds in turn with the node, and the ratio of the two
- * says more than either.
+ * The speed of a shared machine varies from minute to minute. So the bare engine's rounds alternate with the node's, and their ratio is
+ * more meaningful than either figure.
  */
 import { Level } from "level";
 import type { FloorPeers } from "./floor-peers.ts";
@@ -17,12 +17,12 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-/** What a bare run's function is given. */
+/** The context of a bare run's function. */
 export interface BareContext {
   step<T>(name: string, run: () => T): Promise<T>;
 }
 
-/** A bare engine on a directory of its own. */
+/** A bare engine with its own directory. */
 export class BareEngine {
   readonly #db: Level;
   readonly #peers: FloorPeers | null;
@@ -35,7 +35,7 @@ export class BareEngine {
     this.#peers = peers;
   }
 
-  /** Without peers it is alone. They are closed with it. */
+  /** Opens the engine, standalone if `peers` is null. Closing the engine closes the peers. */
   static async open(directory: string, peers: FloorPeers | null = null): Promise<BareEngine> {
     const db = new Level(directory, { compression: false, writeBufferSize: WRITE_BUFFER_BYTES });
     await db.open();
@@ -74,7 +74,7 @@ export class BareEngine {
     });
   }
 
-  /** Writes what waits, again and again, until nothing does. */
+  /** Writes pending values until none are left. */
   async #flush(): Promise<void> {
     while (this.#waiting.length > 0) {
       const taken = this.#waiting;
@@ -85,7 +85,7 @@ export class BareEngine {
       } catch (error) {
         for (const { reject } of taken) reject(error);
       }
-      // Those that were answered propose again first.
+      // Let the runs that just got their results propose again first.
       await new Promise<void>((resolve) => {
         setImmediate(resolve);
       });

@@ -1,6 +1,6 @@
 /**
- * G1 graphs of ten nodes, one after the other, 64 graphs at a time, several times over: executions of nodes per second;
- * G2 one graph that fans out to 1,000 nodes and joins them: from its start to its end. Each checks the results of all its runs.
+ * G1: graphs of ten sequential nodes, 64 graphs at a time, repeated several times; measures node executions per second. G2: one graph that
+ * fans out to 1,000 nodes and joins them; measures the time from start to end. Each checks the results of all its runs.
  */
 import { type AnyWorkflow, defineGraph } from "raftwork";
 import { type Figure, percentile, Samples } from "./figures.ts";
@@ -8,14 +8,14 @@ import type { BenchNode } from "./node.ts";
 import { expectSum, stepResult } from "./programs.ts";
 
 const G1 = { nodes: 10, atOnce: 64 };
-/** Each node runs the functions of all graphs, on the same processors: fewer of them give a figure soon. */
+/** Each cluster node runs the functions of all graphs on the same processors, so a cluster gets fewer graphs to finish soon. */
 const G1_AMOUNTS = {
   alone: { graphs: 500, rounds: 5, warmUpRounds: 3 },
   cluster: { graphs: 200, rounds: 3, warmUpRounds: 2 },
 };
 const G2 = { parts: 1000, rounds: 9, warmUpRounds: 3 };
 
-/** Each node names the next one, until the counter is at its end. */
+/** Each node names the next one, until the counter reaches its limit. */
 const line = defineGraph<{ readonly count: number }, { next: void }>({
   name: "line",
   version: 1,

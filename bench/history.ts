@@ -1,25 +1,25 @@
 /**
- * `--history N`: what a step costs as the history of its run grows. One run of N sequential steps; medians of the time from one
- * step to the next around the 10th and around the N-th, taken over many runs and over one.
+ * `--history N`: the cost of a step as its run's history grows. One run has N sequential steps. The figures are the median times from one
+ * step to the next around the 10th step (over many runs) and around the N-th (over that one run).
  *
- * One run has only a few steps near its 10th, so these are taken from short runs, in turns with the pieces of the long one: a
- * slow moment of the machine meets both. Checked: the results of all runs.
+ * One run has only a few steps near its 10th, so those samples come from short runs that alternate with segments of the long one: a slow
+ * moment of the machine affects both. The results of all runs are checked.
  */
 import { type Figure, percentile, Samples } from "./figures.ts";
 import { withNode } from "./node.ts";
 import { expectSum, stepResult } from "./programs.ts";
 
-/** Steps of a short run, of which those behind the first `SETTLED` count. */
+/** Steps of a short run; only those after the first `SETTLED` are measured. */
 const SHORT_STEPS = 15;
 const SETTLED = 5;
-/** Short runs for each piece of the long one. */
+/** Short runs for each segment of the long one. */
 const SHORT_RUNS = 40;
 /** Steps of the long run between two rounds of short ones. */
 const PIECE = 400;
 /** The last steps of the long run that count as being near its end. */
 const TAIL = 2000;
 
-/** Runs it and gives its figures. */
+/** Runs the benchmark and returns its figures. */
 export function runHistory({ steps }: { steps: number }): Promise<Figure[]> {
   return withNode(async ({ runtime }) => {
     const short = new Samples();
@@ -44,7 +44,7 @@ export function runHistory({ steps }: { steps: number }): Promise<Figure[]> {
     const longRun = runtime.registerWorkflow("long", 1, async (ctx) => {
       let sum = 0;
       for (let at = 0; at < steps; at += 1) {
-        // Whoever wants to run in between sends a signal.
+        // Waits for a signal, so that short runs can execute in between.
         if (at % PIECE === 0) await ctx.waitForSignal("go");
         const before = performance.now();
         const { value } = await ctx.step("step", () => stepResult(at));
@@ -64,7 +64,7 @@ export function runHistory({ steps }: { steps: number }): Promise<Figure[]> {
       });
       await run.signal("go");
       await Promise.race([done, run.waitForCompletion()]);
-      // Only beside the part that counts: the short runs are to meet the same moments.
+      // Only during the measured part, so that the short runs see the same machine conditions.
       if ((piece + 1) * PIECE > steps - TAIL) await shortRuns(SHORT_RUNS);
     }
     expectSum(await run.waitForCompletion(), (steps * (steps - 1)) / 2);

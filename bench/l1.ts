@@ -1,9 +1,8 @@
 /**
- * L1: the bare replicated log. Proposals of 200 bytes, closed loop with N in flight, committed on a disk that is
- * synced, beside one synced LevelDB put of the same size measured in the same run.
+ * L1: the bare replicated log. Proposals of 200 bytes in a closed loop with N in flight, committed on a synced disk, and compared with one
+ * synced LevelDB put of the same size measured in the same run.
  *
- * A commit counts when the batch that has it reaches the host of the log. The host saves an empty state after
- * each, as the state machine does.
+ * A commit counts when its batch reaches the log's host. The host saves an empty state after each, as the state machine does.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -19,7 +18,7 @@ import { SyncedPut } from "./node.ts";
 const PAYLOAD_BYTES = 200;
 const IN_FLIGHT = [1, 64, 1024];
 const NO_CHANGES = { keys: [], values: [] };
-/** As often as the workflows' state is saved. */
+/** The same interval at which workflow state is saved. */
 const SAVE_MS = 100;
 
 /** Options of the run. */
@@ -28,7 +27,7 @@ export interface L1Options {
   readonly seconds: number;
 }
 
-/** Runs L1 and gives its figures. */
+/** Runs L1 and returns its figures. */
 export async function runL1(options: L1Options): Promise<Figure[]> {
   const directory = mkdtempSync(join(process.env["BENCH_DIR"] ?? tmpdir(), "raftwork-bench-"));
   try {
@@ -77,7 +76,7 @@ async function measure(directory: string, { seconds }: L1Options): Promise<Figur
   await put.run(0.5);
   const puts = new Samples();
   const alone = new Samples();
-  // In turns, so that a slow moment of the disk meets both.
+  // Alternate, so that a slow moment of the disk affects both.
   for (let round = 0; round < 6; round += 1) {
     for (const sample of (await put.run(seconds / 6)).all) puts.add(sample);
     for (const sample of (await loop.run({ inFlight: 1, seconds: seconds / 6 })).samples.all) {
@@ -107,7 +106,7 @@ function mean(samples: Float64Array): number {
   return samples.reduce((sum, sample) => sum + sample, 0) / samples.length;
 }
 
-/** N proposals in flight: each commit makes the next proposal. */
+/** Keeps N proposals in flight: each commit triggers the next proposal. */
 class ClosedLoop {
   readonly #log: ReplicatedLog;
   #savedAt = 0;

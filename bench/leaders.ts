@@ -1,6 +1,6 @@
 /**
- * W7: how often a cluster changes its leader while its processes are kept from running. Three nodes with default options, each with a
- * light load: one run after the other of ten steps of 50 ms. No node dies, so every leader beyond the first is one too many.
+ * W7: how often a cluster changes its leader while its processes are starved of CPU. Three nodes with default options, each with a light
+ * load: sequential runs of ten steps of 50 ms. No node dies, so every leader change is unnecessary.
  */
 import { readFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
@@ -10,12 +10,12 @@ import { countAgain } from "./failover.ts";
 import type { Figure } from "./figures.ts";
 
 const WARM_UP_MS = 3000;
-/** How often nodes are asked who leads. Leaders stay for longer than this. */
+/** Interval for polling which node leads. A leader lasts longer than this. */
 const ASK_EVERY_MS = 50;
 const AGAIN_MS = 100;
 const MINUTE_MS = 60_000;
 
-/** What is measured. */
+/** Options of W7. */
 export interface LeadersOptions {
   /** Name of one of {@link DISTURBANCES}. */
   readonly disturbance: string;
@@ -40,7 +40,7 @@ export function measureLeaders(options: LeadersOptions): Promise<Figure[]> {
     try {
       while (performance.now() < fromMs + seconds * 1000) {
         for (const node of cluster.living) {
-          // Not waited for: the node may stand still.
+          // Not awaited, because the node may be paused.
           node.ask("info").then(
             ({ term, leaderNodeId }) => leaderNodeId !== null && terms.add(term),
             () => {},
@@ -75,7 +75,7 @@ export function measureLeaders(options: LeadersOptions): Promise<Figure[]> {
   }, tree);
 }
 
-/** Runs one workflow after the other on a node; gives their ids. */
+/** Runs workflows sequentially on a node, and returns their ids. */
 async function load(
   cluster: BenchCluster,
   nodeId: string,
@@ -92,7 +92,7 @@ async function load(
   return ids;
 }
 
-/** Repeats a call until it succeeds: while there is no leader calls fail, and both may be repeated. */
+/** Retries a call until it succeeds. Calls fail while there is no leader, and both kinds of call are safe to retry. */
 async function insist(call: () => Promise<unknown>): Promise<void> {
   for (const endMs = performance.now() + MINUTE_MS; ; ) {
     try {

@@ -71,7 +71,7 @@ if (values.help) {
   process.exit(0);
 }
 
-// Nodes are opened without these options, here and in processes of their own.
+// Set through the environment, because nodes are opened without these options, here and in child processes.
 process.env["RAFTWORK_RAFT_HOST"] = oneOf("raft-host", ["inline", "thread"]);
 process.env["RAFTWORK_BUSY_POLL"] = oneOf("busy-poll", ["on", "off"]);
 
@@ -87,10 +87,10 @@ function count(name: string, text: string, min: number): number {
   throw new Error(`Expected --${name} to be a whole number of at least ${min}, got ${text}`);
 }
 
-/** Measures, with three nodes those of another clone when its folder is given. */
+/** Runs a benchmark. With three nodes, `tree` selects the folder of another clone to measure. */
 type Benchmark = (tree?: string) => Promise<Figure[]>;
 
-/** Benchmarks that are chosen by an option of their own, which gives their size. */
+/** Benchmarks that are selected by their own option, whose value is their size. */
 const SIZED = [
   { option: "history", min: 10, measure: (steps: number) => runHistory({ steps }) },
   { option: "sleepers", min: 1, measure: (sleepers: number) => runSleepers({ sleepers }) },

@@ -1,4 +1,4 @@
-/** One node on a temporary directory, and the synced put that every figure stands beside. */
+/** One node on a temporary directory, and the synced put that every figure is compared with. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,23 +9,23 @@ import { BareEngine } from "./floor.ts";
 import { graphs } from "./graphs.ts";
 import { makePrograms, type Programs, RESULT_BYTES } from "./programs.ts";
 
-/** What a workload measures with. */
+/** The node that a workload measures. */
 export interface BenchNode {
   readonly runtime: WorkflowRuntime;
   readonly programs: Programs;
   readonly put: SyncedPut;
-  /** Takes its rounds in turn with the node. */
+  /** The baseline, whose rounds alternate with the node's. */
   readonly bare: BareEngine;
-  /** Nodes of its cluster. */
+  /** Number of nodes in the cluster. */
   readonly nodes: number;
 }
 
-/** A directory of its own below `BENCH_DIR`, or where the system has temporary files. */
+/** Creates a directory under `BENCH_DIR`, or in the system's temporary directory. */
 export function makeDirectory(): string {
   return mkdtempSync(join(process.env["BENCH_DIR"] ?? tmpdir(), "raftwork-bench-"));
 }
 
-/** Runs `measure` on a fresh node that is alone, and removes everything afterwards. */
+/** Runs `measure` on a fresh standalone node, and removes everything afterwards. */
 export async function withNode<T>(
   measure: (node: BenchNode) => Promise<T>,
   options: RuntimeOptions = {},
@@ -53,7 +53,7 @@ export async function withNode<T>(
   }
 }
 
-/** Proportional set size of this process in MB; NaN where the system does not tell. */
+/** Proportional set size of this process in MB; NaN if the system does not report it. */
 export function pssMegabytes(): number {
   try {
     const text = readFileSync("/proc/self/smaps_rollup", "utf8");
@@ -63,7 +63,7 @@ export function pssMegabytes(): number {
   }
 }
 
-/** One put after the other into a LevelDB of its own, each synced. */
+/** Sequential synced puts into a separate LevelDB. */
 export class SyncedPut {
   readonly #db: Level<string, Uint8Array>;
   #count = 0;

@@ -1,4 +1,4 @@
-/** The workflows that the workloads run, and what they measure where they run. The same on every node of a cluster. */
+/** The workflows of the workloads, and the samples that they collect where they run. The same on every node of a cluster. */
 import { setTimeout as delay } from "node:timers/promises";
 import { type AnyWorkflow, defineWorkflow, type WorkflowDefinition } from "raftwork";
 import { Samples } from "./figures.ts";
@@ -10,16 +10,16 @@ export const STEPS = 10;
 export const STEPS_SUM = 45;
 /** Parallel steps. */
 export const FANOUT = 100;
-/** The sum that they come to. */
+/** The sum of their results. */
 export const FANOUT_SUM = 4950;
 /** Bytes of a step's result. */
 export const RESULT_BYTES = 200;
 
-/** What the many steps of one run do, each of them. */
+/** The work of each step in a run with many steps. */
 export interface ManySteps {
   readonly count: number;
   readonly ms: number;
-  /** They keep a processor busy; the others only wait. */
+  /** True if the steps compute; otherwise they only wait. */
   readonly isBusy: boolean;
 }
 
@@ -30,15 +30,15 @@ export interface Programs {
   readonly sleeper: WorkflowDefinition<number, number>;
   readonly fanout: WorkflowDefinition<void, number>;
   readonly all: readonly AnyWorkflow[];
-  /** From one step of a run to its next, in ms; where steps run. */
+  /** Time from one step of a run to its next, in ms, measured where steps run. */
   readonly gaps: Samples;
-  /** From when a sleep was to end, counted from its call, to when its function went on, in ms. */
+  /** Time from a sleep's deadline, counted from its call, until its function resumed, in ms. */
   readonly lateness: Samples;
   /** From the first of the parallel steps to the last, in ms. */
   readonly fanouts: Samples;
 }
 
-/** Makes the workflows with empty samples. */
+/** Creates the workflows with empty samples. */
 export function makePrograms(): Programs {
   const gaps = new Samples();
   const lateness = new Samples();
@@ -88,7 +88,7 @@ async function workFor({ ms, isBusy }: ManySteps, result: string): Promise<strin
   return result;
 }
 
-/** The sequential workflow without what is measured in it. */
+/** The sequential workflow without its measurements. */
 export async function bareTenSteps(ctx: BareContext): Promise<number> {
   let sum = 0;
   for (let at = 0; at < STEPS; at += 1) {
@@ -97,7 +97,7 @@ export async function bareTenSteps(ctx: BareContext): Promise<number> {
   return sum;
 }
 
-/** What a step returns: 200 bytes as JSON, different for each number. */
+/** A step's result: 200 bytes as JSON, different for each number. */
 export function stepResult(number: number): { readonly value: string } {
   const overhead = '{"value":""}'.length;
   return { value: `${number}`.padStart(RESULT_BYTES - overhead, "x") };
@@ -108,7 +108,7 @@ export function numberOf({ value }: { readonly value: string }): number {
   return Number(value.slice(value.lastIndexOf("x") + 1));
 }
 
-/** Throws when a result is not what its steps returned: a fast wrong answer is no figure. */
+/** Throws if a result differs from what its steps returned, because a fast wrong answer must not be reported. */
 export function expectSum(actual: unknown, expected: number | string): void {
   if (actual !== expected) throw new Error(`expected ${expected}, got ${String(actual)}`);
 }

@@ -18,7 +18,7 @@ async function fill(dataDir: string, runs: number): Promise<void> {
       workflowId: `mail-${at}`,
       queueKey: `customer-${at % AT_ONCE}`,
     });
-  // Alone, so that it is the one that runs.
+  // Started first, so that it is the one that runs.
   await start(0);
   for (let from = 1; from < runs; from += AT_ONCE) {
     const length = Math.min(AT_ONCE, runs - from);

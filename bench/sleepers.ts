@@ -1,8 +1,8 @@
 /**
- * `--sleepers N`: N runs that sleep for 30 days and have left memory. What each takes of the heap, where it was started
- * and after a start of the node; how long that start takes, to the answer of a first call.
+ * `--sleepers N`: N runs that sleep for 30 days and have been evicted. Measures the heap per run, in the process that started them and
+ * after a restart, and the time from that restart to the response to a first call.
  *
- * Checked: all runs are active, none was called by the start, and a sample of them stands where it stood.
+ * Checks that all runs are active, that the restart called none of their functions, and that a sample of them is unchanged.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -76,7 +76,7 @@ async function openNode(dataDir: string): Promise<Node> {
   };
 }
 
-/** Bytes of the heap that are in use after everything else has been collected. */
+/** Bytes of the heap that are in use after garbage collection. */
 function heapBytes(): number {
   setFlagsFromString("--expose-gc");
   const gc = runInNewContext("gc") as () => void;
@@ -85,7 +85,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-/** Until no run is in memory, and the state says so of each. */
+/** Waits until every run is evicted and recorded as suspended in the state. */
 async function allAsleep({ core }: Node): Promise<void> {
   let before = -1;
   while (core.group.residentRuns > 0 || core.group.appliedIndex !== before) {
@@ -94,7 +94,7 @@ async function allAsleep({ core }: Node): Promise<void> {
   }
 }
 
-/** Makes the sleepers and gives the heap bytes of each. */
+/** Starts the sleepers and returns the heap bytes per run. */
 async function makeSleepers(dataDir: string, sleepers: number): Promise<number> {
   const node = await openNode(dataDir);
   try {
@@ -114,7 +114,7 @@ async function makeSleepers(dataDir: string, sleepers: number): Promise<number> 
   }
 }
 
-/** Runs it and gives its figures. */
+/** Runs the benchmark and returns its figures. */
 export async function runSleepers({ sleepers }: { sleepers: number }): Promise<Figure[]> {
   const directory = mkdtempSync(join(process.env["BENCH_DIR"] ?? tmpdir(), "raftwork-bench-"));
   try {

@@ -1,9 +1,14 @@
 /**
- * W1 to W4 and W6, as DESIGN.md section 11 words them:
- * W1 one run at a time of ten sequential steps, (start call to result) / 10, and the gap between two steps, in turn with a bare engine (floor.ts);
- * W2 2,000 such runs, 64 at a time, nine times over, of which the median and the slowest, in turn with the same; W3 5,000 runs that sleep 1 s; W4 one run with 100 parallel steps;
- * W6 one run with 400 parallel steps that wait 5 ms each, and one with 100 that compute for 50 ms each, on whatever node.
- * Each checks the results of all its runs. Memory and CPU are those of the process that measures, which is the leader's.
+ * W1 to W4 and W6, as defined in DESIGN.md section 11:
+ *
+ * - W1: one run at a time of ten sequential steps. Measures (start call to result) / 10 and the gap between two steps, alternating with a
+ *   bare engine (floor.ts).
+ * - W2: 2,000 such runs, 64 at a time, repeated nine times, alternating with the bare engine. Reports the median and the slowest.
+ * - W3: 5,000 runs that sleep 1 s.
+ * - W4: one run with 100 parallel steps.
+ * - W6: one run with 400 parallel steps that wait 5 ms each, and one with 100 that compute for 50 ms each, on any node.
+ *
+ * Each checks the results of all its runs. Memory and CPU are those of the measuring process, which is the leader's.
  */
 import { type Figure, percentile, Samples } from "./figures.ts";
 import { measureG1, measureG2 } from "./graphs.ts";
@@ -17,15 +22,15 @@ import {
   STEPS_SUM,
 } from "./programs.ts";
 
-/** How long and how much; a workload takes what it needs of it. */
+/** Duration and size; each workload uses the fields that it needs. */
 export interface Amount {
   /** W1 and W4. */
   readonly seconds: number;
 }
 
 /**
- * Warm-up: servers run for days, and the first thousand steps of a process are mostly its compiler's. Three processes
- * on two cores take longer to get there.
+ * Warm-up: servers run for days, while the first thousand steps of a process mostly measure its JIT compiler. Three processes on two cores
+ * take longer to warm up.
  */
 const W1_WARM_UP_MS = { alone: 6000, cluster: 12_000 };
 const W2 = { runs: 2000, atOnce: 64, rounds: 9, warmUpRuns: 10_000 };
@@ -33,7 +38,7 @@ const W3 = { runs: 5000, atOnce: 64, sleepMs: 1000, warmUpSleepMs: 200 };
 const W4_WARM_UP_RUNS = 200;
 const W6_ROUNDS = 5;
 
-/** What a workload does on a node. */
+/** Runs a workload on a node. */
 export type Workload = (node: BenchNode, amount: Amount) => Promise<Figure[]>;
 
 /** The workloads by name. */

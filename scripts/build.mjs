@@ -1,6 +1,6 @@
 /**
- * Builds the package twice from src/: dist/ has one module for each source file, for tests and benchmarks that reach inside; lib/ is what
- * is shipped, see bundle.mjs, declarations.mjs and, for the dashboard, page.mjs.
+ * Builds the package twice from src/. dist/ has one module per source file, for tests and benchmarks that use internals. lib/ is shipped:
+ * see bundle.mjs, declarations.mjs and, for the dashboard, page.mjs.
  */
 import { execFile } from "node:child_process";
 import { cpSync, rmSync } from "node:fs";
@@ -34,7 +34,7 @@ declarations({
   ],
 });
 
-// What neither of them copies.
+// Neither build copies this file.
 const watch = "turn-watch-worker.mjs";
 cpSync(`${root}src/runtime/watch/${watch}`, `${root}dist/runtime/watch/${watch}`);
 cpSync(`${root}src/runtime/watch/${watch}`, `${root}lib/${watch}`);

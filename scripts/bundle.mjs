@@ -1,13 +1,13 @@
 /**
- * Makes lib/, the JavaScript that is shipped: few files, because Node takes more time to find and open two hundred small ones than to run
- * them. CommonJS, because that loads everywhere: by `import` and `require`, in Jest, Bun and Deno; and a process never has two copies.
- * Other packages stay outside: they are installed beside ours.
+ * Builds lib/, the shipped JavaScript. It has few files, because Node takes longer to find and open two hundred small files than to run
+ * them. It is CommonJS, which loads everywhere (by `import` and `require`, in Jest, Bun and Deno) and never twice in one process.
+ * Dependencies are not bundled: they are installed next to this package.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { rolldown } from "rolldown";
 
-/** One bundle for each thread: nothing is shared between threads, so each file has just what its thread runs. */
+/** One bundle per thread. Threads share no code, so each file contains only what its thread runs. */
 const BUNDLES = [
   {
     input: {
@@ -49,8 +49,8 @@ export async function bundle(root) {
       comments: false,
       minify: false,
       entryFileNames: "[name].js",
-      // What several entries share is one file, but for what brings a parser of YAML, a server or commands; what is loaded later has a file of
-      // its own.
+      // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server or commands. Lazily loaded
+      // code gets its own file.
       codeSplitting: {
         groups: [{ name: chunk, minShareCount: 2, test: /src\/(?!config\/|server\/|cli\/)/ }],
       },
@@ -61,11 +61,11 @@ export async function bundle(root) {
     });
     await build.close();
   }
-  // Whatever the package around it says.
+  // Marks lib/ as CommonJS, whatever the enclosing package declares.
   writeFileSync(join(lib, "package.json"), `${JSON.stringify({ type: "commonjs" })}\n`);
 }
 
-/** Leaves import() as it is where the program names the module: that may be an ES module, and is given as a URL. */
+/** Preserves import() of modules that the user's program names: they may be ES modules, and are given as URLs. */
 const importsOfUsers = {
   name: "imports of users",
   transform: (code) => code.replaceAll(/\bimport\((?!["'])/g, "importOfUser("),
@@ -75,10 +75,10 @@ const importsOfUsers = {
   },
 };
 
-/** Packages that many programs never need, or not at once: each is loaded where it is used first. */
+/** Packages that many programs need late or never. Each is loaded on first use. */
 const LATE = ["pino", "superjson"];
 
-/** Puts a require() in the place of each use of the variable that holds such a package. */
+/** Replaces each use of the variable that holds such a package with a require(). */
 const late = {
   name: "late packages",
   renderChunk: (code) =>
@@ -90,7 +90,7 @@ const late = {
     }, code),
 };
 
-/** Packages that are ES modules: require() gives their exports as import does, so nothing is to be put around them. */
+/** Packages that are ES modules: require() returns the same exports as import, so they need no interop wrapper. */
 const esModules = {
   name: "packages that are ES modules",
   renderChunk: (code) =>
@@ -100,7 +100,7 @@ const esModules = {
 };
 const ES_MODULES = ["string-width", "@bomb.sh/tab/commander"];
 
-/** Any character is written as ASCII: one beyond Latin-1 would double the memory that the engine takes for the whole file. */
+/** Escapes all non-ASCII characters: one character beyond Latin-1 would double the memory that the engine needs for the whole file. */
 const ascii = {
   name: "ascii",
   renderChunk: (code) =>

@@ -1,20 +1,20 @@
 /**
- * Makes the types that are shipped, of the declarations in dist/: one file for each entry of the package, with what can be reached from it
- * and nothing else. Members marked `@internal` are left out, with all that only they need.
+ * Builds the shipped types from the declarations in dist/: one file per entry of the package, with only the declarations that are
+ * reachable from it. Members marked `@internal` are omitted, along with everything that only they need.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import ts from "typescript";
 
-/** One file of dist/: what it declares, imports and exports. */
+/** One file of dist/, with its declarations, imports and exports. */
 class DeclarationFile {
   /** Statements by the name that they declare. */
   declared = new Map();
-  /** Where local names come from: `{ from, name }`. */
+  /** Origins of imported local names: `{ from, name }`. */
   imported = new Map();
-  /** What exported names are: `{ from, name }`, with `from` null for what is declared or imported here. */
+  /** Origins of exported names: `{ from, name }`, with `from` null for names that are declared or imported here. */
   exported = new Map();
-  /** Modules whose exports are all passed on. */
+  /** Modules that are re-exported in full. */
   passedOn = [];
 
   constructor(path) {
@@ -64,12 +64,12 @@ class DeclarationFile {
   }
 }
 
-/** The declarations of one entry, each once and under a name of its own. */
+/** The declarations of one entry, each once and under a unique name. */
 class Entry {
   #files;
-  /** Packages whose types may be shown: whoever imports this entry has them. */
+  /** Packages whose types may be exposed, because every user of this entry has them installed. */
   #packages;
-  /** Public names of an earlier entry, by declaration: they are imported from there, so that there is one of each type. */
+  /** Public names of an earlier entry, by declaration. They are imported from there, so that each type exists once. */
   #earlier;
   /** Names of declarations that are in the result. */
   #names = new Map();
@@ -85,7 +85,7 @@ class Entry {
     this.exported = new Map();
     for (const name of [...this.#exportsOf(file)].sort())
       this.exported.set(keyOf(this.#exportOf(file, name)), name);
-    // What is exported has its name before anything else can take it.
+    // Reserve the exported names before other declarations can take them.
     for (const name of this.exported.values()) this.#taken.add(name);
     for (const name of this.exported.values()) this.#nameOf(this.#exportOf(file, name));
   }
@@ -94,7 +94,7 @@ class Entry {
     const imports = [...this.#imports].map(
       ([module, names]) => `import type { ${[...names].sort().join(", ")} } from "${module}";`,
     );
-    // Without an export of its own kind everything would be exported.
+    // Without `export {}`, a declaration file exports everything.
     return `${[...imports, ...this.#texts, "export {};"].join("\n")}\n`;
   }
 
@@ -116,7 +116,7 @@ class Entry {
     return names;
   }
 
-  /** Where the thing is declared that a file exports. */
+  /** Finds the declaration of a name that a file exports. */
   #exportOf(file, name) {
     const found = file.exported.get(name);
     if (found !== undefined) {
@@ -127,7 +127,7 @@ class Entry {
     return this.#from(file, module, name);
   }
 
-  /** Where the thing is declared that a file calls `name`; null for what the language has. */
+  /** Finds the declaration that `name` refers to in a file; null for built-in names. */
   #declarationOf(file, name) {
     const imported = file.imported.get(name);
     if (imported !== undefined) return this.#from(file, imported.from, imported.name);
@@ -142,7 +142,7 @@ class Entry {
     );
   }
 
-  /** The name that a declaration has in the result, which has it from now on. */
+  /** Returns a declaration's name in the output, and adds the declaration if it is new. */
   #nameOf(declaration) {
     const key = keyOf(declaration);
     const known = this.#names.get(key);
@@ -168,7 +168,7 @@ class Entry {
     return own;
   }
 
-  /** A declaration with its comment, and with the names that things have in the result. */
+  /** Returns the text of a declaration with its comment, using the names of the output. */
   #textOf({ file, statement, isExported }) {
     const changes = [];
     const walk = (node) => {
@@ -208,7 +208,7 @@ function isInternal(node) {
   );
 }
 
-/** Whether an identifier stands for a declaration of its file: it is no member, no parameter, and no parameter of a type around it. */
+/** Whether an identifier refers to a declaration of its file, rather than to a member, a parameter or an enclosing type parameter. */
 function isReference(node) {
   const { parent } = node;
   if (ts.isQualifiedName(parent)) return parent.left === node;
@@ -222,7 +222,7 @@ function isReference(node) {
 }
 
 /**
- * Writes the types of the entries, which are given as `[name, path in dist/, packages whose types they show]`; later ones import what the first
+ * Writes the types of the entries, given as `[name, path in dist/, packages whose types they expose]`. Later entries import what the first
  * one exports.
  */
 export function declarations({ from, to, entries }) {

@@ -1,5 +1,5 @@
-// Makes src/gen/raftwork.{js,d.ts} from proto/*.proto. The result is committed; a test says when it is stale.
-// `node scripts/gen.mjs --out DIR` writes elsewhere.
+// Generates src/gen/raftwork.{js,d.ts} from proto/*.proto. The result is committed, and a test fails when it is stale. `node
+// scripts/gen.mjs --out DIR` writes to another directory.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -39,7 +39,7 @@ if (own === js && !js.includes("const $root = {};")) {
 }
 writeFileSync(`${out}/raftwork.js`, own);
 
-// With --force-number no declaration uses Long; the import would ask users for its types.
+// With --force-number no declaration uses Long, and the import would require users to install its types.
 const types = readFileSync(`${out}/raftwork.d.ts`, "utf8").replace(
   /^import Long = require\("long"\);\n/m,
   "",

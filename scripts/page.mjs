@@ -1,13 +1,13 @@
 /**
- * Builds the dashboard from ui/ into lib/ui, from where the server gives it out: one script, one style, the type with its licence. What is
- * larger than it may be fails the build: the page has to be there at once, also on a phone.
+ * Builds the dashboard from ui/ into lib/ui, from where the server serves it: one script, one stylesheet, and the font with its licence.
+ * The build fails above the size limit, because the page must load at once, even on a phone.
  */
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 
-/** Bytes of script and style together, packed. */
+/** Limit for script and stylesheet together, in compressed bytes. */
 const PACKED_MAX = 45 * 1024;
 const FONTS = "node_modules/@fontsource-variable/atkinson-hyperlegible";
 
@@ -33,7 +33,7 @@ export async function page(root) {
     charset: "utf8",
     logLevel: "warning",
   });
-  // The package around it says CommonJS, which bundlers that look through the folder believe.
+  // The enclosing package declares CommonJS, which bundlers that scan the folder would otherwise assume.
   writeFileSync(join(to, "package.json"), `${JSON.stringify({ type: "module" })}\n`);
   for (const name of ["index.html", "icon.svg"])
     copyFileSync(join(root, "ui", name), join(to, name));
