@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * The built package, for processes that tests start: as it is shipped, which loads in half the time of dist/. A process that reaches inside
- * has to have all of dist/: RAFTWORK_TEST_INSIDE=1.
+ * The built package, for processes that tests start. By default it is the shipped bundle, which loads in half the time of dist/. A process
+ * that uses internals must load everything from dist/: set RAFTWORK_TEST_INSIDE=1.
  */
 const from = process.env["RAFTWORK_TEST_INSIDE"] === "1" ? "../../dist/index.js" : "raftwork";
 /** @type {typeof import("../../dist/index.js")} */

@@ -1,9 +1,9 @@
 /**
- * ClusterRuntime looks like a test runtime and is three nodes: real runtimes, the network in memory, disks that forget what was not
- * synced, on virtual time. So one scenario runs on one node and on three, with a client at the leader or at a follower.
+ * Three nodes behind the interface of a test runtime: real runtimes on virtual time, with the in-memory network and disks that lose
+ * unsynced writes. The same scenario can thus run on one node and on three, with the client on the leader or on a follower.
  *
- * When it closes, the nodes must agree: each has the same runs with the same histories, none has stopped, and no step was started
- * again after any of them had its checkpoint.
+ * On close the nodes must agree: each has the same runs with the same histories, none has stopped, and no step was started again after any
+ * node had its checkpoint.
  */
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import type { EventSource, RuntimeEvents } from "../../src/api/events.ts";
@@ -27,11 +27,11 @@ import { TestTime } from "./test-time.ts";
 export interface ClusterMode {
   /** Where the client's calls enter. */
   readonly client: "leader" | "follower";
-  /** What dies at a restart without other workflows. */
+  /** The nodes that are killed by a restart that keeps the workflows. */
   readonly restart: "all" | "leader";
   readonly replay: "onEviction" | "always";
   readonly seed: number;
-  /** Whether the leader is killed at a moment that the seed says, at the latest when the runtime closes. */
+  /** Whether the leader is killed at a seeded random moment, at the latest when the runtime closes. */
   readonly kills: boolean;
 }
 
@@ -41,12 +41,12 @@ const NODES = ["n1", "n2", "n3"];
 const WALL_START_MS = Date.UTC(2026, 0, 1);
 const CALL_TIMEOUT_MS = 10_000;
 const BOUNDS = { timeoutMs: CALL_TIMEOUT_MS, abortSignal: undefined };
-/** Ticks cost real time: there are fewer. */
+/** Fewer ticks, because each costs real time. */
 const TIMING = { tickMs: 25, electionTicks: 8 };
-/** How often it is looked whether the cluster is at rest, and how long it may take to come to it. */
+/** Interval for checking whether the cluster has settled, and the time that it may take to settle. */
 const WATCH_MS = 50;
 const UNREST_MAX_MS = 60_000;
-/** Of the moments at which a leader may be killed this part is taken, by the seed: some die early, some late. */
+/** Probabilities of killing the leader at each opportunity. The seed picks one, so some leaders die early and some late. */
 const KILL_CHANCES = [0.7, 0.3, 0.1];
 const KILL_AFTER_MAX_MS = 3;
 const AWAY_MAX_MS = 400;
@@ -71,11 +71,11 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
   readonly #world: World;
   readonly #dice: SeededRandom;
   readonly #events: EventSource<RuntimeEvents>;
-  /** Those of the processes that live. */
+  /** Event hubs of the live processes. */
   readonly #hubs = new Map<string, EventHub<RuntimeEvents>>();
   readonly #fatal: string[] = [];
   #workflows: readonly AnyWorkflow[];
-  /** Where the client of a cluster whose leader is killed stays. */
+  /** The node that the client stays on when the leader is killed. */
   #client = "";
   #hasKilled = false;
   #reviving: Promise<void> = Promise.resolve();
@@ -103,7 +103,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
     this.#events = pumpedEvents(events, time.pump);
   }
 
-  /** Opens three nodes and waits until one leads and all know it. */
+  /** Opens three nodes and waits until all of them know the leader. */
   static async open(
     mode: ClusterMode,
     options: ClusterRuntimeOptions = {},
@@ -161,18 +161,18 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
     );
   }
 
-  /** Calls of a step's function, without those whose outcome died with a leader that was killed at a moment. */
+  /** Calls of a step's function, except those whose outcome was lost with a randomly killed leader. */
   executions(stepName: string): number {
     const { mode, steps, calls } = this.#world;
     return mode.kills ? calls.lastingCalls(stepName) : steps.executions(stepName);
   }
 
-  /** Attempts of a step, with those that a killed leader was at. */
+  /** Attempts of a step, including those that a killed leader was running. */
   attempts(stepName: string): number {
     return this.#world.calls.attempts(stepName);
   }
 
-  /** Kills what the mode says, or all nodes when their workflows change or time is to pass, and starts it again. */
+  /** Kills and restarts the nodes that the mode selects, or all nodes if their workflows change or time must pass. */
   async restart(
     options: { workflows?: readonly AnyWorkflow[]; downtime?: Duration } = {},
   ): Promise<void> {
@@ -189,7 +189,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
     await this.#start(victims);
   }
 
-  /** Registers a workflow on all nodes, for this life and the next ones. */
+  /** Registers a workflow on all nodes, now and after restarts. */
   registerWorkflow<W extends AnyWorkflow>(definition: W): W {
     const { cluster } = this.#world;
     for (const nodeId of cluster.living) cluster.node(nodeId).registerWorkflow(definition);
@@ -220,7 +220,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
   #listen(nodeId: string, hub: EventHub<RuntimeEvents>): void {
     const { events } = this.#world;
     this.#hubs.set(nodeId, hub);
-    // What a dead process says nobody hears.
+    // Events of a dead process are ignored.
     const isAlive = (): boolean => this.#hubs.get(nodeId) === hub;
     for (const name of EVENT_NAMES) {
       hub.on(name, (event) => {
@@ -233,7 +233,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
     });
   }
 
-  /** A leader has come to a moment at which it may die. */
+  /** Called when a leader reaches a point at which it may be killed. */
   #moment(nodeId: string): void {
     const { mode, cluster, time } = this.#world;
     if (!mode.kills || this.#hasKilled || this.#closing !== null) return;
@@ -270,7 +270,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
     await cluster.until(() => this.#isAtRest());
   }
 
-  /** All nodes live, vote, follow one leader and have applied the same. */
+  /** Whether all nodes are alive, vote, follow one leader and have applied the same entries. */
   #isAtRest(): boolean {
     const { cluster } = this.#world;
     if (cluster.living.length < NODES.length || cluster.leader === null) return false;
@@ -283,7 +283,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
     );
   }
 
-  /** While the cluster is not at rest, time does not jump. */
+  /** Keeps time from jumping until the cluster has settled. */
   #watch(): void {
     const { time } = this.#world;
     this.#unrestMs = this.#closing === null && this.#isAtRest() ? 0 : this.#unrestMs + WATCH_MS;
@@ -333,7 +333,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
         const parts: string[] = [status];
         for (let from = 0; ; ) {
           const request = { from, wait: false };
-          // Nobody but this loop waits for anything, so time would jump past its calls.
+          // Only this loop is waiting, so time would otherwise jump past its calls.
           time.touch();
           const answer = await calls.events({ workflowId, runNumber }, request, BOUNDS);
           for (const event of answer.events) parts.push(JSON.stringify(event, bytesAsText));
@@ -347,7 +347,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
     }
   }
 
-  /** What the runs wait for, for people. */
+  /** Describes what the runs wait for, as readable text. */
   #waiting(): string {
     const { cluster } = this.#world;
     const told = cluster.living.flatMap((nodeId) =>
@@ -369,7 +369,7 @@ function interceptor(nodeId: string, steps: TestSteps, calls: StepCalls): StepIn
     });
 }
 
-/** For texts that are equal when values are: v8.serialize writes one number in two ways, as the engine happens to hold it. */
+/** Makes equal values give equal texts: v8.serialize writes a number in two ways, depending on how the engine stores it. */
 function bytesAsText(_key: string, value: unknown): unknown {
   return value instanceof Uint8Array ? Buffer.from(value).toString("base64") : value;
 }

@@ -1,6 +1,6 @@
 /**
- * TestCluster is a cluster of whole nodes in one process: real runtimes, the network in memory, disks that forget what was not
- * synced when their node is killed, all on virtual time. Whatever is awaited goes through `wait`, which lets time pass.
+ * A cluster of whole nodes in one process: real runtimes on virtual time, with the in-memory network and disks that lose unsynced writes
+ * when their node is killed. Await promises through `wait`, which advances time.
  */
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeEvents } from "../../src/api/events.ts";
@@ -30,15 +30,15 @@ export interface TestNodeOptions {
   readonly initialNodes?: readonly string[];
   readonly join?: readonly string[];
   readonly policy?: MembershipPolicy;
-  /** Nodes that find each other and found the cluster; then `initialNodes` are not listed. */
+  /** Number of nodes that discover each other and bootstrap the cluster; `initialNodes` are then not listed. */
   readonly bootstrapExpect?: number;
-  /** What a node hears of others. */
+  /** The source from which a node discovers others. */
   readonly candidates?: CandidateSource;
   readonly workflows?: readonly AnyWorkflow[];
   readonly execution?: Partial<ExecutionOptions>;
-  /** What a node of another version knows of commands. */
+  /** The command levels of a node that simulates another version. */
   readonly commandLevels?: CommandLevels;
-  /** Where the nodes are. @defaultValue `<nodeId>:<7000 and its number>` */
+  /** Addresses of the nodes. @defaultValue `<nodeId>:<7000 plus its number>` */
   readonly addressOf?: (nodeId: string) => string;
 }
 
@@ -48,19 +48,19 @@ export interface TestClusterOptions extends TestNodeOptions {
   readonly seed: number;
   readonly timing?: TimingOptions;
   readonly limits?: ReplicaLimits;
-  /** Of a node that has others. @defaultValue `limits` */
+  /** Limits of an individual node. @defaultValue `limits` */
   readonly limitsOf?: (nodeId: string) => ReplicaLimits;
   readonly trailingEntries?: number;
   readonly retention?: Retention;
-  /** Told of each step function that is called, with the node that calls it and its key. */
+  /** Called for each call of a step function, with its node and its key. */
   readonly onStep?: (nodeId: string, idempotencyKey: string) => void;
-  /** Stands between a node and the functions of its steps. */
+  /** Intercepts a node's calls of step functions. */
   readonly interceptStep?: (nodeId: string) => StepInterceptor;
-  /** Takes what the nodes log. @defaultValue `lines` does */
+  /** Receives the nodes' log lines. @defaultValue a logger that appends to `lines` */
   readonly logger?: Logger;
-  /** Told of each life of a node, before it is opened. */
+  /** Called before each start of a node. */
   readonly onOpening?: (nodeId: string, events: EventHub<RuntimeEvents>) => void;
-  /** Time with a part that nobody waits for. @defaultValue all timers are waited for */
+  /** A clock with separate housekeeping timers, which are not waited for. @defaultValue all timers are waited for */
   readonly time?: VirtualScheduler & { readonly housekeeping: Scheduler };
 }
 
@@ -73,7 +73,7 @@ interface Lives {
   readonly disk: MemoryDisk;
   life: number;
   opened: Opened | null;
-  /** Ends the waiting for a cluster when the process dies. */
+  /** Aborts the wait for a cluster when the process dies. */
   dying: AbortController;
   scheduler: PausableScheduler;
   housekeeping: PausableScheduler;
@@ -83,7 +83,7 @@ export class TestCluster {
   readonly scheduler: VirtualScheduler;
   readonly network: MemoryNetwork;
   readonly events: string[] = [];
-  /** What the nodes have logged. */
+  /** The nodes' log lines. */
   readonly lines: LogLine[] = [];
   readonly #options: TestClusterOptions;
   readonly #random: SeededRandom;
@@ -109,7 +109,7 @@ export class TestCluster {
     return cluster;
   }
 
-  /** Opens a node; whoever awaits it must let time pass. */
+  /** Opens a node. The caller must advance time while it awaits the result. */
   async start(nodeId: string, options: TestNodeOptions = this.#options): Promise<WorkflowRuntime> {
     const { network } = this;
     const node = this.#node(nodeId);
@@ -127,7 +127,7 @@ export class TestCluster {
     const { frameBytesMax } = checkLimits(limits);
     const { onStep, interceptStep } = this.#options;
     const intercepted = interceptStep?.(nodeId);
-    // Nodes with the same dice would split every vote.
+    // Nodes with the same random numbers would split every vote.
     const random = new SeededRandom(this.#random.below(2 ** 31));
     const ids = new SeededIds(new SeededRandom(this.#random.below(2 ** 31)));
     const all = options.bootstrapExpect === undefined ? this.#options.nodes : [];
@@ -191,22 +191,22 @@ export class TestCluster {
     return opened.runtime;
   }
 
-  /** The runtime of a node that lives. */
+  /** The runtime of a live node. */
   node(nodeId: string): WorkflowRuntime {
     return this.#opened(nodeId).runtime;
   }
 
-  /** What is below it. */
+  /** The internals of a live node. */
   core(nodeId: string): NodeCore {
     return this.#opened(nodeId).core;
   }
 
-  /** Nodes that live. */
+  /** The live nodes. */
   get living(): string[] {
     return [...this.#nodes].filter(([, { opened }]) => opened !== null).map(([nodeId]) => nodeId);
   }
 
-  /** The process dies: what was not synced is gone, nobody hears of it again. */
+  /** Kills a node's process: unsynced writes are lost, and it sends nothing more. */
   kill(nodeId: string): void {
     const node = this.#node(nodeId);
     this.network.crash(nodeId);
@@ -214,12 +214,12 @@ export class TestCluster {
     node.dying.abort(new Error(`${nodeId} died`));
     node.opened?.core.abandon();
     node.opened = null;
-    // Nothing of a dead process runs any more: neither its ticks nor what it had asked for.
+    // Nothing of a dead process runs: neither its ticks nor its scheduled callbacks.
     node.scheduler.stop();
     node.housekeeping.stop();
   }
 
-  /** A process is stopped, as by SIGSTOP: nothing of it runs, what comes for it waits. */
+  /** Pauses a process, as by SIGSTOP: none of its code runs, and incoming messages wait. */
   pause(nodeId: string): void {
     this.network.pause(nodeId);
     const { scheduler, housekeeping } = this.#node(nodeId);
@@ -227,7 +227,7 @@ export class TestCluster {
     housekeeping.stop();
   }
 
-  /** It goes on: what became due runs before what has come is read, as Node does. */
+  /** Resumes a process. As in Node, due timers run before incoming messages are read. */
   resume(nodeId: string): void {
     const { scheduler, housekeeping } = this.#node(nodeId);
     scheduler.endDrain();
@@ -235,17 +235,17 @@ export class TestCluster {
     this.network.resume(nodeId);
   }
 
-  /** The disk of a dead node is replaced by an empty one. */
+  /** Replaces the disk of a dead node with an empty one. */
   wipe(nodeId: string): void {
     this.#nodes.delete(nodeId);
   }
 
-  /** Its disk: what it has outlives the node. */
+  /** A node's disk, whose contents outlive the node. */
   disk(nodeId: string): MemoryDisk {
     return this.#node(nodeId).disk;
   }
 
-  /** The cluster of a node that lives; "" while it has none. */
+  /** The cluster id of a live node; "" while it has none. */
   clusterId(nodeId: string): string {
     return this.#node(nodeId).opened?.core.cluster?.info().clusterId ?? "";
   }
@@ -265,12 +265,12 @@ export class TestCluster {
     );
   }
 
-  /** The node that leads and drives; null when there is none. */
+  /** The leader that is dispatching tasks; null if there is none. */
   get leader(): string | null {
     return this.living.find((nodeId) => this.core(nodeId).group.leads) ?? null;
   }
 
-  /** Leadership is handed to a node. */
+  /** Transfers leadership to a node. */
   async leadBy(nodeId: string): Promise<void> {
     const leader = await this.waitForLeader();
     if (leader === nodeId) return;
@@ -302,7 +302,7 @@ export class TestCluster {
     return promise;
   }
 
-  /** Lets time pass until something holds. */
+  /** Lets time pass until a condition holds. */
   async until(holds: () => boolean, withinMs = 60_000): Promise<void> {
     const end = await this.scheduler.run({
       until: holds,
@@ -322,19 +322,19 @@ export class TestCluster {
     await this.until(() => new Set(applied()).size === 1);
   }
 
-  /** A node has closed by itself: nothing is asked of it any more. */
+  /** Forgets a node that has closed by itself, so that it gets no more calls. */
   forget(nodeId: string): void {
     this.#node(nodeId).opened = null;
   }
 
-  /** Closes one node in order. */
+  /** Closes one node cleanly. */
   async stop(nodeId: string): Promise<void> {
     const { core } = this.#opened(nodeId);
     this.#node(nodeId).opened = null;
     await this.wait(core.close({ drainMs: 0 }));
   }
 
-  /** Closes all nodes in order. */
+  /** Closes all nodes cleanly. */
   async close(): Promise<void> {
     await this.wait(
       Promise.all(this.living.map((nodeId) => this.core(nodeId).close({ drainMs: 0 }))),

@@ -1,8 +1,8 @@
 /**
- * What is committed on the disk of a node that is not running, read by the parts below the runtime: storage, machine
- * and loader. Nothing is driven.
+ * Reads the committed log from the disk of a stopped node, using the layers below the runtime: storage, machine and loader. No workflow is
+ * executed.
  *
- * Of a group with one voter every entry that is on the disk is committed, whatever commit index stands beside it.
+ * In a group with one voter every entry on disk is committed, whatever the stored commit index is.
  */
 import { Machine } from "../../src/machine/machine.ts";
 import type { Command } from "../../src/model/command.ts";
@@ -19,23 +19,23 @@ import { MemoryState } from "./memory-state.ts";
 
 const GROUP = 1;
 const WHOLE_STATE: KeyRange = { gte: "", lt: "\u{10ffff}" };
-/** Entries that are read although they are known, to see that they are still the same. */
+/** Number of known entries that are read again, to check that they have not changed. */
 const KNOWN_ENTRIES = 50;
 
-/** What a disk has. */
+/** The committed contents of a disk. */
 export interface CommittedLog {
-  /** The entries past those that are known or applied on the disk, and some of those before. */
+  /** The entries after those that are known or applied on the disk, and some earlier ones. */
   readonly entries: readonly Entry[];
-  /** Through this entry the state was on the disk. */
+  /** Applied index of the state on the disk. */
   readonly appliedIndex: number;
-  /** Of the state on the disk with the entries behind it applied: what a start makes of it. */
+  /** Digest of the state on the disk with the later entries applied, as a restart would compute it. */
   readonly digest: string;
 }
 
 /**
- * Reads a disk and closes it; null when no node was formed on it yet.
+ * Reads a disk and closes it. Returns null if no node was created on it yet.
  *
- * @throws {StorageCorruptedError} and others when what is there cannot be read.
+ * @throws {StorageCorruptedError} and other errors if its contents cannot be read.
  */
 export async function readCommitted(
   backend: StorageBackend,
@@ -46,7 +46,7 @@ export async function readCommitted(
     if (!store.groups.includes(GROUP)) return null;
     const group = store.group(GROUP);
     const { appliedIndex, diskState } = group;
-    // All that is not applied on the disk, however much of it is known.
+    // Read every entry that is not applied on the disk, even if it is already known.
     const low = Math.max(group.firstIndex(), Math.min(appliedIndex, after - KNOWN_ENTRIES) + 1);
     const high = group.lastIndex() + 1;
     const entries = low < high ? group.entries({ low, high, maxBytes: Infinity }) : [];
@@ -66,14 +66,14 @@ export async function readCommitted(
   }
 }
 
-/** What of one run is committed. */
+/** The committed events of one run. */
 export interface CommittedRun {
   readonly runId: Uint8Array;
   /** The outcome under each operation key, as text: of its first checkpoint, or "fired" for a timer. */
   readonly outcomes: ReadonlyMap<string, string>;
   /** Payloads of its signals in order. */
   readonly signals: readonly unknown[];
-  /** Its result as text, "failed: …" when it is none; null while it is active. */
+  /** Its result as text, "failed: …" if it has none; null while it is active. */
   readonly ending: string | null;
 }
 
@@ -83,14 +83,11 @@ interface RunNotes extends CommittedRun {
   ending: string | null;
 }
 
-/**
- * The same log, applied once and in order to a machine that began empty and never stops: what every disk is compared
- * with.
- */
+/** The reference for every disk: the same log, applied once and in order to a machine that started empty and never stops. */
 export class CommittedHistory {
   /** By workflow id; each is used once. */
   readonly runs = new Map<string, RunNotes>();
-  /** Idempotency keys of steps with a committed outcome: nothing may run under them any more. */
+  /** Idempotency keys of steps with a committed outcome; no step may run under them again. */
   readonly settledKeys = new Set<string>();
   /** Newest attempt of a step that is known to have failed, by idempotency key. */
   readonly failedAttempts = new Map<string, number>();
@@ -100,16 +97,16 @@ export class CommittedHistory {
   readonly #newest = new Map<number, string>();
   #lastIndex = 0;
 
-  /** Everything through this entry is known. */
+  /** Index of the last known entry. */
   get lastIndex(): number {
     return this.#lastIndex;
   }
 
-  /** Takes what a disk has; says what is wrong with it. */
+  /** Adds a disk's contents, and returns the contradictions found in them. */
   async take({ entries, digest }: CommittedLog): Promise<string[]> {
     const wrong: string[] = [];
     const first = entries[0]?.index ?? this.#lastIndex + 1;
-    // The log of a group begins behind an entry of index 1 that nobody wrote.
+    // A group's log starts after a synthetic entry with index 1.
     const expected = this.#lastIndex === 0 ? 2 : this.#lastIndex + 1;
     if (first > expected) wrong.push(`the log begins at ${first}, known through ${expected - 1}`);
     const end = entries[entries.length - 1]?.index ?? 0;

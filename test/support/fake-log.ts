@@ -1,9 +1,9 @@
 /**
- * FakeLog is a ReplicatedLog in memory whose every move is made by the test: what is proposed waits until `commit`,
- * leadership comes and goes by `lead` and `depose`, and what is saved reaches the disk at once or by `saveAll`.
+ * An in-memory ReplicatedLog that the test controls: proposals wait until `commit`, leadership changes with `lead` and `depose`, and saved
+ * state reaches the disk at once or with `saveAll`.
  *
- * Entries live in `FakeDisk`, so that a second FakeLog over the same disk is the node after a restart: it delivers
- * again everything after the applied index on disk.
+ * Entries are stored in `FakeDisk`, so a second FakeLog over the same disk acts as the node after a restart: it redelivers everything
+ * after the applied index on disk.
  */
 import { NoQuorumError } from "../../src/errors/index.ts";
 import { encodeBatch } from "../../src/model/batch.ts";
@@ -27,19 +27,19 @@ interface FakeEntry {
   readonly bytes: Uint8Array;
 }
 
-/** Entries behind an index, as nobody here has proposed them. */
+/** Returns the entries after an index, as if another node had proposed them. */
 function committed(entries: readonly FakeEntry[], after: number): LogEvent[] {
   return entries.map(({ term, bytes }, at) => {
     return { type: "committed", index: after + at + 1, term, bytes, tickets: null };
   });
 }
 
-/** What survives a restart. */
+/** The data that survives a restart. */
 export class FakeDisk {
   readonly entries: FakeEntry[] = [];
   readonly state = new MemoryState();
   appliedIndex = 0;
-  /** So much was applied and told before it is opened; 0 for no more than what is applied. */
+  /** Index through which entries were applied and reported before opening; 0 means the applied index. */
   toldIndex = 0;
   term = 1;
   generation = 0;
@@ -60,9 +60,9 @@ export class FakeLog implements ReplicatedLog {
   #unsaved: { appliedIndex: number; changes: StateChanges }[] = [];
   #applied: number;
   room = true;
-  /** Without a leader reads are answered after so long with NoQuorumError; null: on a node that is all there is. */
+  /** Without a leader, reads fail with NoQuorumError after this time; null for a standalone node. */
   noQuorumAfterMs: number | null = null;
-  /** False: no majority has been heard of. */
+  /** False: the leader lease has expired. */
   contact = true;
   /** Machine time of the next batch; the scheduler's wall clock when null. */
   clock: number | null = null;
@@ -133,7 +133,7 @@ export class FakeLog implements ReplicatedLog {
 
   save(change: AppliedPosition & { changes: StateChanges }): void {
     const { appliedIndex, generation, changes } = change;
-    // Of a state that was replaced: refused, and harmless.
+    // A save of a replaced state is refused, which is harmless.
     if (this.closed || generation < this.disk.generation) return;
     const isApplied = appliedIndex <= this.#applied && appliedIndex >= this.disk.appliedIndex;
     invariant(isApplied, `state of ${appliedIndex}, applied is ${this.#applied}`);
@@ -192,7 +192,7 @@ export class FakeLog implements ReplicatedLog {
 
   // ---- the test's side
 
-  /** This node becomes leader; its first entry is committed with it unless told otherwise. */
+  /** Makes this node leader, and by default commits its first entry. */
   lead({ commitFirst = true }: { commitFirst?: boolean } = {}): void {
     this.disk.term += 1;
     this.#leading = true;
@@ -238,7 +238,7 @@ export class FakeLog implements ReplicatedLog {
     );
   }
 
-  /** Appends a batch that somebody else proposed, or ours. */
+  /** Appends a batch that this node or another one proposed. */
   append(bytes: Uint8Array, tickets: readonly number[] | null): void {
     this.disk.entries.push({ term: this.disk.term, bytes });
     this.deliver([
@@ -246,7 +246,7 @@ export class FakeLog implements ReplicatedLog {
     ]);
   }
 
-  /** Log and state of another node arrive as a snapshot, in one burst with the entries that follow ours before it. */
+  /** Installs another node's log and state as a snapshot, in one burst with the entries that precede it and follow ours. */
   install(from: FakeDisk, entriesBefore = 0): void {
     const first = this.lastIndex;
     const before = committed(from.entries.slice(first, first + entriesBefore), first);
@@ -263,17 +263,17 @@ export class FakeLog implements ReplicatedLog {
     this.deliver([...before, { type: "snapshotInstalled", index, term, generation }]);
   }
 
-  /** Another replica leads. */
+  /** Makes another replica the leader. */
   ledBy(leaderReplicaId: number): void {
     this.deliver([{ type: "leaderKnown", term: this.disk.term, leaderReplicaId }]);
   }
 
-  /** The entries that another node's log has and this one does not. */
+  /** Appends the entries that another node's log has and this one is missing. */
   follow(other: FakeDisk): void {
     for (const { bytes } of other.entries.slice(this.lastIndex)) this.append(bytes, null);
   }
 
-  /** Drops what is proposed. */
+  /** Drops the pending proposals. */
   drop(reason: DropReason): void {
     const tickets = this.proposed.map(({ ticket }) => ticket);
     this.proposed = [];

@@ -1,6 +1,6 @@
 /**
- * The network between log hosts in one process: messages and snapshots, late by the dice, lost by ratios, cut off on
- * request, all on virtual time.
+ * The network between log hosts in one process, on virtual time. Messages and snapshots are randomly delayed, lost at configured rates,
+ * and cut off on request.
  */
 import type { Message } from "../../src/raft/types.ts";
 import type { Replica } from "../../src/replica/replica.ts";
@@ -8,25 +8,25 @@ import type { OutgoingSnapshot, SendSnapshot } from "../../src/replica/replica-h
 import type { Random } from "../../src/util/random.ts";
 import type { Scheduler } from "../../src/util/scheduler.ts";
 
-/** What goes wrong; ratios are probabilities. */
+/** Injected faults; ratios are probabilities. */
 export interface NetworkFaults {
   readonly messageLossRatio?: number;
   /** The connection breaks before a chunk. */
   readonly chunkLossRatio?: number;
-  /** A chunk is changed on its way. */
+  /** A chunk is corrupted in transit. */
   readonly chunkDamageRatio?: number;
   /** Time that a chunk takes, in ms. */
   readonly chunkDelayMs?: number;
 }
 
-/** How often a broken connection is made again for one snapshot. */
+/** Maximum number of connections for one snapshot. */
 const CONNECTIONS_MAX = 3;
 
 export class LogNetwork {
   /** Cut off from all others. */
   readonly cut = new Set<number>();
   faults: NetworkFaults = {};
-  /** Messages that are lost beside those by the dice. */
+  /** Selects messages to drop, in addition to the random losses. */
   isLost: (message: Message) => boolean = () => false;
   /** Chunks that have arrived. */
   chunks = 0;
@@ -41,7 +41,7 @@ export class LogNetwork {
     this.#random = random;
   }
 
-  /** A process takes part; null: it is gone. */
+  /** Attaches a replica, or detaches it if null. */
   connect(id: number, replica: Replica | null): void {
     if (replica === null) this.#replicas.delete(id);
     else this.#replicas.set(id, replica);
@@ -61,7 +61,7 @@ export class LogNetwork {
     }
   }
 
-  /** What a host of this node sends snapshots by. */
+  /** Returns the function with which this node's host sends snapshots. */
   snapshotsOf(from: number): SendSnapshot {
     return (outgoing) => this.#carry(from, outgoing);
   }
@@ -103,7 +103,7 @@ export class LogNetwork {
       this.onChunk?.(message.to, number);
       number += 1;
       yield copy;
-      // Whoever takes them may have used the bytes for something else by now.
+      // The receiver must not keep the bytes: the buffer may have been reused by now.
       copy.fill(0);
     }
   }

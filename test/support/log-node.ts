@@ -25,7 +25,7 @@ export interface SeenCommand {
   readonly ticket: number | null;
 }
 
-/** A state machine that keeps what it applies: each command's text under its index and place. */
+/** A state machine that stores each applied command's text under its index and position. */
 export class RecordingSink implements LogSink {
   readonly seen: SeenCommand[] = [];
   readonly dropped: { ticket: number; reason: DropReason }[] = [];
@@ -34,9 +34,9 @@ export class RecordingSink implements LogSink {
   firstIndex = 0;
   savedIndex = 0;
   appliedIndex: number;
-  /** Set to hold back every answer, as a host that is behind. */
+  /** Set to hold back every acknowledgement, like a lagging host. */
   isHolding = false;
-  /** Set to give state when it is asked for only; it is given with every answer otherwise. */
+  /** Set to provide state only on request; otherwise it is provided with every acknowledgement. */
   isAsked = false;
   onCommand: ((command: SeenCommand) => void) | null = null;
   /** Indexes of the snapshots that were installed. */
@@ -84,7 +84,7 @@ export class RecordingSink implements LogSink {
     if (isRequested || (applied > 0 && !this.isAsked)) this.#give();
   }
 
-  /** Answers everything, and gives the state. */
+  /** Acknowledges everything, and provides the state. */
   save(): void {
     this.#answer();
     this.#give();
@@ -137,7 +137,7 @@ export interface LogNodeOptions {
   readonly replicaId?: number;
   readonly voters?: readonly number[];
   readonly learners?: readonly number[];
-  /** A new replica of a group that is there already. */
+  /** A new replica of an existing group. */
   readonly isBlank?: boolean;
   readonly seed?: number;
   readonly host?: Partial<LogHostOptions>;
@@ -147,7 +147,7 @@ export interface LogNodeOptions {
 
 let tickets = 0;
 
-/** Opens a node, forming its group when the disk is empty. Run the scheduler beside it: opening writes. */
+/** Opens a node, and creates its group if the disk is empty. Run the scheduler meanwhile, because opening writes. */
 export async function openLogNode(options: LogNodeOptions): Promise<LogNode> {
   const { disk, scheduler, replicaId = 1, voters = [1] } = options;
   const backend = await disk.open();
@@ -191,7 +191,7 @@ export async function openLogNode(options: LogNodeOptions): Promise<LogNode> {
   };
 }
 
-/** Runs virtual time until a promise has settled, and gives what it resolved to. */
+/** Runs virtual time until a promise has settled, and returns its value. */
 export async function finish<T>(scheduler: VirtualScheduler, promise: Promise<T>): Promise<T> {
   let isSettled = false;
   const settled = promise.finally(() => {

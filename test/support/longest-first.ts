@@ -1,4 +1,4 @@
-/** Files that take long begin first, so that two workers end at about the same time. */
+/** Slow files start first, so that two workers finish at about the same time. */
 import { relative } from "node:path";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 

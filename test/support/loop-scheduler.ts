@@ -1,4 +1,4 @@
-/** Immediates by hand, in iterations as an event loop has them, and a clock that the test moves. */
+/** A scheduler whose immediates the test runs in event-loop iterations, and whose clock the test advances. */
 import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 
 export class LoopScheduler implements Scheduler {
@@ -26,7 +26,7 @@ export class LoopScheduler implements Scheduler {
 
   clearImmediate(): void {}
 
-  /** Runs what was asked for before; gives back whether there was anything. */
+  /** Runs the callbacks that were scheduled earlier; returns whether there were any. */
   iterate(): boolean {
     const callbacks = this.#next;
     this.#next = [];

@@ -36,7 +36,7 @@ export class MemoryState implements StateReader {
     return new StorageCorruptedError({ dataDir: "memory", found: `row ${key}`, cause });
   }
 
-  /** Writes at once what a batch has changed, and gives it as rows. */
+  /** Writes a batch's changes at once, and returns them as rows. */
   apply({ keys, values, tails }: AppliedChanges): StateChanges {
     const into = { keys: [...keys], values: [...values] };
     for (const tail of tails) this.#tails.add(tail);

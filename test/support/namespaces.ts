@@ -1,16 +1,16 @@
-/** Namespaces of the kernel, for tests of what only containers have. Where a machine cannot make them, the reason is said. */
+/** Kernel namespaces, for tests of container behaviour. If a machine cannot create them, the reason is printed. */
 import { spawnSync } from "node:child_process";
 
-/** A way to start a program as the first process of a container: what to call, and what comes before the program. */
+/** A way to start a program as the first process of a container: the command, and the arguments before the program. */
 export interface FirstProcess {
   readonly command: string;
   readonly args: readonly string[];
 }
 
-/** How to start the first process of a PID namespace; null, and a line that says why, where that cannot be. */
+/** Returns how to start the first process of a PID namespace. If that is impossible, prints why and returns null. */
 export function asFirstProcess(): FirstProcess | null {
   const args = ["--pid", "--fork", "--mount-proc"];
-  // Who is not root may have a namespace of users, in which he is.
+  // An unprivileged user may be able to create a user namespace and be root in it.
   for (const more of [[], ["--user", "--map-root-user"]]) {
     const all = [...more, ...args];
     if (spawnSync("unshare", [...all, "true"]).status === 0)
@@ -20,10 +20,10 @@ export function asFirstProcess(): FirstProcess | null {
   return null;
 }
 
-/** A machine of a network that only the test has. */
+/** A host in a private test network. */
 export interface TestHost {
   readonly address: string;
-  /** What comes before a command that is to run there. */
+  /** The prefix that runs a command on this host. */
   readonly within: readonly [string, ...string[]];
 }
 
@@ -33,7 +33,7 @@ export interface TestNetwork {
   close(): void;
 }
 
-/** Makes hosts with an address each, on one bridge; null, and a line that says why, where that cannot be. */
+/** Creates hosts with one address each, on one bridge. If that is impossible, prints why and returns null. */
 export function openNetwork(count: number): TestNetwork | null {
   const names: string[] = [];
   const close = (): void => {
@@ -61,7 +61,7 @@ export function openNetwork(count: number): TestNetwork | null {
       ip("-n", name, "address", "add", `${address}/24`, "dev", "eth");
       ip("-n", name, "link", "set", "eth", "up");
       ip("-n", name, "link", "set", "lo", "up");
-      // Packets for groups of hosts need a way out, too.
+      // Multicast packets need a route, too.
       ip("-n", name, "route", "add", "default", "dev", "eth");
       return { address, within: ["ip", "netns", "exec", name] };
     });

@@ -1,4 +1,4 @@
-/** A scheduler of one process among several: while it is stopped, as by SIGSTOP, nothing of it runs. */
+/** The scheduler of one process among several. While it is paused, as by SIGSTOP, none of its callbacks run. */
 import { type Scheduler, systemScheduler, type TimerHandle } from "../../src/util/scheduler.ts";
 
 /** One timer; without a callback when it was cancelled. */
@@ -60,7 +60,7 @@ export class PausableScheduler implements Scheduler {
     this.#held ??= [];
   }
 
-  /** What became due meanwhile runs now, in order. */
+  /** Runs the callbacks that became due meanwhile, in order. */
   endDrain(): void {
     const held = this.#held ?? [];
     this.#held = null;

@@ -1,7 +1,7 @@
 // @ts-check
 /**
- * Runs of random operations for the tests that kill processes, in plain JavaScript on the built package. What a run does is in its id,
- * so that every process, also one that was not there when it began, computes the same: `r<life>-<count>-<seed>-<length>`.
+ * Runs of random operations for the tests that kill processes, in plain JavaScript on the built package. A run's id determines its
+ * operations, so that every process computes the same ones, even one that started later: `r<life>-<count>-<seed>-<length>`.
  */
 import { setTimeout as delay } from "node:timers/promises";
 import { defineWorkflow } from "./built.mjs";
@@ -19,7 +19,7 @@ import { defineWorkflow } from "./built.mjs";
 const SIGNAL = 9;
 const KINDS = 10;
 
-/** Dice of a program: a linear congruential generator. @param {number} seed */
+/** A program's random numbers: a linear congruential generator. @param {number} seed */
 export function diceOf(seed) {
   let state = seed >>> 0;
   /** @param {number} limit */
@@ -29,13 +29,13 @@ export function diceOf(seed) {
   };
 }
 
-/** Seed and number of operations of a run, which its id has. @param {string} workflowId */
+/** Parses the seed and the number of operations from a run's id. @param {string} workflowId */
 function programOf(workflowId) {
   const [, , seed = "0", length = "0"] = workflowId.split("-");
   return { seed: Number(seed), length: Number(length) };
 }
 
-/** How many signals a program waits for: the throws of its dice that mean one. @param {string} workflowId */
+/** Number of signals that a program waits for, counted from its random draws. @param {string} workflowId */
 export function signalsOf(workflowId) {
   const { seed, length } = programOf(workflowId);
   const dice = diceOf(seed);
@@ -51,7 +51,7 @@ export function defineRandomProgram({ seen: told, perform }) {
     const kinds = Array.from({ length }, () => dice(KINDS));
     /** @type {unknown[]} */
     const seen = [];
-    /** Every value that the function was given is acknowledged under the key of its operation. */
+    /** Every value that the function receives is acknowledged under the key of its operation. */
     const note = (/** @type {string} */ key, /** @type {unknown} */ value) => {
       told(workflowId, key, value);
       seen.push(value);
@@ -62,7 +62,7 @@ export function defineRandomProgram({ seen: told, perform }) {
       counts.set(name, count + 1);
       return `${name}#${count}`;
     };
-    /** A step whose first attempts fail, and may wait for so long that a leader can change in between. */
+    /** A step whose first attempts fail, and whose backoff may be long enough for a leader change. */
     const step = async (
       /** @type {string} */ name,
       { failures = 0, delayMs = 0, retryMs = 5 } = {},

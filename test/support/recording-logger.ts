@@ -8,7 +8,7 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-/** Keeps what is logged. */
+/** Returns a logger that appends to `lines`. */
 export function recordingLogger(lines: LogLine[], bound: object = {}): Logger {
   const log =
     (level: string) =>

@@ -1,6 +1,6 @@
 /**
- * StepCalls writes down which steps the nodes of a cluster call, and looks at each call for the promise that matters most: once any
- * node has applied a step's checkpoint, nobody starts that step again.
+ * Records the step calls of a cluster's nodes, and checks each against the main guarantee: once any node has applied a step's checkpoint,
+ * no node starts that step again.
  */
 import type { StepContext } from "../../src/api/context.ts";
 import type { EventSource, RuntimeEvents } from "../../src/api/events.ts";
@@ -11,16 +11,16 @@ export interface StepCall {
   readonly name: string;
   readonly step: StepContext;
   readonly nodeId: string;
-  /** Another one for each process. */
+  /** Identifies the process instance. */
   readonly life: object;
 }
 
 interface Operation {
   readonly name: string;
   life: object;
-  /** Of the leader that wanted the newest call. */
+  /** Term of the leader that requested the newest call. */
   term: number;
-  /** Calls in that life and for that leader. */
+  /** Calls in that process and for that leader. */
   calls: number;
   attempt: number;
 }
@@ -28,19 +28,19 @@ interface Operation {
 const fieldsOf = new WeakMap<Logger, Readonly<Record<string, unknown>>>();
 
 export class StepCalls {
-  /** Promises that were broken. */
+  /** Violated guarantees. */
   readonly wrong: string[] = [];
   readonly #operations = new Map<string, Operation>();
   readonly #settled = new Set<string>();
 
-  /** Hears of checkpoints that a node has applied. */
+  /** Listens for checkpoints that a node has applied. */
   listen(events: EventSource<RuntimeEvents>): void {
     events.on("checkpointSet", ({ workflowId, runNumber, key }) => {
       this.#settled.add(JSON.stringify([workflowId, runNumber, key]));
     });
   }
 
-  /** A logger whose children know what they are bound to: that is how a step's context tells its operation. */
+  /** A logger whose children expose their bindings, which is how a step's context reveals its operation. */
   logger(inner: Logger, bound: Readonly<Record<string, unknown>> = {}): Logger {
     const logger: Logger = {
       debug: (fields, message) => inner.debug(fields, message),
@@ -75,14 +75,14 @@ export class StepCalls {
   }
 
   /**
-   * Calls of the steps of a name in the process that called each last, for the leader that wanted it: none whose outcome died with
-   * either of them.
+   * Counts the calls of the steps with this name in the process that called each last, for the leader that requested it. Calls whose
+   * outcome was lost with either of them do not count.
    */
   lastingCalls(name: string): number {
     return this.#sum(name, ({ calls }) => calls);
   }
 
-  /** Newest attempts of the steps of a name, added up. Those that a process took with it count. */
+  /** Sum of the newest attempt numbers of the steps with this name. Attempts that died with a process count. */
   attempts(name: string): number {
     return this.#sum(name, ({ attempt }) => attempt);
   }

@@ -1,4 +1,4 @@
-/** A network over plain TCP, such as a user could write: one socket for each stream, each message behind its length. */
+/** A network over plain TCP, such as a user could write: one socket per stream, each message prefixed with its length. */
 import { once } from "node:events";
 import { createServer, type Server, Socket } from "node:net";
 import { ListenFailedError } from "../../src/errors/index.ts";
@@ -14,7 +14,7 @@ import {
 } from "../../src/transport/wire.ts";
 
 const LENGTH_BYTES = 4;
-/** Behind it comes nothing more. */
+/** Marks the end of a stream. */
 const END = 0xffff_ffff;
 
 export class TcpWire implements Wire {
@@ -24,7 +24,7 @@ export class TcpWire implements Wire {
   async listen({ host, port }: WireListenOptions, accept: WireAcceptor): Promise<string> {
     const server = createServer((socket) => {
       this.#keep(socket);
-      // The first byte says what the stream is for.
+      // The first byte identifies the kind of stream.
       socket.once("readable", () => {
         const method = WIRE_METHODS[(socket.read(1) as Buffer | null)?.[0] ?? -1];
         if (method === undefined) {
@@ -133,7 +133,7 @@ class TcpStream implements WireStream {
         if (waiting === null) return;
         if (waiting === END) {
           waiting = null;
-          // The accepting side has the last word.
+          // The accepting side ends the stream.
           if (this.#isOpening) close(null);
           else handler.onEnd?.();
           continue;
@@ -145,7 +145,7 @@ class TcpStream implements WireStream {
       }
     };
     socket.on("readable", take);
-    // What came with the first byte is there already, and nobody says so again.
+    // Data that arrived with the first byte is already buffered, and triggers no further event.
     process.nextTick(take);
     socket.once("connect", () => {
       hasConnected = true;

@@ -1,6 +1,6 @@
 /**
- * TestTime is the time of a test runtime, for a whole cluster: it goes on while somebody awaits something, and jumps to the next
- * timer that a run waits for when nothing but housekeeping is left. A sleep of a year on three nodes takes milliseconds.
+ * The virtual time of a test runtime, for a whole cluster. It advances while the test awaits something, and jumps to the next timer that a
+ * run waits for when only housekeeping is left. A sleep of a year on three nodes takes milliseconds.
  */
 import { TestClock } from "../../src/testing/test-clock.ts";
 import { type StepsInFlight, TestPump } from "../../src/testing/test-pump.ts";
@@ -11,13 +11,13 @@ import {
 } from "../../src/testing/virtual-scheduler.ts";
 import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 
-/** What it stands on. */
+/** Options of {@link TestTime}. */
 export interface TestTimeOptions {
   readonly wallStartMs: number;
   readonly steps: StepsInFlight;
-  /** Real time that steps under way get before virtual time goes on without them, in ms. */
+  /** Real time that steps in flight get before virtual time advances without them, in ms. */
   readonly stepGraceMs: number;
-  /** What the runs wait for, for people. */
+  /** Describes what the runs wait for, as readable text. */
   readonly waiting: () => string;
 }
 
@@ -60,12 +60,12 @@ export class TestTime extends VirtualScheduler {
     this.#clock.scheduler.clearImmediate(handle);
   }
 
-  /** Something goes on: time does not jump. */
+  /** Records activity, so that time does not jump. */
   touch(): void {
     this.#clock.touch();
   }
 
-  /** Moves time on while no node is there. */
+  /** Advances time while no node is running. */
   pass(durationMs: number): void {
     this.#clock.pass(durationMs);
   }
@@ -75,7 +75,7 @@ export class TestTime extends VirtualScheduler {
     return this.pump.during(work);
   }
 
-  /** Looks once a millisecond, so time does not jump. */
+  /** Checks once a millisecond, so time does not jump. */
   override run({ until, untilMs = Infinity }: RunOptions = {}): Promise<RunEnd> {
     return this.during(
       new Promise<RunEnd>((resolve) => {

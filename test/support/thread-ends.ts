@@ -1,6 +1,6 @@
 /**
- * The line between the main thread and that of a Raft host with both ends in one thread: what is sent is copied as between threads, and
- * arrives when the test says so. Ends that only note what arrives stand in for the side that is not tested.
+ * The channel between the main thread and a Raft host's thread, with both ends in one thread. Messages are copied as between threads, and
+ * arrive when the test delivers them. Ends that only record messages stand in for the side that is not tested.
  */
 import type { TransferListItem } from "node:worker_threads";
 import { type ChannelPort, ThreadChannel } from "../../src/runtime/thread/channel.ts";
@@ -42,22 +42,22 @@ export class PumpedPorts {
   });
   readonly #waiting: (() => void)[] = [];
 
-  /** How many messages are under way. */
+  /** Number of messages in flight. */
   get waiting(): number {
     return this.#waiting.length;
   }
 
-  /** Delivers one that is under way, if there is one. */
+  /** Delivers one message in flight, if there is one. */
   deliver(): void {
     this.#waiting.shift()?.();
   }
 
-  /** Delivers what is under way, and what is sent because of it at once, in order. */
+  /** Delivers the messages in flight, and those that they immediately cause, in order. */
   pump(): void {
     for (let next = this.#waiting.shift(); next !== undefined; next = this.#waiting.shift()) next();
   }
 
-  /** Delivers until a promise is settled, which must not wait for anything but the line. */
+  /** Delivers messages until a promise has settled. The promise must wait only for the channel. */
   async settle<T>(promise: Promise<T>): Promise<T> {
     const state = { isSettled: false };
     const settled = (): void => {
@@ -73,10 +73,10 @@ export class PumpedPorts {
   }
 }
 
-/** What has arrived at an end: posts and calls, by name with what came. */
+/** A post or call that has arrived at an end: its name and its body. */
 export type Arrived = readonly [name: string, body: unknown];
 
-/** The end of the host's thread. It notes what arrives; of calls it answers those that have nothing to say. */
+/** The host thread's end. Records messages, and answers only calls that have no result. */
 export function notingHost(port: ChannelPort, arrived: Arrived[]): ThreadChannel<ToMain, ToHost> {
   const note =
     (name: string) =>
@@ -118,7 +118,7 @@ export function notingHost(port: ChannelPort, arrived: Arrived[]): ThreadChannel
   });
 }
 
-/** The end of the main thread. It notes what arrives, and answers no call. */
+/** The main thread's end. Records messages, and answers no call. */
 export function notingMain(port: ChannelPort, arrived: Arrived[]): ThreadChannel<ToHost, ToMain> {
   const note =
     (name: string) =>

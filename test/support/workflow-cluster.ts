@@ -1,6 +1,6 @@
 /**
- * Several nodes that run workflows, put together as the runtime does it, on disks in memory and a network that carries
- * snapshots, on virtual time.
+ * Several nodes that run workflows, assembled as in the runtime, on virtual time, with in-memory disks and a network that carries
+ * snapshots.
  */
 import type { AnyWorkflow, OutputOf } from "../../src/api/definition.ts";
 import type { RunEnding } from "../../src/api/service.ts";
@@ -27,11 +27,11 @@ export interface WorkflowNode {
   readonly store: NodeStore;
   readonly host: LogHost;
   readonly group: WorkflowGroup;
-  /** What it told: `started x`, `completed x` … */
+  /** Events that it emitted: `started x`, `completed x` … */
   readonly events: string[];
-  /** Broken invariants, and whatever else stops a node. */
+  /** Invariant violations, and other errors that stop a node. */
   readonly fatal: unknown[];
-  /** Runs that stand still, determinism mismatches. */
+  /** Blocked runs and determinism mismatches. */
   readonly complaints: unknown[];
   leads: boolean;
 }
@@ -93,7 +93,7 @@ export class WorkflowCluster {
     return node;
   }
 
-  /** The process dies. */
+  /** Kills a node's process. */
   async crash(id: number): Promise<void> {
     const node = this.node(id);
     if (this.disk(id).isOpen) this.disk(id).crash();
@@ -113,7 +113,7 @@ export class WorkflowCluster {
     return found;
   }
 
-  /** Crashes whoever leads until this node does. */
+  /** Crashes each leader until this node leads. */
   async makeLead(id: number): Promise<void> {
     for (let tries = 0; tries < 40; tries += 1) {
       const leader = await this.leader();
