@@ -57,7 +57,7 @@ export interface BulkResult {
 /** Dependencies of `forEachRun`. */
 export interface BulkCalls {
   readonly list: (query: RunQuery) => Promise<ListAnswer>;
-  readonly frame: HandleDependencies;
+  readonly dependencies: HandleDependencies;
 }
 
 const CONTINUED = "continuedAsNew";
@@ -116,7 +116,7 @@ export async function forEachRun(
 }
 
 async function* runsOf(
-  { list, frame }: BulkCalls,
+  { list, dependencies }: BulkCalls,
   query: RunQuery,
   abortSignal: AbortSignal | undefined,
 ): AsyncGenerator<{ readonly run: WorkflowRun; readonly summary: RunSummary }, void, undefined> {
@@ -139,7 +139,7 @@ async function* runsOf(
       const { workflowId, runNumber, workflowName: name, workflowVersion: version } = summary;
       const follow = status === "running" || isFollowed;
       const target = { workflowId, runNumber, workflow: { name, version }, follow, started: false };
-      yield { run: new RunHandle(frame, target), summary };
+      yield { run: new RunHandle(dependencies, target), summary };
     }
     cursor = page.nextCursor;
   } while (cursor !== null);

@@ -3,8 +3,8 @@
  * contract works over the network.
  */
 import type { Attribute } from "../model/attribute.ts";
-import type { IfClosed, IfRunning, Outcome, Place, QueueLimits } from "../model/command.ts";
-import type { RunEvent, RunStatusWord } from "../model/history-event.ts";
+import type { IfClosed, IfRunning, Outcome, QueueEntry, QueueLimits } from "../model/command.ts";
+import type { RunEvent, RunStatusName } from "../model/history-event.ts";
 import type { RunQuery } from "../model/run-listing.ts";
 import type { CountRequest } from "../model/run-tally.ts";
 import type { RunName } from "../model/state-keys.ts";
@@ -38,7 +38,7 @@ export interface StartRequest {
   /** Delivered atomically with the start, to the new or existing run. */
   readonly signal?: SignalRequest | undefined;
   /** The run's queue entry. */
-  readonly place?: Place | undefined;
+  readonly place?: QueueEntry | undefined;
   /** The run starts executing this long after the last start that found it waiting. */
   readonly debounceMs?: number | undefined;
   /** Maximum debounce delay after the first start. */
@@ -91,7 +91,7 @@ export interface WaitBounds {
 export interface RunEnding {
   /** Number of the run that ended, which may be a successor by continue-as-new. Not set for a child. */
   readonly runNumber?: number | undefined;
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
   readonly outcome: Outcome | null;
   /** Reason of a termination, if one was given. */
   readonly reason: string | null;

@@ -1,7 +1,7 @@
 /** Validates the arguments of a start, including its queue and debounce options, and builds the request. */
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
 import { type Attribute, searchableOf } from "../model/attribute.ts";
-import type { Place } from "../model/command.ts";
+import type { QueueEntry } from "../model/command.ts";
 import { DEDUPE_WINDOW_MS } from "../model/limits.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { encodeChecked } from "../model/payload-codec.ts";
@@ -92,7 +92,7 @@ function startTiming(
 function queueEntryOf(
   { name, queue }: { readonly name: string; readonly queue: { readonly name: string } | null },
   { queueKey, priority, debounce }: StartTiming,
-): Place | undefined {
+): QueueEntry | undefined {
   if (queue !== null) return { queue: queue.name, key: queueKey ?? "", priority: priority ?? 0 };
   const expected = `absent: workflow ${JSON.stringify(name)} has no queue`;
   if (priority !== undefined) refuse("startWorkflow.priority", expected, `${priority}`);
@@ -176,7 +176,7 @@ interface StartChoices {
   /** Run timeout in ms; undefined to use the definition's. */
   readonly runTimeoutMs: number | undefined;
   readonly startDelayMs: number;
-  readonly begin: StartTiming;
+  readonly timing: StartTiming;
   /** The encoded attributes and memo. */
   readonly payloads: Pick<StartRequest, "attributes" | "memo">;
   /** The attributes that runs can be filtered by. */
@@ -202,7 +202,7 @@ export function startChoices(options: StartInput, limitBytes: number): StartChoi
     ifClosed: ifClosedOf(options),
     runTimeoutMs: runTimeoutOf(runTimeout),
     startDelayMs: duration("startDelay", startDelay) ?? 0,
-    begin: startTiming(options, {
+    timing: startTiming(options, {
       field: "startWorkflow",
       hasId: workflowId !== undefined,
       hasDelay: startDelay !== undefined,
@@ -246,7 +246,7 @@ export async function startRequest(
     const field = `startWorkflow: input, attributes${signal ? ", memo and signal" : " and memo"}`;
     throw new PayloadTooLargeError({ field, limitBytes, actualBytes });
   }
-  const { begin } = choices;
+  const { timing: begin } = choices;
   const place = queueEntryOf(workflow, begin);
   const isFoundByKey = begin.debounce !== null && choices.workflowId === undefined;
   return {

@@ -114,7 +114,7 @@ export class ApiClient {
   }
 
   /** Sends a request and returns the parsed JSON response; undefined if it has no body. @throws {CommandError} */
-  async ask<T>(path: string, request: ApiRequest = {}): Promise<T> {
+  async request<T>(path: string, request: ApiRequest = {}): Promise<T> {
     const response = await this.#send(path, request);
     const text = await response.text().catch((error: unknown) => {
       throw new BrokenAnswerError(error);
@@ -154,7 +154,7 @@ export class ApiClient {
         if (hasEnded) return;
         // A proxy can end a broken response as if it were complete. Only a response that started after the run ended is known to have all
         // lines.
-        const result = await this.ask<ResultAnswer>(runPath(workflowId, "result"), {
+        const result = await this.request<ResultAnswer>(runPath(workflowId, "result"), {
           query: { run },
         });
         hasEnded = result.status !== "running";

@@ -46,7 +46,7 @@ export async function change(
   const { run, reason, json, quiet } = flags;
   const body = reason === undefined ? {} : { reason };
   await forEach(workflowIds, flags, async (client, workflowId) => {
-    await client.ask(runPath(workflowId, what), { query: { run }, body });
+    await client.request(runPath(workflowId, what), { query: { run }, body });
     if (json) writeLines(jsonLines([{ workflowId, done: true }]));
     else if (quiet) writeIds([workflowId], false);
     else writeLines([`${oneLine(workflowId)}  ${DONE[what]}`]);
@@ -88,7 +88,7 @@ function startEach(
   const query = { run: flags.run };
   return forEach(workflowIds, flags, async (client, workflowId) => {
     const path = runPath(workflowId, what);
-    printStarted(await client.ask<StartedAnswer>(path, { query, body }), flags);
+    printStarted(await client.request<StartedAnswer>(path, { query, body }), flags);
   });
 }
 

@@ -47,7 +47,7 @@ const WORKFLOW_HEADINGS = [
 export async function clusterInfo(flags: ServerFlags & OutputFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   if (flags.quiet) {
-    const { members } = await client.ask<ClusterAnswer>("/cluster");
+    const { members } = await client.request<ClusterAnswer>("/cluster");
     writeIds(
       members.map(({ nodeId }) => nodeId),
       false,
@@ -56,7 +56,7 @@ export async function clusterInfo(flags: ServerFlags & OutputFlags): Promise<voi
   }
   const screen = new Screen();
   await screen.show(async () => {
-    const cluster = await client.ask<ClusterAnswer>("/cluster");
+    const cluster = await client.request<ClusterAnswer>("/cluster");
     if (flags.json) return { lines: jsonLines([cluster]) };
     const rows = cluster.members.map((member) => memberRow(member, cluster));
     return { lines: tableLines(MEMBER_HEADINGS, rows, screen), notes: [cluster.standing] };
@@ -67,7 +67,7 @@ export async function clusterInfo(flags: ServerFlags & OutputFlags): Promise<voi
 export async function workflows(flags: ServerFlags & OutputFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   if (flags.quiet) {
-    const found = await client.ask<WorkflowsAnswer>("/workflows");
+    const found = await client.request<WorkflowsAnswer>("/workflows");
     writeIds(
       found.workflows.map(({ name }) => name),
       false,
@@ -76,7 +76,7 @@ export async function workflows(flags: ServerFlags & OutputFlags): Promise<void>
   }
   const screen = new Screen();
   await screen.show(async () => {
-    const found = await client.ask<WorkflowsAnswer>("/workflows");
+    const found = await client.request<WorkflowsAnswer>("/workflows");
     if (flags.json) return { lines: jsonLines(found.workflows) };
     const rows = found.workflows.flatMap(({ name, versions }) =>
       versions.map(({ version, activeRuns, ended, nodeIds, messages }): Cell[] => [
@@ -123,7 +123,7 @@ export interface MemberFlags extends ServerFlags, OutputFlags {
 /** Removes a node from the cluster permanently. @throws {CommandError} */
 export async function removeMember(nodeId: string, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
-  await client.ask(pathOf("cluster", "members", nodeId), { isDelete: true });
+  await client.request(pathOf("cluster", "members", nodeId), { isDelete: true });
   write(flags, { nodeId, removed: true }, `${oneLine(nodeId)}  is no member any more`);
 }
 
@@ -131,7 +131,7 @@ export async function removeMember(nodeId: string, flags: MemberFlags): Promise<
 export async function transfer(to: string | undefined, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const body = { to, drain: durationArgument(flags.drain) };
-  const answer = await client.ask<TransferredAnswer>("/cluster/transfer", {
+  const answer = await client.request<TransferredAnswer>("/cluster/transfer", {
     body,
     timeoutMs: null,
   });
@@ -147,7 +147,7 @@ export async function leave(flags: MemberFlags): Promise<void> {
     throw new CommandError(message, EXIT.usage);
   }
   const body = { drain: durationArgument(flags.drain) };
-  const answer = await client.ask<LeftAnswer>("/cluster/leave", { body, timeoutMs: null });
+  const answer = await client.request<LeftAnswer>("/cluster/leave", { body, timeoutMs: null });
   write(flags, answer, `${oneLine(answer.nodeId)}  has left its cluster`);
 }
 

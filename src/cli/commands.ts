@@ -350,7 +350,7 @@ export function addScheduleCommands(raftwork: Command): void {
 }
 
 /** Adds `open`, which shows a server's page, and `context`, which manages names for servers. */
-export function addPlaceCommands(raftwork: Command): void {
+export function addServerCommands(raftwork: Command): void {
   withServerFlags(raftwork.command("open [id]").description("open the page in a browser, at a run"))
     .option("--run <number>", "that run of the id (default: the newest)")
     .option("--print", "print the address only")

@@ -90,7 +90,7 @@ async function tryRequest<T>(
       dataDir: valueOf("--data-dir"),
       tokenFile: valueOf("--token-file"),
     });
-    return await client.ask<T>(path, { query, timeoutMs: TIMEOUT_MS });
+    return await client.request<T>(path, { query, timeoutMs: TIMEOUT_MS });
   } catch {
     return null;
   }

@@ -3,8 +3,8 @@ import stringWidth from "string-width";
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { type Axis, axisOf } from "../view/axis.ts";
-import { standingOf } from "../view/standing.ts";
-import { type Look, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
+import { summarizeStatus } from "../view/standing.ts";
+import { type BarKind, type Timeline, type TimelineRow, timelineOf } from "../view/timeline.ts";
 import type { VariableRow } from "../view/variables.ts";
 import { valueText } from "../view/words.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -26,7 +26,7 @@ export async function describe(workflowId: string, flags: DescribeFlags): Promis
   const events: HistoryEventAnswer[] = [];
   let shown = 0;
   const frame = async (): Promise<Frame> => {
-    const run = await client.ask<RunAnswer>(runPath(workflowId), { query: { run: flags.run } });
+    const run = await client.request<RunAnswer>(runPath(workflowId), { query: { run: flags.run } });
     if (flags.json) return { lines: jsonLines([run]) };
     if (!flags.timeline) return { lines: [...headLines(run, screen), ...valueLines(run, screen)] };
     // With `--watch`, a new run may have taken over the id.
@@ -44,7 +44,7 @@ export async function describe(workflowId: string, flags: DescribeFlags): Promis
 
 function headLines(run: RunAnswer, screen: Screen): string[] {
   const { workflowId, runNumber, workflowName, workflowVersion, status, asOf } = run;
-  const { mark, text, cause } = standingOf(run, asOf.time);
+  const { mark, text, cause } = summarizeStatus(run, asOf.time);
   const style = styleOf(mark);
   const workflow = oneLine(`${workflowName}@${workflowVersion}`);
   const id = screen.paint("strong", oneLine(workflowId));
@@ -94,9 +94,14 @@ const AXIS_WIDTH_MIN = 20;
 const FOLD_WIDTH = 6;
 const FIGURE_WIDTH = 12;
 
-const SYMBOLS: Readonly<Record<Look, string>> = { work: "█", failed: "x", delay: "-", wait: "·" };
+const SYMBOLS: Readonly<Record<BarKind, string>> = {
+  work: "█",
+  failed: "x",
+  delay: "-",
+  wait: "·",
+};
 /** Drawing order: later ones are drawn on top. */
-const ORDER: readonly Look[] = ["wait", "delay", "work", "failed"];
+const ORDER: readonly BarKind[] = ["wait", "delay", "work", "failed"];
 const STYLES = new Map<string, Style>([
   ["x", "bad"],
   ["-", "look"],
@@ -145,9 +150,9 @@ function barLine({ bars }: TimelineRow, axis: Axis, width: number): string {
   for (const look of ORDER) {
     for (const bar of bars) {
       if (bar.look !== look) continue;
-      const from = Math.min(width - 1, Math.floor(axis.place(bar.from)));
+      const from = Math.min(width - 1, Math.floor(axis.positionOf(bar.from)));
       // Every bar is at least one column wide.
-      const to = Math.max(from + 1, Math.min(width, Math.round(axis.place(bar.to))));
+      const to = Math.max(from + 1, Math.min(width, Math.round(axis.positionOf(bar.to))));
       line.fill(SYMBOLS[look], from, to);
     }
   }
@@ -158,8 +163,8 @@ function bandLine({ bands }: VariableRow, axis: Axis, width: number): string {
   let line = "";
   let taken = 0;
   for (const { from, to, value } of bands) {
-    const at = Math.min(width - 1, Math.floor(axis.place(from)));
-    const end = to === null ? width : Math.floor(axis.place(to));
+    const at = Math.min(width - 1, Math.floor(axis.positionOf(from)));
+    const end = to === null ? width : Math.floor(axis.positionOf(to));
     // Skip a value that lasted for less than one column.
     if (end <= at && to !== null) continue;
     const available = end - at - 1;

@@ -1,7 +1,7 @@
 /** `raftwork history`: prints the events of a run, one per line. */
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
 import { eventText } from "../view/event-text.ts";
-import { operationName, placedName } from "../view/operation-name.ts";
+import { occurrenceName, operationName } from "../view/operation-name.ts";
 import { errorOfEvent } from "../view/shown-event.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
@@ -34,7 +34,7 @@ export async function history(workflowId: string, flags: HistoryFlags): Promise<
   const client = await ApiClient.open(flags);
   // Resolve the run number first, so that all responses are about the same run.
   const query = { run: flags.run };
-  const run = await client.ask<RunAnswer>(runPath(workflowId), { query });
+  const run = await client.request<RunAnswer>(runPath(workflowId), { query });
   const { runNumber } = run;
   const path = runPath(workflowId, "history");
   const limit = last === undefined ? FIRST : undefined;
@@ -90,5 +90,5 @@ function whatOf(event: HistoryEventAnswer): string {
   if (event.type === "AttributesSet") return "attributes set";
   if (event.type !== "Checkpoint" || event.key === null) return eventText(event);
   const operation = operationName(event.key);
-  return operation.kind === "var" ? `${placedName(operation)} set` : eventText(event);
+  return operation.kind === "var" ? `${occurrenceName(operation)} set` : eventText(event);
 }

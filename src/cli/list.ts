@@ -2,7 +2,7 @@
 import type { RunCountsAnswer, RunRow, RunsAnswer } from "../server/answers.ts";
 import { durationOfText, parseDuration } from "../util/duration.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
-import { briefOf, type Mark, standingOf } from "../view/standing.ts";
+import { briefOf, type Mark, summarizeStatus } from "../view/standing.ts";
 import { lengthText } from "../view/words.ts";
 import { ApiClient, type Parameters, type ServerFlags } from "./api-client.ts";
 import { integerArgument } from "./arguments.ts";
@@ -107,7 +107,7 @@ async function find(
   let cursor: string | undefined;
   for (;;) {
     const limit = Math.min(PAGE, countMax - runs.length);
-    const page = await client.ask<RunsAnswer>("/runs", { query: { ...query, limit, cursor } });
+    const page = await client.request<RunsAnswer>("/runs", { query: { ...query, limit, cursor } });
     runs.push(...page.runs);
     const { nextCursor, asOf } = page;
     const isEnough = runs.length >= countMax;
@@ -121,7 +121,7 @@ async function find(
 }
 
 function rowOf(run: RunRow, now: number): Cell[] {
-  const standing = standingOf(run, now);
+  const standing = summarizeStatus(run, now);
   return [
     run.workflowId,
     `${run.workflowName}@${run.workflowVersion}`,
@@ -144,7 +144,7 @@ export async function count(flags: CountFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const screen = new Screen();
   await screen.show(async (): Promise<Frame> => {
-    const answer = await client.ask<RunCountsAnswer>("/run-counts", { query });
+    const answer = await client.request<RunCountsAnswer>("/run-counts", { query });
     if (answer.groups === null) {
       const { count: all } = answer;
       return { lines: flags.json ? jsonLines([{ count: all }]) : [`${all}`] };

@@ -6,7 +6,7 @@ import { RaftworkError } from "../errors/index.ts";
 import { ownVersion } from "../util/own-version.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { addPlaceCommands, addRunCommands, addScheduleCommands } from "./commands.ts";
+import { addRunCommands, addScheduleCommands, addServerCommands } from "./commands.ts";
 import type { TokenFlags } from "./token.ts";
 
 /** Flags of a command that reads the configuration. */
@@ -80,7 +80,7 @@ function program(): Command {
     });
   addRunCommands(raftwork);
   addScheduleCommands(raftwork);
-  addPlaceCommands(raftwork);
+  addServerCommands(raftwork);
   raftwork
     .command("completion <shell>")
     .description("print the completion for bash, zsh, fish or powershell")

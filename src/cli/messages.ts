@@ -26,7 +26,7 @@ export async function signal(message: MessageInput, flags: MessageFlags): Promis
   const body = { payload: await jsonArgument(value, "payload") };
   const client = await ApiClient.open(flags);
   const path = runPath(workflowId, "signals", name);
-  await client.ask(path, { query: { run: flags.run }, body, key: checkKey(flags.key) });
+  await client.request(path, { query: { run: flags.run }, body, key: checkKey(flags.key) });
   if (flags.json) writeLines(jsonLines([{ workflowId, done: true }]));
   else writeLines([`${oneLine(workflowId)}  got signal ${oneLine(name)}`]);
 }
@@ -49,7 +49,7 @@ async function callHandler(
   const body = { input: await jsonArgument(value, "input") };
   const client = await ApiClient.open(flags);
   const path = runPath(workflowId, kind, name);
-  const answer = await client.ask<MessageAnswer>(path, {
+  const answer = await client.request<MessageAnswer>(path, {
     query: { run: flags.run },
     body,
     key: checkKey(flags.key),

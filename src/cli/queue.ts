@@ -29,7 +29,7 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
   const client = await ApiClient.open(flags);
   const screen = new Screen();
   await screen.show(async () => {
-    const queue = await client.ask<QueueAnswer>(pathOf("queues", name));
+    const queue = await client.request<QueueAnswer>(pathOf("queues", name));
     if (flags.json) return { lines: jsonLines([queue]) };
     const { waiting, running, isPaused, limits, areLimitsSet, keys } = queue;
     const counts = `${waiting} wait, ${running} have begun`;
@@ -49,7 +49,7 @@ export async function pauseQueue(
   flags: ServerFlags & OutputFlags,
 ): Promise<void> {
   const client = await ApiClient.open(flags);
-  await client.ask(pathOf("queues", name, what), { body: {} });
+  await client.request(pathOf("queues", name, what), { body: {} });
   printDone(name, what === "pause" ? "stands still" : "goes on", flags);
 }
 
@@ -57,7 +57,7 @@ export async function pauseQueue(
 export async function limitQueue(name: string, flags: LimitFlags): Promise<void> {
   const limits = flags.reset === true ? null : limitsOf(flags);
   const client = await ApiClient.open(flags);
-  await client.ask(pathOf("queues", name, "limits"), { body: { limits } });
+  await client.request(pathOf("queues", name, "limits"), { body: { limits } });
   printDone(name, limits === null ? "has the limits of the code" : "has these limits", flags);
 }
 

@@ -51,7 +51,7 @@ export async function run(
     memo: await valuesOf(flags.memo, "--memo"),
   };
   const client = await ApiClient.open(flags);
-  const started = await client.ask<StartedAnswer>("/runs", { body });
+  const started = await client.request<StartedAnswer>("/runs", { body });
   if (wait) {
     // Print the id that the server generated.
     if (workflowId === undefined) process.stderr.write(`${oneLine(started.workflowId)}\n`);
@@ -114,7 +114,7 @@ async function printResult(
   do {
     const wait = Math.max(0, Math.min(WAIT_MS, endsAt - Date.now()));
     const query = { run, wait: `${wait}ms` };
-    answer = await client.ask<ResultAnswer>(runPath(workflowId, "result"), { query });
+    answer = await client.request<ResultAnswer>(runPath(workflowId, "result"), { query });
   } while (answer.status === "running" && Date.now() < endsAt);
   const { status, error, value, areValuesHidden } = answer;
   if (isJson) writeLines(jsonLines([answer]));

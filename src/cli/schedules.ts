@@ -50,14 +50,14 @@ export async function listSchedules(flags: ScheduleFlags): Promise<void> {
 /** Describes a schedule. @throws {CommandError} */
 export async function describeSchedule(scheduleId: string, flags: ScheduleFlags): Promise<void> {
   const client = await ApiClient.open(flags);
-  const schedule = await client.ask<ScheduleAnswer>(schedulePath(scheduleId));
+  const schedule = await client.request<ScheduleAnswer>(schedulePath(scheduleId));
   if (flags.json) {
     writeLines(jsonLines([schedule]));
     return;
   }
   const screen = new Screen();
   const { workflowName, overlap, nextTimes, recentRuns, input } = schedule;
-  const { text, style } = standingOf(schedule);
+  const { text, style } = scheduleStatus(schedule);
   writeLines([
     `${screen.paint("strong", oneLine(scheduleId))}  ${oneLine(workflowName)}  ${oneLine(timesOf(schedule))}  ${overlap}`,
     screen.paint(style, oneLine(text)),
@@ -76,7 +76,7 @@ export async function describeSchedule(scheduleId: string, flags: ScheduleFlags)
 export async function triggerSchedule(scheduleId: string, flags: ScheduleFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   const path = schedulePath(scheduleId, "trigger");
-  const answer = await client.ask<TriggeredAnswer>(path, { body: {} });
+  const answer = await client.request<TriggeredAnswer>(path, { body: {} });
   if (flags.json) writeLines(jsonLines([answer]));
   else if (flags.quiet) writeIds([answer.workflowId], false);
   else writeLines([`${oneLine(answer.workflowId)}  started`]);
@@ -91,8 +91,8 @@ export async function changeSchedule(
   const client = await ApiClient.open(flags);
   const { reason } = flags;
   const body = reason === undefined ? {} : { reason };
-  if (what === "delete") await client.ask(schedulePath(scheduleId), { isDelete: true });
-  else await client.ask(schedulePath(scheduleId, what), { body });
+  if (what === "delete") await client.request(schedulePath(scheduleId), { isDelete: true });
+  else await client.request(schedulePath(scheduleId, what), { body });
   if (flags.json) writeLines(jsonLines([{ scheduleId, done: true }]));
   else if (flags.quiet) writeIds([scheduleId], false);
   else writeLines([`${oneLine(scheduleId)}  ${DONE[what]}`]);
@@ -105,7 +105,7 @@ async function find(
   let cursor: string | undefined;
   for (;;) {
     const query = { limit: PAGE, cursor };
-    const page = await client.ask<SchedulesAnswer>("/schedules", { query });
+    const page = await client.request<SchedulesAnswer>("/schedules", { query });
     schedules.push(...page.schedules);
     if (page.nextCursor === null) return { schedules, now: page.asOf.time };
     cursor = page.nextCursor;
@@ -116,14 +116,17 @@ function rowOf(schedule: ScheduleAnswer, now: number): Cell[] {
   const [next] = schedule.nextTimes;
   const due = next === undefined ? "" : next <= now ? "now" : `in ${lengthText(next - now)}`;
   const { scheduleId, workflowName } = schedule;
-  return [scheduleId, workflowName, timesOf(schedule), due, standingOf(schedule)];
+  return [scheduleId, workflowName, timesOf(schedule), due, scheduleStatus(schedule)];
 }
 
 function timesOf({ cron, every, timeZone }: ScheduleAnswer): string {
   return every === null ? `${cron.join(" and ")} ${timeZone}` : `every ${lengthText(every)}`;
 }
 
-function standingOf(schedule: ScheduleAnswer): { text: string; style: "plain" | "look" | "bad" } {
+function scheduleStatus(schedule: ScheduleAnswer): {
+  text: string;
+  style: "plain" | "look" | "bad";
+} {
   const { pausedAt, pauseReason, lastError, nextTimes, skipped } = schedule;
   if (pausedAt !== null) {
     return { text: pauseReason === null ? "Paused" : `Paused: ${pauseReason}`, style: "look" };

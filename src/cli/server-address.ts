@@ -1,7 +1,7 @@
 /** Resolves the address of the server that a command calls. */
 import { resolve } from "node:path";
 import { expandHome } from "../runtime/host/written-options.ts";
-import { notedServer } from "../server/server-note.ts";
+import { readServerFile } from "../server/server-note.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import { contextNamed, readContexts } from "./contexts.ts";
 
@@ -70,7 +70,7 @@ async function ofContext(
 }
 
 async function ofNode(dataDir: string): Promise<ServerAddresses> {
-  const noted = (await notedServer(dataDir)) ?? (await notedServer(expandHome(dataDir)));
+  const noted = (await readServerFile(dataDir)) ?? (await readServerFile(expandHome(dataDir)));
   if (noted !== null) return addresses(noted, `--data-dir ${dataDir}`);
   const expected = "the data directory of a node that runs and has a server";
   throw new CommandError(
@@ -86,7 +86,7 @@ async function ofConfiguration(
   const { readConfig } = await import("../config/index.ts");
   const { options, server, found } = await readConfig({ environment, directory });
   const { dataDir } = options;
-  const noted = dataDir === undefined ? null : await notedServer(resolve(directory, dataDir));
+  const noted = dataDir === undefined ? null : await readServerFile(resolve(directory, dataDir));
   if (noted !== null) return addresses(noted, `the node of ${dataDir}`);
   const named = OPTIONS.find((option) => found.has(option));
   const from = named === undefined ? null : (found.get(named)?.from ?? null);

@@ -18,7 +18,7 @@ export async function stream(workflowId: string, name: string, flags: StreamFlag
   const { run, from, follow, json } = flags;
   const client = await ApiClient.open(flags);
   // Resolve the run number first, so that all responses are about the same run.
-  const found = await client.ask<RunAnswer>(runPath(workflowId), { query: { run } });
+  const found = await client.request<RunAnswer>(runPath(workflowId), { query: { run } });
   if (found.areValuesHidden) process.stderr.write("This server shows values to admins only.\n");
   const { runNumber } = found;
   const parts = ["streams", name];

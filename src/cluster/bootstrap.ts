@@ -43,7 +43,7 @@ interface BootstrapOptions {
   /** Addresses found by discovery; null without discovery. */
   readonly candidates: CandidateSource | null;
   /** Decides on bootstrapping with nodes that are not known beforehand; null without `bootstrapExpect`. */
-  readonly founding: BootstrapRounds | null;
+  readonly rounds: BootstrapRounds | null;
   /** Highest command level that this node knows. */
   readonly commandLevel: number;
   readonly book: AddressBook;
@@ -103,8 +103,8 @@ class Bootstrap {
     const { initialNodes, self, store } = this.#options;
     const others = initialNodes.filter(({ nodeId }) => nodeId !== self.nodeId);
     const addresses = this.#addresses(others);
-    const { founding } = this.#options;
-    const voteRequest = founding?.begin() ?? "nothing";
+    const { rounds: founding } = this.#options;
+    const voteRequest = founding?.startRound() ?? "nothing";
     const answers = await Promise.all(
       addresses.map((address) => this.#hello(address, voteRequest)),
     );
@@ -151,7 +151,7 @@ class Bootstrap {
       const payload = encodeHello({ self, incarnation: 0, founding });
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
       const answer = decodeHelloAnswer(await transport.call({ address }, METHODS.hello, call));
-      book.heard(answer.self);
+      book.record(answer.self);
       this.answers.set(address, this.#describeAnswer(address, answer));
       return answer;
     } catch (error) {
@@ -208,7 +208,7 @@ class Bootstrap {
       this.#leaderAddress = answer.leaderAddress;
       return false;
     }
-    for (const known of answer.known) book.heard({ ...known, saidAt: Math.max(1, known.saidAt) });
+    for (const known of answer.known) book.record({ ...known, saidAt: Math.max(1, known.saidAt) });
     const { clusterId, replicaId } = answer;
     const formatVersion = STORAGE_FORMAT_VERSION;
     if (store.identity === null) {
@@ -250,7 +250,7 @@ interface BootstrapRoundsOptions {
   readonly nodeId: string;
   /** Number of nodes that start together. */
   readonly expect: number;
-  readonly word: BootstrapVote;
+  readonly vote: BootstrapVote;
   readonly scheduler: Scheduler;
 }
 
@@ -269,10 +269,10 @@ export class BootstrapRounds {
   }
 
   /** Starts a round of hellos and returns the request that they carry. The first round only finds out which nodes exist. */
-  begin(): BootstrapRequest {
-    const { nodeId, word, scheduler } = this.#options;
+  startRound(): BootstrapRequest {
+    const { nodeId, vote: word, scheduler } = this.#options;
     const wasRequesting = this.#isRequesting;
-    this.#isRequesting = this.#isFirst && word.giveTo(nodeId);
+    this.#isRequesting = this.#isFirst && word.grantTo(nodeId);
     this.#requestedAt = scheduler.now();
     if (this.#isRequesting) return "asks";
     word.release(nodeId);
@@ -281,7 +281,7 @@ export class BootstrapRounds {
 
   /** Returns whether this node may bootstrap now, given the answers of the round. Requires that no answering node has a cluster. */
   mayBootstrap(answers: readonly HelloAnswer[]): boolean {
-    const { nodeId, expect, word, scheduler } = this.#options;
+    const { nodeId, expect, vote: word, scheduler } = this.#options;
     // A node may have answered at several addresses, and this node may have answered itself.
     const others = new Map(
       answers.filter((one) => one.self.nodeId !== nodeId).map((one) => [one.self.nodeId, one]),
@@ -317,7 +317,7 @@ export class BootstrapVote {
   }
 
   /** Grants the vote to `nodeId` if possible, and returns whether it did. This node's own claim yields to a smaller id. */
-  giveTo(nodeId: string): boolean {
+  grantTo(nodeId: string): boolean {
     const now = this.#scheduler.now();
     const isFree = this.#holder === null || now - this.#requestedAt >= VOTE_MS;
     const givesWay = this.#holder === this.#nodeId && nodeId < this.#nodeId;
@@ -334,7 +334,7 @@ export class BootstrapVote {
 
   /** Takes the vote permanently, just before this node bootstraps. Returns false if another node holds it. */
   spend(): boolean {
-    if (!this.giveTo(this.#nodeId)) return false;
+    if (!this.grantTo(this.#nodeId)) return false;
     this.#isSpent = true;
     return true;
   }

@@ -29,7 +29,7 @@ interface GossipOptions {
   readonly book: AddressBook;
   readonly links: LinkWatch;
   /** Returns further addresses at which nodes of the cluster may be. */
-  readonly elsewhere: () => readonly string[];
+  readonly extraAddresses: () => readonly string[];
   /** Returns the identity of this node's data directory. */
   readonly identity: () => { readonly clusterId: string; readonly incarnation: number };
 }
@@ -100,7 +100,7 @@ export class Gossip {
   }
 
   /** Sends a hello to all nodes, including the connected ones. */
-  askAll(): void {
+  helloAll(): void {
     for (const { nodeId } of this.#others()) this.#helloNode(nodeId);
   }
 
@@ -111,18 +111,18 @@ export class Gossip {
     // Drops nodes that the address book has forgotten.
     this.#toNotify = new Set(toNotify.map(({ nodeId }) => nodeId));
     for (const nodeId of this.#toNotify) this.#helloNode(nodeId);
-    const { elsewhere, scheduler, book, links } = this.#options;
+    const { extraAddresses: elsewhere, scheduler, book, links } = this.#options;
     links.check();
     const members = missing.filter(({ nodeId }) => book.isMember(nodeId));
-    this.#missing.look(
+    this.#missing.check(
       members.map(({ nodeId }) => ({ nodeId, addresses: book.addressesOf(nodeId) })),
     );
     if (missing.length > 0 || this.#up.size === 0) {
       // Connected nodes may know the new addresses of the missing ones.
-      this.askAll();
+      this.helloAll();
       for (const address of elsewhere()) this.#maybeSendHello(address);
     } else if (links.isAnyDown) {
-      this.askAll();
+      this.helloAll();
     }
     this.#timer = scheduler.setTimeout(() => {
       this.onNews();
@@ -167,8 +167,8 @@ export class Gossip {
       for (const known of answer.known) this.#supersedeStale(known);
       // If the advertisement changed while the hello was in flight, it must be resent.
       if (advertised === self.saidAt) this.#toNotify.delete(answer.self.nodeId);
-      const direct = book.heard(answer.self, answer.incarnation) ? [answer.self] : [];
-      const changed = [...direct, ...answer.known.filter((node) => book.heard(node))];
+      const direct = book.record(answer.self, answer.incarnation) ? [answer.self] : [];
+      const changed = [...direct, ...answer.known.filter((node) => book.record(node))];
       if (changed.some(({ nodeId }) => nodeId !== self.nodeId)) this.onNews();
     } catch (error) {
       this.#missing.failed(address, error);
@@ -245,7 +245,7 @@ export class AddressBook {
    * Records an advertisement. The incarnation is known only if it comes directly from the node. Returns whether the node's address has
    * changed.
    */
-  heard(node: KnownNode, senderIncarnation: number = 0): boolean {
+  record(node: KnownNode, senderIncarnation: number = 0): boolean {
     const { nodeId, address, saidAt } = node;
     const advertisedAtMax = Math.min(
       ADVERTISED_AT_MAX - 1,
@@ -364,7 +364,7 @@ class MissingMembers {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   /** When each member went missing, and whether that was logged. */
-  #missing = new Map<string, { readonly since: number; isTold: boolean }>();
+  #missing = new Map<string, { readonly since: number; isReported: boolean }>();
   /** Latest outcome for each address, as text for the warning. */
   #answers = new Map<string, string>();
 
@@ -384,20 +384,20 @@ class MissingMembers {
   }
 
   /** Updates the set of missing members, and warns about those that have been missing for too long. */
-  look(members: readonly MissingMember[]): void {
+  check(members: readonly MissingMember[]): void {
     const now = this.#scheduler.now();
     const before = this.#missing;
     this.#missing = new Map();
     const answers = new Map<string, string>();
     for (const { nodeId, addresses } of members) {
-      const entry = before.get(nodeId) ?? { since: now, isTold: false };
+      const entry = before.get(nodeId) ?? { since: now, isReported: false };
       this.#missing.set(nodeId, entry);
       for (const address of addresses) {
         const answer = this.#answers.get(address);
         if (answer !== undefined) answers.set(address, answer);
       }
-      if (entry.isTold || now - entry.since < WARN_AFTER_MS) continue;
-      entry.isTold = true;
+      if (entry.isReported || now - entry.since < WARN_AFTER_MS) continue;
+      entry.isReported = true;
       const outcomes = addresses.map((address) => [
         address,
         answers.get(address) ?? "no answer yet",

@@ -19,7 +19,7 @@ import { canLead, successorOf } from "./transfer.ts";
 
 export interface HostWatchOptions {
   /** Returns the time since the host's last sign of life, in ms. Never waits for the host. */
-  readonly silentForMs: () => number;
+  readonly unresponsiveForMs: () => number;
   /**
    * Time without a sign of life after which the host is unresponsive, in ms. Above 0; Infinity disables the watch. The node loses
    * leadership two to three checks later: 500 to 750 ms, or half to three quarters of this time if it is less than a second.
@@ -81,7 +81,7 @@ export class HostWatch {
   }
 
   #check(): void {
-    const { silentForMs, timeoutMs, scheduler } = this.#options;
+    const { unresponsiveForMs: silentForMs, timeoutMs, scheduler } = this.#options;
     const now = scheduler.now();
     const isLate = now - this.#checkedAt > 2 * this.#everyMs;
     this.#checkedAt = now;

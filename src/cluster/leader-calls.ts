@@ -27,7 +27,7 @@ export function linkToLeaders(
       if (nodeId === null) return { type: "refused" };
       return forwardTo(nodeId, { ...options, command, abortSignal });
     },
-    ask: (nodeId, payload, timeoutMs) =>
+    query: (nodeId, payload, timeoutMs) =>
       options.transport.call(nodeId, METHODS.ask, { payload, timeoutMs }),
   };
 }
@@ -66,7 +66,7 @@ export function isUndelivered(error: unknown): boolean {
 const STEP_MESSAGE_TIMEOUT_MS = 2000;
 
 /** Sends a step message to a node and returns the outcome. Never rejects. */
-export async function askAboutSteps(
+export async function sendStepRequest(
   nodeId: string,
   message: { readonly method: StepMethod; readonly payload: Uint8Array },
   { transport, logger }: { readonly transport: Transport; readonly logger: Logger },

@@ -108,7 +108,7 @@ interface LeavingDependencies extends RemovalDependencies {
   readonly group: MemberGroup & { drain(drainMs: number): Promise<void>; endDrain(): void };
   readonly replica: Pick<Replica, "status" | "steer" | "readIndex">;
   /** Asks the other nodes whether this node is out of the configuration. */
-  readonly askOthers: () => void;
+  readonly queryPeers: () => void;
   /** Whether one of them has confirmed that. */
   readonly isOut: () => boolean;
 }
@@ -159,7 +159,7 @@ async function removeItself(dependencies: LeavingDependencies, timeoutMs: number
 }
 
 async function waitUntilOutOfConfiguration(
-  { replica, replicaId, scheduler, askOthers, isOut, abortSignal }: LeavingDependencies,
+  { replica, replicaId, scheduler, queryPeers: askOthers, isOut, abortSignal }: LeavingDependencies,
   deadline: number,
 ): Promise<void> {
   for (;;) {

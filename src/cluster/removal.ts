@@ -97,7 +97,7 @@ export async function removeMember(
 }
 
 /** Returns whether a majority confirms this replica's read index request. */
-export function hearsMajority(replica: Pick<Replica, "readIndex">): Promise<boolean> {
+export function reachesQuorum(replica: Pick<Replica, "readIndex">): Promise<boolean> {
   return replica.readIndex().then(
     () => true,
     () => false,
@@ -134,7 +134,7 @@ async function requestRemoval(
     return answer;
   };
   if (group.leads) {
-    return handleLeave(nodeId, { group, isHeard: () => withTimeout(hearsMajority(replica)) });
+    return handleLeave(nodeId, { group, isHeard: () => withTimeout(reachesQuorum(replica)) });
   }
   const leader = leaderNodeId();
   if (leader === null) return "again";

@@ -37,7 +37,7 @@ import {
   METHODS,
 } from "./messages.ts";
 import { assertOwn, handlePublish } from "./publishing.ts";
-import { handleLeave, hasLeft, hearsMajority } from "./removal.ts";
+import { handleLeave, hasLeft, reachesQuorum } from "./removal.ts";
 import { handleTransfer } from "./transfer.ts";
 
 interface RequestHandlersOptions {
@@ -59,7 +59,7 @@ interface RequestHandlersOptions {
   /** Returns "" if the leader is unknown. */
   readonly leaderAddress: () => string;
   /** This node's bootstrap vote; null without `bootstrapExpect`. */
-  readonly word: BootstrapVote | null;
+  readonly vote: BootstrapVote | null;
   readonly duplicateIdCheck: DuplicateIdCheck;
   /** Called when a node's address has changed. */
   readonly onNews: () => void;
@@ -81,24 +81,24 @@ export class RequestHandlers {
       const own = store.identity?.clusterId;
       // A node of another cluster may have the same id as a member of this one.
       const isForeign = own !== undefined && from.clusterId !== "" && from.clusterId !== own;
-      if (!isForeign && book.heard(caller.self, caller.incarnation)) onNews();
+      if (!isForeign && book.record(caller.self, caller.incarnation)) onNews();
       if (from.clusterId === own) links.received(caller.self.nodeId, caller.links ?? null);
       // A node without a group has nothing that others could join.
       const identity = store.groups.length > 0 ? store.identity : null;
       const { clusterId, incarnation } = identity ?? { clusterId: "", incarnation: 0 };
       const removed = hasLeft(caller, members(), configuration());
-      const word = this.#voteFor(caller);
-      const answer = { clusterId, incarnation, self, known: book.all(), removed, word };
+      const vote = this.#voteFor(caller);
+      const answer = { clusterId, incarnation, self, known: book.all(), removed, word: vote };
       return Promise.resolve(encodeHelloAnswer({ ...answer, links: links.report() }));
     });
   }
 
   /** Applies the caller's vote request, and returns whether it holds this node's bootstrap vote. */
   #voteFor({ founding, self }: Hello): HelloAnswer["word"] {
-    const { word, store } = this.#options;
-    if (word === null || store.groups.length > 0) return "none";
-    if (founding === "returns") word.release(self.nodeId);
-    return founding === "asks" && word.giveTo(self.nodeId) ? "given" : "kept";
+    const { vote, store } = this.#options;
+    if (vote === null || store.groups.length > 0) return "none";
+    if (founding === "returns") vote.release(self.nodeId);
+    return founding === "asks" && vote.grantTo(self.nodeId) ? "given" : "kept";
   }
 
   /** Starts handling all other requests. */
@@ -107,7 +107,7 @@ export class RequestHandlers {
     transport.handle(METHODS.prepare, (payload) => catalog.prepare(payload));
     transport.handle(METHODS.join, async (payload) => this.#join(payload, group));
     transport.handle(METHODS.leave, async (payload) => {
-      const isHeard = (): Promise<boolean> => hearsMajority(replica);
+      const isHeard = (): Promise<boolean> => reachesQuorum(replica);
       return encodeLeaveAnswer(await handleLeave(decodeLeave(payload), { group, isHeard }));
     });
     transport.handle(METHODS.transfer, async (payload) => {

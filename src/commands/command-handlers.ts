@@ -60,7 +60,7 @@ export class CommandHandlers {
    * effects cannot follow those of a newer command.
    * @throws {CommandNotHandledError}
    */
-  async carryOut({ command, params }: CommandInput, step: StepContext): Promise<unknown> {
+  async execute({ command, params }: CommandInput, step: StepContext): Promise<unknown> {
     const { abortSignal, nodeId } = step;
     while (this.#running !== null) await unlessAborted(this.#running, abortSignal);
     const handler =

@@ -77,7 +77,7 @@ async function replyOf(
   const entry = queues.enter(nodeId);
   const carryOut = async (scoped: WorkflowContext): Promise<unknown> => {
     await entry.turn(scoped.abortSignal);
-    return scoped.step(command, (step) => handlers.carryOut({ command, params }, step), {
+    return scoped.step(command, (step) => handlers.execute({ command, params }, step), {
       runOn: { label: `node:${nodeId}` },
       retry: { maximumAttempts: 1 },
       priority: PRIORITY,
@@ -102,7 +102,7 @@ async function replyOf(
  * A command's entry in a node's queue. It waits on a plain promise: a pending `ctx.condition` would keep the run from leaving new updates
  * to its next run.
  */
-class QueueEntry {
+class WaitingCommand {
   #isFirst: boolean;
   #resolve: () => void = () => {};
 
@@ -111,7 +111,7 @@ class QueueEntry {
   }
 
   /** Lets the command start. */
-  go(): void {
+  start(): void {
     this.#isFirst = true;
     this.#resolve();
   }
@@ -130,21 +130,21 @@ class QueueEntry {
 
 /** The pending commands of each node, in log order. */
 class NodeQueues {
-  readonly #queues = new Map<string, Set<QueueEntry>>();
+  readonly #queues = new Map<string, Set<WaitingCommand>>();
 
-  enter(nodeId: string): QueueEntry {
-    const queue = this.#queues.get(nodeId) ?? new Set<QueueEntry>();
+  enter(nodeId: string): WaitingCommand {
+    const queue = this.#queues.get(nodeId) ?? new Set<WaitingCommand>();
     this.#queues.set(nodeId, queue);
-    const entry = new QueueEntry(queue.size === 0);
+    const entry = new WaitingCommand(queue.size === 0);
     queue.add(entry);
     return entry;
   }
 
-  leave(nodeId: string, entry: QueueEntry): void {
+  leave(nodeId: string, entry: WaitingCommand): void {
     const queue = this.#queues.get(nodeId);
     queue?.delete(entry);
     const first = queue?.values().next().value;
     if (first === undefined) this.#queues.delete(nodeId);
-    else first.go();
+    else first.start();
   }
 }

@@ -56,7 +56,7 @@ export class GraphState {
   }
 
   /** Applies the changes of a node. */
-  take(nodeName: string, { seen, changes = [], written = [] }: Outcome): void {
+  apply(nodeName: string, { seen, changes = [], written = [] }: Outcome): void {
     if (changes.length === 0 && written.length === 0) return;
     const version = this.#version + 1;
     for (const change of changes) this.#apply(change, { nodeName, seen, version });

@@ -273,7 +273,7 @@ export class Interpreter {
       if (node !== undefined && toUndo > 0) {
         this.#done.push({ node, nodeName, config, data: outcome.data });
       }
-      this.#state.take(nodeName, outcome);
+      this.#state.apply(nodeName, outcome);
       this.#executed.push({ ...execution, endedAt: this.#ctx.now() });
       this.#remove(item);
       if (this.#failure === null) {

@@ -318,7 +318,7 @@ export class ActiveRuns {
     // No spread, since there may be a million timers: with one, the object takes 250 bytes more.
     const timer = { key, deadline, attempt, progress };
     if (child !== undefined) return { ...timer, child };
-    const kept = place === undefined ? timer : this.queues.placed(timer, place);
+    const kept = place === undefined ? timer : this.queues.withQueueEntry(timer, place);
     return debounceKey === undefined ? kept : { ...kept, debounceKey };
   }
 
@@ -406,11 +406,11 @@ export class TroubledRuns {
     now: PendingOperation | undefined,
   ): void {
     if (isTroubled(now) && !run.is("exhausted")) this.#retrying.add(run);
-    else if (isTroubled(before)) this.look(run);
+    else if (isTroubled(before)) this.classify(run);
   }
 
   /** Classifies a run again. */
-  look(run: ActiveRun): void {
+  classify(run: ActiveRun): void {
     const isExhausted = run.is("exhausted");
     if (isExhausted) this.#exhausted.add(run);
     else this.#exhausted.delete(run);
@@ -524,6 +524,6 @@ export function restoreStarts(queues: Queues, { key, value }: StateRow): void {
   const { name, machineTime } = parseQueueStartsKey(key);
   const counts = decodeQueueStarts(value);
   queues.change(name, (queue) => {
-    queue.began(counts, machineTime);
+    queue.recordStarts(counts, machineTime);
   });
 }

@@ -96,7 +96,7 @@ export class BatchChanges implements RunSource {
   }
 
   /** Registers a new tail, so that readers of the state see its rows. */
-  show(tail: RowTail): void {
+  registerTail(tail: RowTail): void {
     this.#tails.push(tail);
   }
 

@@ -9,7 +9,7 @@ import type {
   PromiseSettled,
   TerminateCall,
 } from "../model/command.ts";
-import { historyStanding } from "../model/limits.ts";
+import { historyLimitStatus } from "../model/limits.ts";
 import { unreachable } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import type { BatchChanges } from "./batch-changes.ts";
@@ -82,7 +82,7 @@ function callRun(run: MachineRun, entry: Entry<CallCommand>, changes: BatchChang
     case "PromiseSettled":
       return settle(run, { ...entry, command }, changes);
     case "Cancel":
-      return takeCancel(run, { ...entry, command }, changes);
+      return handleCancel(run, { ...entry, command }, changes);
     case "Terminate":
       return terminate(run, { ...entry, command }, changes);
     case "Pause":
@@ -100,7 +100,7 @@ function message(
   changes: BatchChanges,
 ): CallOutcome {
   if (run.is("closing")) return "closing";
-  if (historyStanding(run, entry.command, entry.commandBytes) === "full") return "historyLimit";
+  if (historyLimitStatus(run, entry.command, entry.commandBytes) === "full") return "historyLimit";
   appendEvent(run, entry, changes);
   return "done";
 }
@@ -116,7 +116,7 @@ function settle(run: MachineRun, entry: Entry<PromiseSettled>, changes: BatchCha
 }
 
 /** Requests cancellation of a run. */
-export function takeCancel(
+export function handleCancel(
   run: MachineRun,
   entry: Entry<Cancel>,
   changes: BatchChanges,

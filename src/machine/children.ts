@@ -6,7 +6,7 @@
  * through the outbox.
  */
 import { type ChildEnded, INHERITED_CHILD_PREFIX, type ParentRef } from "../model/command.ts";
-import type { RunStatusWord } from "../model/history-event.ts";
+import type { RunStatusName } from "../model/history-event.ts";
 import type { OutboxCall } from "../model/run-links.ts";
 import {
   decodeParent,
@@ -67,7 +67,7 @@ export function inheritChildren(
 /** Reports the end of a child as the next event of its parent. Continue-as-new is not reported: the next run is linked instead. */
 export function notifyParent(
   run: RunName,
-  { status, ...last }: Entry & { status: RunStatusWord },
+  { status, ...last }: Entry & { status: RunStatusName },
   changes: BatchChanges,
 ): void {
   const link = parentOf(run, changes);
@@ -95,7 +95,7 @@ export function settleChild(
 }
 
 /** Called when a run ends: writes the calls that close its children to the outbox, for a later Deliver. */
-export function leaveChildren(run: MachineRun, status: RunStatusWord, changes: BatchChanges): void {
+export function leaveChildren(run: MachineRun, status: RunStatusName, changes: BatchChanges): void {
   let isAny = false;
   for (const { key, child } of run.pendingOperations()) {
     if (child === undefined || child.policy.onClose === "abandon") continue;

@@ -4,8 +4,8 @@
  * Effects notify the engine of state changes and carry no decisions. A node that misses them (at startup, or by installing a snapshot)
  * reads the state instead.
  */
-import type { Failure, Place } from "../model/command.ts";
-import type { RunEvent, RunStatusWord } from "../model/history-event.ts";
+import type { Failure, QueueEntry } from "../model/command.ts";
+import type { RunEvent, RunStatusName } from "../model/history-event.ts";
 import type { HistorySize } from "../model/limits.ts";
 import type { Members } from "../model/members.ts";
 import type {
@@ -43,7 +43,7 @@ export interface PendingOperation {
   /** The child that the operation waits for. Absent otherwise, so that a timer uses no memory for it. */
   readonly child?: ChildRecord | undefined;
   /** The queue entry of a run that is waiting or admitted; absent otherwise. */
-  readonly place?: Place | undefined;
+  readonly place?: QueueEntry | undefined;
   /** While the run waits to start, later starts with this key join it; absent otherwise. */
   readonly debounceKey?: string | undefined;
 }
@@ -156,7 +156,7 @@ export interface RunParkedEffect {
 export interface RunEndedEffect {
   readonly type: "runEnded";
   readonly run: ActiveRun;
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
   readonly event: RunEvent;
 }
 
@@ -240,7 +240,7 @@ export interface CallResult {
   /** The target run; 0 if there is none. */
   readonly runNumber: number;
   /** Final status of the run if the outcome is `closed`, otherwise null. */
-  readonly status: RunStatusWord | null;
+  readonly status: RunStatusName | null;
 }
 
 /** Reason why a command had no effect. */

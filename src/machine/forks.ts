@@ -54,7 +54,7 @@ function forkOrRefuse(command: RunFork, changes: BatchChanges): StartResult {
   }
   // Forking the run acknowledges the failure.
   if (newest?.status === "failed") changes.runs.troubled.failed -= 1;
-  const run = new Fork(command, source, changes).begin({ runNumber, runsKept });
+  const run = new Fork(command, source, changes).createRun({ runNumber, runsKept });
   noteFork(source, run, changes);
   return startResult({ outcome: "started", runNumber: run.runNumber }, newest ?? null);
 }
@@ -97,7 +97,7 @@ class Fork {
   }
 
   /** Creates the run. `head` is the previous head of its workflow id. */
-  begin(head: { readonly runNumber: number; readonly runsKept: number }): MachineRun {
+  createRun(head: { readonly runNumber: number; readonly runsKept: number }): MachineRun {
     const changes = this.#changes;
     const { start, kept, place, openChildren = [] } = this.#command;
     const { copiedThrough } = start.forkedFrom;

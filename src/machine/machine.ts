@@ -121,7 +121,7 @@ export class Machine {
   /** Adds an active run during loading. */
   restoreRun(run: NewRun): void {
     const added = this.#runs.add(run);
-    if (added.is("exhausted")) this.#runs.troubled.look(added);
+    if (added.is("exhausted")) this.#runs.troubled.classify(added);
     if (added.workflowName === SCHEDULE_WORKFLOW) {
       this.#runs.troubled.attributesChanged(added, attributesOf(this.#source, added));
     }

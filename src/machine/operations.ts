@@ -5,7 +5,7 @@
  * higher number wins, and a lower or repeated one has no effect.
  */
 import type {
-  Place,
+  QueueEntry,
   StepAttemptFailed,
   StepAttemptStarted,
   StepHeartbeat,
@@ -46,9 +46,11 @@ export function awaitChild(
 }
 
 /** Stores the queue entry of a waiting or admitted run. With a deadline, the run is not admitted before then. */
-export function putPlace(
+export function putQueueEntry(
   run: MachineRun,
-  options: Pick<PendingOperation, "key" | "deadline" | "debounceKey"> & { readonly place: Place },
+  options: Pick<PendingOperation, "key" | "deadline" | "debounceKey"> & {
+    readonly place: QueueEntry;
+  },
   changes: BatchChanges,
 ): void {
   const { key, deadline } = options;
@@ -151,7 +153,7 @@ export function startAttempt(
 }
 
 /** Records where an attempt runs, and its start if that is not recorded yet. */
-export function placeAttempt(
+export function recordAttemptWorker(
   run: MachineRun,
   command: StepPlaced,
   changes: BatchChanges,

@@ -33,7 +33,7 @@ import {
   PAUSED,
   REPEATED,
 } from "./batch-changes.ts";
-import { applyCall, takeCancel } from "./calls.ts";
+import { applyCall, handleCancel } from "./calls.ts";
 import { inheritChildren, parentOf } from "./children.ts";
 import type { CommandResult } from "./effects.ts";
 import {
@@ -43,13 +43,13 @@ import {
   isTimerDue,
   keepHeartbeat,
   keepSettled,
-  placeAttempt,
+  recordAttemptWorker,
   removePending,
   setTimer,
   startAttempt,
 } from "./operations.ts";
 import { pause } from "./pauses.ts";
-import { keepPlace } from "./queues.ts";
+import { keepQueueSlot } from "./queues.ts";
 import { answerRequest, moveRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import { appendEvent, copyOf, type Entry, entryOf, putRunRecord } from "./run-events.ts";
@@ -85,7 +85,7 @@ export function applyToRun(
       if (run.pauseSeq !== null) return PAUSED;
       return applyAttemptStart(run, command, changes);
     case "StepPlaced":
-      return placeAttempt(run, command, changes);
+      return recordAttemptWorker(run, command, changes);
     case "StepAttemptFailed":
       return failAttempt(run, { ...entry, command }, changes);
     case "StepHeartbeat":
@@ -228,12 +228,12 @@ function continueAsNew(
   const searchable = attributes.length === 0 ? undefined : attributes;
   const start = entryOf({ ...command.start, workflowId, searchable, parent }, changes.machineTime);
   const next = startRun(start, { ...head, chainFrom }, changes);
-  keepPlace({ from: run, to: next }, changes);
+  keepQueueSlot({ from: run, to: next }, changes);
   inheritChildren({ from: run, to: next }, changes);
   for (const event of carried) {
     moveRequest(event.command, { from: run, to: next }, changes);
     const { command: sent } = event;
-    if (sent.type === "Cancel") takeCancel(next, { ...event, command: sent }, changes);
+    if (sent.type === "Cancel") handleCancel(next, { ...event, command: sent }, changes);
     else appendEvent(next, event, changes);
   }
   // The Pause comes last, because a Cancel would resume the run.

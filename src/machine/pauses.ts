@@ -22,7 +22,7 @@ export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChange
   run.pauseSeq = run.lastSeq;
   if (entry.command.stepKey !== undefined) run.becomes("exhausted");
   putRunRecord(run, changes);
-  changes.runs.troubled.look(run);
+  changes.runs.troubled.classify(run);
   return "done";
 }
 
@@ -65,7 +65,7 @@ function applyResume(run: MachineRun, entry: Entry<Resume>, changes: BatchChange
     const deadline = deadlineAfterResume(operation, pausedMs, changes);
     if (deadline !== null) moveDeadline(run, operation, { deadline, changes });
   }
-  changes.runs.troubled.look(run);
+  changes.runs.troubled.classify(run);
 }
 
 /** Returns the deadline of a timer after its run resumes from a pause of `pausedMs`; null to leave the timer alone. */

@@ -7,8 +7,8 @@
 import {
   type Admit,
   decodeCommand,
-  PLACE_KEY,
-  type Place,
+  QUEUE_SLOT_KEY,
+  type QueueEntry,
   type QueueSet,
   START_KEY,
   TIMEOUT_KEY,
@@ -30,7 +30,7 @@ import { ChurnMap } from "../util/churn-map.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { APPLIED, type BatchChanges, NOT_PENDING } from "./batch-changes.ts";
 import type { ActiveRun, CommandResult, PendingOperation } from "./effects.ts";
-import { deadlineAfter, putPlace, removePending, setTimer } from "./operations.ts";
+import { deadlineAfter, putQueueEntry, removePending, setTimer } from "./operations.ts";
 import { putRequest, requestResult } from "./requests.ts";
 import { appendEvent, entryOf } from "./run-events.ts";
 
@@ -111,18 +111,18 @@ export class StartTimes {
 }
 
 /** Numbers of waiting and admitted runs. */
-export interface PlaceCounts {
+export interface QueueCounts {
   readonly waiting: number;
   readonly running: number;
 }
 
 /** Read-only view of one queue. */
-export interface QueueView extends PlaceCounts {
+export interface QueueView extends QueueCounts {
   readonly name: string;
   readonly record: QueueRecord;
   /** Counts for each key that has runs. */
-  readonly keys: Iterable<[string, PlaceCounts]> & { readonly size: number };
-  countsOf(key: string): PlaceCounts;
+  readonly keys: Iterable<[string, QueueCounts]> & { readonly size: number };
+  countsOf(key: string): QueueCounts;
   /** Returns the start times of one key, or of the whole queue for null. */
   startsOf(key: string | null): Pick<StartTimes, "capacityAt" | "nextAt">;
 }
@@ -135,17 +135,17 @@ interface StartRow {
 
 /** The record of a queue without settings. */
 export const NOTHING_SET: QueueRecord = Object.freeze({ isPaused: false, limits: null });
-const NO_RUNS: PlaceCounts = Object.freeze({ waiting: 0, running: 0 });
+const NO_RUNS: QueueCounts = Object.freeze({ waiting: 0, running: 0 });
 const NO_STARTS = new StartTimes();
 /** Maximum number of rows deleted at once. Each Admit adds at most one. */
 const EXPIRED_ROWS_MAX = 64;
 
 /** Counts of one key. */
-interface KeyCounts extends PlaceCounts {
+interface KeyCounts extends QueueCounts {
   waiting: number;
   running: number;
   /** The queue entry of one of its runs, for the others to share. */
-  readonly place: Place;
+  readonly entry: QueueEntry;
 }
 
 class QueueState implements QueueView {
@@ -169,7 +169,7 @@ class QueueState implements QueueView {
     return isIdle && this.record === NOTHING_SET;
   }
 
-  countsOf(key: string): PlaceCounts {
+  countsOf(key: string): QueueCounts {
     return this.keys.get(key) ?? NO_RUNS;
   }
 
@@ -178,17 +178,17 @@ class QueueState implements QueueView {
   }
 
   /** Changes the number of waiting or admitted runs of a key. */
-  count(place: Place, what: "waiting" | "running", change: 1 | -1): void {
+  count(place: QueueEntry, what: "waiting" | "running", change: 1 | -1): void {
     const { key } = place;
     this[what] += change;
-    const counts = this.keys.get(key) ?? { waiting: 0, running: 0, place };
+    const counts = this.keys.get(key) ?? { waiting: 0, running: 0, entry: place };
     counts[what] += change;
     if (counts.waiting === 0 && counts.running === 0) this.keys.delete(key);
     else if (!this.keys.has(key)) this.keys.set(key, counts);
   }
 
   /** Records starts. Returns the counts of all starts at this machine time. */
-  began(counts: StartCounts, machineTime: number): StartCounts {
+  recordStarts(counts: StartCounts, machineTime: number): StartCounts {
     for (const [key, count] of counts) {
       this.#starts.add(machineTime, count);
       const ofKey = this.#startsByKey.get(key) ?? new StartTimes();
@@ -231,7 +231,7 @@ const SHARED_PLACES_MAX = 1024;
 /** The queues of one group. */
 export class Queues {
   readonly #byName = new ChurnMap<string, QueueState>();
-  readonly #places = new Map<string, Place>();
+  readonly #places = new Map<string, QueueEntry>();
 
   /** Returns a queue; undefined if it has no runs, starts or settings. */
   get(name: string): QueueView | undefined {
@@ -261,19 +261,19 @@ export class Queues {
   /** Called when a run has ended. */
   ended(run: ActiveRun): void {
     this.changed(run.pending(START_KEY), undefined);
-    this.changed(run.pending(PLACE_KEY), undefined);
+    this.changed(run.pending(QUEUE_SLOT_KEY), undefined);
   }
 
   /** Returns the in-memory form of an operation with a queue entry. */
-  placed(operation: PendingOperation, place: Place): PendingOperation {
+  withQueueEntry(operation: PendingOperation, place: QueueEntry): PendingOperation {
     const { key, deadline, attempt, progress } = operation;
     // Without a spread: with one, the object takes 250 bytes more.
     return { key, deadline, attempt, progress, place: this.#shared(place) };
   }
 
   /** Returns an equal queue entry, if possible one shared with other runs. */
-  #shared(place: Place): Place {
-    const ofKey = this.#byName.get(place.queue)?.keys.get(place.key)?.place;
+  #shared(place: QueueEntry): QueueEntry {
+    const ofKey = this.#byName.get(place.queue)?.keys.get(place.key)?.entry;
     if (ofKey?.priority === place.priority) return ofKey;
     const name = `${place.priority}/${place.queue}/${place.key}`;
     const known = this.#places.get(name);
@@ -283,8 +283,8 @@ export class Queues {
     return place;
   }
 
-  #count(operationKey: string, place: Place, change: 1 | -1): void {
-    const what = operationKey === PLACE_KEY ? "running" : "waiting";
+  #count(operationKey: string, place: QueueEntry, change: 1 | -1): void {
+    const what = operationKey === QUEUE_SLOT_KEY ? "running" : "waiting";
     this.change(place.queue, (state) => {
       state.count(place, what, change);
     });
@@ -297,13 +297,13 @@ export class Queues {
 // The leader decides which runs to admit (workflow/dispatch/start-queues.ts), using the counts above.
 
 /** Returns the queue entry of a waiting run; undefined if the run has started or waits only for a timer. */
-export function waitingPlace(run: Pick<ActiveRun, "pending">): Place | undefined {
+export function waitingQueueEntry(run: Pick<ActiveRun, "pending">): QueueEntry | undefined {
   return run.pending(START_KEY)?.place;
 }
 
 /** True for a fork that has its copied events and waits in a queue. */
 function isWaitingFork(run: Pick<ActiveRun, "is" | "pending">): boolean {
-  return run.is("queuedFork") && waitingPlace(run) !== undefined;
+  return run.is("queuedFork") && waitingQueueEntry(run) !== undefined;
 }
 
 /** Seq of the last event that a run's function may consume, while the run is paused or a waiting fork; otherwise null. */
@@ -313,7 +313,7 @@ export function heldAt(run: ActiveRun): number | null {
 
 /** Admits a waiting fork whatever the limits of its queue: it is cancelled and must clean up. Returns false for any other run. */
 export function admitForCancel(run: MachineRun, changes: BatchChanges): boolean {
-  const place = waitingPlace(run);
+  const place = waitingQueueEntry(run);
   if (place === undefined || !run.is("queuedFork")) return false;
   admit(run, place, changes);
   return true;
@@ -335,7 +335,7 @@ export function applyAdmit({ queue, runs, windowMs }: Admit, changes: BatchChang
   for (const { workflowId, runId } of runs) {
     const run = changes.runs.get(workflowId);
     if (run?.hasRunId(runId) !== true || !mayStart(run, machineTime)) continue;
-    const place = waitingPlace(run);
+    const place = waitingQueueEntry(run);
     if (place?.queue !== queue) continue;
     admit(run, place, changes);
     counts.set(place.key, (counts.get(place.key) ?? 0) + 1);
@@ -344,13 +344,13 @@ export function applyAdmit({ queue, runs, windowMs }: Admit, changes: BatchChang
   return counts.size === 0 ? NOT_PENDING : APPLIED;
 }
 
-function admit(run: MachineRun, place: Place, changes: BatchChanges): void {
+function admit(run: MachineRun, place: QueueEntry, changes: BatchChanges): void {
   const { machineTime } = changes;
   const event: Admit = { type: "Admit", queue: place.queue, runs: [], windowMs: 0 };
   appendEvent(run, entryOf(event, machineTime), changes);
   removePending(run, START_KEY, changes);
   run.startsExecuting(machineTime);
-  putPlace(run, { key: PLACE_KEY, deadline: null, place }, changes);
+  putQueueEntry(run, { key: QUEUE_SLOT_KEY, deadline: null, place }, changes);
   const runTimeoutMs = runTimeoutOf(run, changes);
   if (runTimeoutMs === 0) return;
   const deadlineMs = deadlineAfter(machineTime, runTimeoutMs);
@@ -381,18 +381,19 @@ function noteStarts(
       changes.remove(queueStartsKey(name, time));
     }
     if (windowMs === 0 || counts.size === 0) return;
-    const all = queue.began(counts, machineTime);
+    const all = queue.recordStarts(counts, machineTime);
     changes.put(queueStartsKey(name, machineTime), encodeQueueStarts(all));
   });
 }
 
 /** Passes a run's queue slot to the run that it continues as. */
-export function keepPlace(
+export function keepQueueSlot(
   { from, to }: { readonly from: Pick<ActiveRun, "pending">; readonly to: MachineRun },
   changes: BatchChanges,
 ): void {
-  const place = from.pending(PLACE_KEY)?.place;
-  if (place !== undefined) putPlace(to, { key: PLACE_KEY, deadline: null, place }, changes);
+  const place = from.pending(QUEUE_SLOT_KEY)?.place;
+  if (place !== undefined)
+    putQueueEntry(to, { key: QUEUE_SLOT_KEY, deadline: null, place }, changes);
 }
 
 /** Changes the settings of a queue. */

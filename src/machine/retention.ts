@@ -111,7 +111,7 @@ export class RetentionPlan {
   }
 
   /** Consumes the rows of that scan. */
-  take(rows: readonly StateRow[]): void {
+  addRows(rows: readonly StateRow[]): void {
     const { state } = this.#input;
     const stage = STAGES[this.#stage];
     if (stage === undefined) {

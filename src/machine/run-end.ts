@@ -4,7 +4,7 @@
  * The history of a small, short-lived run is packed into one row when it ends, so a run that starts and ends between two saves leaves a
  * third of the rows. Whether a history is packed depends only on the log.
  */
-import type { RunStatusWord } from "../model/history-event.ts";
+import type { RunStatusName } from "../model/history-event.ts";
 import { encodeRunRecord, packHistory } from "../model/run-record.ts";
 import { historyKey, runKey, statusKey } from "../model/state-keys.ts";
 import { invariant } from "../util/assert.ts";
@@ -23,7 +23,7 @@ const PACKED_AGE_MS_MAX = 500;
 /** Ends a run: writes its last event, record and index keys, and removes its pending operations. */
 export function endRun(
   run: MachineRun,
-  { status, ...entry }: Entry & { status: Exclude<RunStatusWord, "running"> },
+  { status, ...entry }: Entry & { status: Exclude<RunStatusName, "running"> },
   changes: BatchChanges,
 ): void {
   const event = recordEvent(run, entry, changes);

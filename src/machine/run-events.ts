@@ -72,7 +72,7 @@ export function recordEvent(run: MachineRun, entry: Entry, changes: BatchChanges
 function newTail(run: MachineRun, changes: BatchChanges): RowTail {
   const tail = new RowTail(run, { prefix: historyPrefix(run), first: run.lastSeq });
   run.tail = tail;
-  changes.show(tail);
+  changes.registerTail(tail);
   return tail;
 }
 

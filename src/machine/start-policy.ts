@@ -6,14 +6,14 @@
  * Another version of the same workflow is not a conflict: an order charged by version 1 is not charged again by version 2.
  */
 import type { IfClosed, IfRunning } from "../model/command.ts";
-import type { RunStatusWord } from "../model/history-event.ts";
+import type { RunStatusName } from "../model/history-event.ts";
 import type { StartOutcome } from "../model/run-record.ts";
 import { unreachable } from "../util/assert.ts";
 import type { StartResult } from "./effects.ts";
 
 /** The newest run of a workflow id. */
 export interface NewestRun {
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
   readonly workflowName: string;
   readonly workflowVersion: number;
 }
@@ -76,7 +76,7 @@ export function startResult(
   return { type: "start", outcome, runNumber, existing: { workflowName, workflowVersion } };
 }
 
-function startsAgain(ifClosed: IfClosed, status: RunStatusWord): boolean {
+function startsAgain(ifClosed: IfClosed, status: RunStatusName): boolean {
   switch (ifClosed) {
     case "startNew":
       return true;

@@ -4,7 +4,7 @@
  */
 import {
   type FirstSignal,
-  type Place,
+  type QueueEntry,
   type RunStart,
   type Signal,
   START_KEY,
@@ -12,7 +12,7 @@ import {
   TIMEOUT_KEY,
 } from "../model/command.ts";
 import { RUN_STATUSES } from "../model/command-choices.ts";
-import { historyStanding } from "../model/limits.ts";
+import { historyLimitStatus } from "../model/limits.ts";
 import {
   decodeRequestRecord,
   encodeHead,
@@ -27,7 +27,7 @@ import { assignAttributes } from "./attributes.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { linkToParent } from "./children.ts";
 import type { CommandResult, StartResult } from "./effects.ts";
-import { deadlineAfter, moveDeadline, putPlace, setTimer } from "./operations.ts";
+import { deadlineAfter, moveDeadline, putQueueEntry, setTimer } from "./operations.ts";
 import { forgetRequest, holdRequest, putRequest, requestResult } from "./requests.ts";
 import { endRun } from "./run-end.ts";
 import {
@@ -101,7 +101,7 @@ export function startRun(
   entry: Entry<RunStart>,
   head: WorkflowHead,
   changes: BatchChanges,
-  place: Place | undefined = entry.command.place,
+  place: QueueEntry | undefined = entry.command.place,
 ): MachineRun {
   const { workflowId, runId, workflowName, workflowVersion, retentionMs = null } = entry.command;
   const name: RunName = { workflowId, runNumber: head.runNumber + 1 };
@@ -146,19 +146,19 @@ export function startRun(
 function setRunTimers(
   run: MachineRun,
   command: RunStart,
-  place: Place | undefined,
+  place: QueueEntry | undefined,
   changes: BatchChanges,
 ): void {
   const { machineTime } = changes;
   const { runTimeoutMs = 0, forkedFrom, debounceKey } = command;
   // The end of a fork's delay is among the copied events.
   const calledAt =
-    forkedFrom === undefined ? beginning(command, machineTime, machineTime) : machineTime;
+    forkedFrom === undefined ? plannedStartTime(command, machineTime, machineTime) : machineTime;
   const isLater = calledAt > machineTime;
   if (place !== undefined) {
     // The run timeout is set when the run is admitted.
     const deadline = isLater ? calledAt : null;
-    putPlace(run, { key: START_KEY, deadline, place, debounceKey }, changes);
+    putQueueEntry(run, { key: START_KEY, deadline, place, debounceKey }, changes);
     return;
   }
   if (isLater) {
@@ -193,13 +193,13 @@ function joinWaiting(entry: Entry<RunStart>, changes: BatchChanges): StartResult
   // Its copied events depend on its input.
   if (run.is("queuedFork")) return null;
   const limits = { historyEventsMax, historyBytesMax };
-  if (historyStanding(run, limits, commandBytes) === "full") return "historyLimit";
+  if (historyLimitStatus(run, limits, commandBytes) === "full") return "historyLimit";
   // The run need not be loaded for this event.
   const isParked = run.parkedThrough === run.lastSeq;
   appendEvent(run, entry, changes);
   if (isParked) stayParked(run, changes);
   const { machineTime } = changes;
-  const deadline = Math.max(machineTime, beginning(command, run.startedAt, machineTime));
+  const deadline = Math.max(machineTime, plannedStartTime(command, run.startedAt, machineTime));
   // A run that waits only for admission keeps its position if no delay remains.
   const isMoved = deadline > machineTime || (waiting.deadline ?? 0) > machineTime;
   if (isMoved) startAt(run, { waiting, deadline }, changes);
@@ -233,7 +233,7 @@ function stayParked(run: MachineRun, changes: BatchChanges): void {
 }
 
 /** Returns the machine time in ms at which a run starts if no later start arrives. `startedAt` is the time of the first start. */
-export function beginning(
+export function plannedStartTime(
   { debounceMs = 0, debounceMaxMs, startDelayMs = 0 }: RunStart,
   startedAt: number,
   machineTime: number,
@@ -267,7 +267,7 @@ function signalFound(start: SignalledStart, changes: BatchChanges): StartResult[
   if (run.is("closing")) return "closing";
   const { historyEventsMax = 0, historyBytesMax = 0, signal } = start;
   const limits = { historyEventsMax, historyBytesMax };
-  if (historyStanding(run, limits, signal.payload.length) === "full") return "historyLimit";
+  if (historyLimitStatus(run, limits, signal.payload.length) === "full") return "historyLimit";
   deliverFirstSignal(run, start, changes);
   return "existing";
 }

@@ -11,13 +11,13 @@ import { RUN_FLAGS } from "../model/run-record.ts";
 import type { RunName } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
 import {
-  beginStreamRow,
   chunksInRow,
   decodeStream,
   decodeStreams,
   decodeStreamUse,
   decodeStreamWriter,
   encodeStream,
+  encodeStreamRowHeader,
   encodeStreams,
   encodeStreamUse,
   encodeStreamWriter,
@@ -89,8 +89,8 @@ export function writeStreams(
   // After a write that exceeded the limit, the following writes are rejected too.
   if (first > before || streams.bytes + bytesOf(command) > bytesMax) return NOT_REACHED;
   const writing = new Writing(run, { key, streams, changes });
-  if (known === undefined) writing.begin({ term, attempt });
-  else if (isNew) writing.beginAgain(known, { term, attempt });
+  if (known === undefined) writing.start({ term, attempt });
+  else if (isNew) writing.restart(known, { term, attempt });
   else writing.writer = known;
   let skipped = before - first;
   for (const { stream, chunks } of command.written) {
@@ -112,7 +112,7 @@ export function resetStreams(
   const known = readValue(changes, streamWriterKey(run, key), decodeStreamWriter);
   if (known === undefined || known.isOver || known.attempt >= attempt) return;
   const writing = new Writing(run, { key, streams: streamsOf(changes, run) ?? NONE, changes });
-  writing.beginAgain(known, { term: known.term, attempt });
+  writing.restart(known, { term: known.term, attempt });
   writing.done();
 }
 
@@ -227,13 +227,13 @@ class Writing {
   }
 
   /** Called for the step's first write. */
-  begin(attempt: Pick<Attempt, "term" | "attempt">): void {
+  start(attempt: Pick<Attempt, "term" | "attempt">): void {
     this.writer = { ...this.writer, ...attempt, previous: this.#streams.lastWriter };
     this.#streams = { ...this.#streams, lastWriter: this.#key };
   }
 
   /** Called if an earlier attempt of the step has written: appends a reset to each of its streams. */
-  beginAgain(before: StreamWriterRecord, attempt: Pick<Attempt, "term" | "attempt">): void {
+  restart(before: StreamWriterRecord, attempt: Pick<Attempt, "term" | "attempt">): void {
     let name = before.lastStream;
     while (name !== "") {
       this.#append(name, resetInRow(this.#key), 1);
@@ -274,7 +274,7 @@ class Writing {
     const row = last === undefined ? undefined : changes.get(last);
     const isFull = row === undefined || row.length >= ROW_BYTES;
     const rows = isFull ? stream.rows + 1 : stream.rows;
-    const rowSoFar = isFull ? beginStreamRow(stream.length) : row;
+    const rowSoFar = isFull ? encodeStreamRowHeader(stream.length) : row;
     changes.putReadable(streamRowKey(run, name, rows - 1), joined(rowSoFar, parts));
     const length = stream.length + count;
     changes.putReadable(streamKey(run, name), encodeStream({ ...stream, length, rows }));

@@ -10,7 +10,7 @@ import { decodeRunEvent, decodeRunEvents, RUN_FLAGS } from "../model/run-record.
 import { historyKey, type RunName } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
 import type { ActiveRun } from "./effects.ts";
-import { beginning } from "./starts.ts";
+import { plannedStartTime } from "./starts.ts";
 
 type Run = RunName & Pick<ActiveRun, "startedAt" | "flags" | "executingSince">;
 
@@ -31,7 +31,7 @@ function readExecutingSince(run: Run, lastSeq: number, state: RowSource): number
   // Without its first event the history is being removed, and the wait is unknown.
   if (start?.type !== "RunStart") return run.startedAt;
   const { place, forkedFrom } = start;
-  const isDelayed = forkedFrom === undefined && beginning(start, 0, 0) > 0;
+  const isDelayed = forkedFrom === undefined && plannedStartTime(start, 0, 0) > 0;
   const isQueued = place !== undefined || (run.flags & RUN_FLAGS.queuedFork) !== 0;
   if (!isQueued && !isDelayed) return run.startedAt;
   // The copied events of a fork have the wait of another run.

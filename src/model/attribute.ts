@@ -5,7 +5,7 @@ import { raftwork } from "../gen/raftwork.js";
 import { allWith, below, END_OF_ID, orderedNumber } from "./key-parts.ts";
 import { NAME_BYTES_MAX } from "./limits.ts";
 import { nameProblem, utf8Size } from "./names.ts";
-import { placeOf, type RunName } from "./state-keys.ts";
+import { type RunName, runPosition } from "./state-keys.ts";
 import type { KeyRange } from "./state-reader.ts";
 import { decodeWith, flag, malformed, name, text } from "./wire.ts";
 
@@ -160,7 +160,7 @@ export function keysOfAttribute(
   run: RunName & { readonly startedAt: number },
   attribute: Attribute,
 ): readonly string[] {
-  const place = placeOf(run);
+  const place = runPosition(run);
   return keysOfValues(attribute).map((key) => key + place);
 }
 

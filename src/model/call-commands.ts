@@ -13,7 +13,7 @@ import {
   outcomeToWire,
   refFromWire,
 } from "./command-form.ts";
-import { type Place, placeFromWire, placeToWire } from "./queue-commands.ts";
+import { type QueueEntry, queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import type { SeqRange } from "./run-commands.ts";
 import {
   bytes,
@@ -72,9 +72,9 @@ export interface RunStart extends RunRef {
   /** The source of a fork's first events. */
   readonly forkedFrom?: ForkOrigin | undefined;
   /** The queue entry. The function is called when an Admit admits the run. */
-  readonly place?: Place | undefined;
+  readonly place?: QueueEntry | undefined;
   /** Queue entry of the run that this one continues or was forked from, for a later queued fork. The run does not wait for it. */
-  readonly formerPlace?: Place | undefined;
+  readonly formerPlace?: QueueEntry | undefined;
   /** The run starts this long after the last start that found it waiting… */
   readonly debounceMs?: number | undefined;
   /** …and at most this long after the first one. */
@@ -89,13 +89,13 @@ export interface ForkOrigin extends RunRef {
   /** Seq of the last copied event; 0 if the run starts over. */
   readonly copiedThrough: number;
   /** The runs whose random seeds the function used when the copied events were created, ordered by `before`. */
-  readonly dice: readonly EarlierDice[];
+  readonly dice: readonly EarlierSeed[];
   /** Runs that the copied events started keep their generated workflow ids. @defaultValue false, in forks of level 2 */
   readonly keepsIds?: boolean | undefined;
 }
 
 /** Until the function consumes the event `before`, it uses the random seed of this run. */
-export interface EarlierDice {
+export interface EarlierSeed {
   readonly before: number;
   readonly runId: Uint8Array;
 }
@@ -107,7 +107,7 @@ export interface RunFork extends Pick<RunStart, "workflowId" | "requestId"> {
   /** Later events that the fork also receives: messages, and ends of children that were open. */
   readonly kept: readonly SeqRange[];
   /** The run waits in this queue after the copied events, until an Admit. @defaultValue it resumes at once */
-  readonly place?: Place | undefined;
+  readonly place?: QueueEntry | undefined;
   /** Keys of children that the copied events started and whose end is not kept. Each is pending until a ChildAdopt. @defaultValue none */
   readonly openChildren?: readonly string[] | undefined;
 }
@@ -285,8 +285,8 @@ export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
     searchable: command.searchable?.map(attributeToWire) ?? null,
     scheduledTime: command.scheduledTime ?? null,
     forkedFrom: command.forkedFrom ? originToWire(command.forkedFrom) : null,
-    place: command.place === undefined ? null : placeToWire(command.place),
-    formerPlace: command.formerPlace === undefined ? null : placeToWire(command.formerPlace),
+    place: command.place === undefined ? null : queueEntryToWire(command.place),
+    formerPlace: command.formerPlace === undefined ? null : queueEntryToWire(command.formerPlace),
     debounceMs: command.debounceMs || null,
     debounceMaxMs: command.debounceMaxMs || null,
     debounceKey: command.debounceKey ?? null,
@@ -332,8 +332,8 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
     wire.searchable?.length ? { searchable: wire.searchable.map(attributeFromWire) } : null,
     scheduledTimeFromWire(wire.scheduledTime),
     wire.forkedFrom ? { forkedFrom: originFromWire(wire.forkedFrom) } : null,
-    wire.place ? { place: placeFromWire(wire.place) } : null,
-    wire.formerPlace ? { formerPlace: placeFromWire(wire.formerPlace) } : null,
+    wire.place ? { place: queueEntryFromWire(wire.place) } : null,
+    wire.formerPlace ? { formerPlace: queueEntryFromWire(wire.formerPlace) } : null,
     debounceMs === null ? null : { debounceMs },
     debounceMaxMs === null ? null : { debounceMaxMs },
     wire.debounceKey ? { debounceKey: name(wire.debounceKey, "RunStart.debounceKey") } : null,

@@ -1,6 +1,6 @@
 /** Enums that commands and records encode as numbers. The number of a value is its index in the list, and must never change. */
 import type { IfClosed, IfRunning, RunFail } from "./command.ts";
-import type { RunStatusWord } from "./history-event.ts";
+import type { RunStatusName } from "./history-event.ts";
 import type { RequestKind, RequestRecord } from "./run-record.ts";
 
 /** RunStart.ifRunning. */
@@ -18,7 +18,7 @@ export const IF_CLOSED: readonly IfClosed[] = [
 export const FAIL_KINDS: readonly NonNullable<RunFail["kind"]>[] = ["failed", "cancelled"];
 
 /** Statuses of a run. */
-export const RUN_STATUSES: readonly RunStatusWord[] = [
+export const RUN_STATUSES: readonly RunStatusName[] = [
   "running",
   "completed",
   "failed",

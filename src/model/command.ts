@@ -158,7 +158,7 @@ export const TIMEOUT_KEY = "$timeout";
 /** Key of a run's wait to start. The function is called when it is due or the run is admitted. No user operation can have this key. */
 export const START_KEY = "$start";
 /** Key of the queue slot that an admitted run holds. No user operation can have this key. */
-export const PLACE_KEY = "$place";
+export const QUEUE_SLOT_KEY = "$place";
 /** Prefix of the key of a child that a run inherited by continuing as new; the child's workflow id follows. No operation's key has it. */
 export const INHERITED_CHILD_PREFIX = "$child:";
 

@@ -26,7 +26,7 @@ export interface ErrorParts {
 }
 
 /** Properties of an error that are stored separately, not in `fields`. */
-export const OWN_PLACES: ReadonlySet<string> = new Set(["message", "stack", "cause"]);
+export const SEPARATE_PROPERTIES: ReadonlySet<string> = new Set(["message", "stack", "cause"]);
 
 type ErrorClass = new (message?: string, options?: ErrorOptions) => Error;
 
@@ -121,7 +121,7 @@ function namesInChain(error: object): string[] {
 export function reviveError(parts: ErrorParts): Error {
   const error = blankError(parts);
   for (const [key, value] of Object.entries(parts.fields)) {
-    if (!OWN_PLACES.has(key)) define(error, key, { value, enumerable: true });
+    if (!SEPARATE_PROPERTIES.has(key)) define(error, key, { value, enumerable: true });
   }
   const { name, stack, errors, classNames = [] } = parts;
   if (error.name !== name) define(error, "name", { value: name, enumerable: false });

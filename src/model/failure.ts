@@ -7,7 +7,7 @@
 import { SagaFailedError } from "../errors/index.ts";
 import { isOfBuiltIn } from "../util/built-in.ts";
 import type { Failure } from "./command.ts";
-import { classNamesOf, OWN_PLACES, reviveError } from "./error-revival.ts";
+import { classNamesOf, reviveError, SEPARATE_PROPERTIES } from "./error-revival.ts";
 import { utf8Size } from "./names.ts";
 import { decodePayload, encodeWithNotes, notesOf } from "./payload-codec.ts";
 
@@ -236,7 +236,7 @@ function ownFields(source: object): Record<string, unknown> {
     // A proxy that hides its keys has no fields.
   }
   for (const key of keys.slice(0, FIELDS_MAX)) {
-    if (OWN_PLACES.has(key) || key === "__proto__") continue;
+    if (SEPARATE_PROPERTIES.has(key) || key === "__proto__") continue;
     const value = read(source, key);
     if (value !== undefined) fields[key] = value;
   }

@@ -18,7 +18,7 @@ export interface RunEvent {
 }
 
 /** The status of a run. */
-export type RunStatusWord =
+export type RunStatusName =
   | "running"
   | "completed"
   | "failed"

@@ -50,7 +50,7 @@ const HISTORY_WARNING_RATIO = 0.5;
  * Compares a history with its limits, after adding one event of `addedBytes` if given. Returns `full` above a limit, and `large` from half
  * of one.
  */
-export function historyStanding(
+export function historyLimitStatus(
   { historyLength, historyBytes }: HistorySize,
   limits: HistoryLimits,
   addedBytes: number | null = null,

@@ -12,7 +12,7 @@ import {
   classNamesOf,
   type ErrorParts,
   errorClassBack,
-  OWN_PLACES,
+  SEPARATE_PROPERTIES,
 } from "./error-revival.ts";
 import { NESTING_MAX, type PayloadOptions, setField } from "./payload-walk.ts";
 
@@ -251,7 +251,7 @@ class Copying {
   #copiedErrorFields(error: Error): Record<string, unknown> {
     const copy: Record<string, unknown> = {};
     for (const key of Object.keys(error)) {
-      if (OWN_PLACES.has(key) || PROTOTYPE_KEYS.has(key)) continue;
+      if (SEPARATE_PROPERTIES.has(key) || PROTOTYPE_KEYS.has(key)) continue;
       this.#take(key.length);
       this.#keysLength += key.length;
       const part = this.#copiedIfPossible(error, key);

@@ -25,7 +25,7 @@ export interface QueueLimits {
 }
 
 /** The queue entry of a run that is waiting or admitted. */
-export interface Place {
+export interface QueueEntry {
   readonly queue: string;
   /** Runs of one key have their own limits, and take turns with other keys; "" for runs without a key. */
   readonly key: string;
@@ -144,7 +144,7 @@ function rateFromWire(
 }
 
 /** Decodes the queue entry of a start or an operation row. @throws {MalformedBytesError} if it is invalid. */
-export function placeFromWire(wire: raftwork.Place.$Properties): Place {
+export function queueEntryFromWire(wire: raftwork.Place.$Properties): QueueEntry {
   const priority: unknown = wire.priority ?? 0;
   return {
     queue: name(wire.queue, "Place.queue"),
@@ -156,7 +156,7 @@ export function placeFromWire(wire: raftwork.Place.$Properties): Place {
 }
 
 /** Encodes a queue entry. */
-export function placeToWire({ queue, key, priority }: Place): raftwork.Place.$Properties {
+export function queueEntryToWire({ queue, key, priority }: QueueEntry): raftwork.Place.$Properties {
   return { queue, key: key || null, priority: priority || null };
 }
 

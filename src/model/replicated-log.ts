@@ -127,7 +127,7 @@ export interface LogPosition {
    * Everything through this index was applied before the restart, and listeners were notified. Entries up to it that are not in the state
    * come first in the stream, whichever node leads.
    */
-  readonly toldIndex: number;
+  readonly notifiedIndex: number;
   readonly generation: number;
 }
 
@@ -161,7 +161,7 @@ export interface ReplicatedLog {
    */
   hasLease(): boolean;
   /** Remaining time of the lease ({@link hasLease}), in ms. Negative if it has expired, and Infinity for a single node. */
-  readonly contactLeftMs: number;
+  readonly leaseLeftMs: number;
   /**
    * Reports that everything through `appliedIndex` is applied, so more batches may be delivered. Ignored for an earlier generation, whose
    * state a snapshot has replaced.

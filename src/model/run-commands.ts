@@ -15,7 +15,7 @@ import {
   someFailure,
 } from "./command-form.ts";
 import { failureToWire } from "./failure-wire.ts";
-import { placeFromWire, placeToWire } from "./queue-commands.ts";
+import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import { bytes, choice, flag, id, malformed, name, someBytes, uint32, uint64 } from "./wire.ts";
 
 /** The outcome of one operation. */
@@ -437,7 +437,7 @@ export const FORK_FORMS: FormsOf<RunFork> = {
     toWire: ({ start, kept, place, openChildren = [] }: RunFork) => ({
       start: startToWire(start),
       kept: [...kept],
-      place: place === undefined ? null : placeToWire(place),
+      place: place === undefined ? null : queueEntryToWire(place),
       openChildren: [...openChildren],
     }),
     fromWire: forkFromWire,
@@ -456,7 +456,7 @@ function forkFromWire(wire: raftwork.RunFork.$Properties): RunFork {
     requestId,
     start: { workflowId, requestId, forkedFrom, ...rest },
     kept: rangesFromWire(wire.kept),
-    ...(wire.place ? { place: placeFromWire(wire.place) } : null),
+    ...(wire.place ? { place: queueEntryFromWire(wire.place) } : null),
     ...(openChildren.length > 0 ? { openChildren } : null),
   };
 }

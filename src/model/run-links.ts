@@ -24,7 +24,7 @@ import {
   keyFromWire,
   refFromWire,
 } from "./command-form.ts";
-import type { RunStatusWord } from "./history-event.ts";
+import type { RunStatusName } from "./history-event.ts";
 import { below, END_OF_ID, orderedNumber } from "./key-parts.ts";
 import { DELIVER_ROWS_MAX, type HistorySize } from "./limits.ts";
 import type { ChildRecord, RequestRecord } from "./run-record.ts";
@@ -60,7 +60,7 @@ export interface Sent extends RunRef {
   /** The run that was found or started; 0 for none. */
   readonly runNumber: number;
   /** Status of that run. */
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
   /** Definition of that run if it belongs to a different workflow than requested; otherwise null. */
   readonly existing: { readonly workflowName: string; readonly workflowVersion: number } | null;
   /** Size of the history, if it was too full for the call. @defaultValue it was not */
@@ -71,7 +71,7 @@ export interface Sent extends RunRef {
 export interface ChildEnded extends RunRef {
   readonly type: "ChildEnded";
   readonly key: string;
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
   /** The child's last command, encoded. */
   readonly end: Uint8Array;
 }

@@ -5,7 +5,7 @@
  * ```ts
  * const listing = listRuns(query, source);
  * let next = listing.next();
- * while (next.done !== true) next = listing.next((await rowsOf(next.value)).map(next.value.placeOf));
+ * while (next.done !== true) next = listing.next((await rowsOf(next.value)).map(next.value.positionOf));
  * next.value.runs;
  * ```
  *
@@ -25,7 +25,7 @@ import { invariant } from "../util/assert.ts";
 import { compareUtf8 } from "../util/utf8-order.ts";
 import { type Attribute, parseAttributeKey, runsBetween, runsWithValue } from "./attribute.ts";
 import { RUN_STATUSES } from "./command-choices.ts";
-import type { RunStatusWord } from "./history-event.ts";
+import type { RunStatusName } from "./history-event.ts";
 import { END_OF_ID } from "./key-parts.ts";
 import { LIST_EXAMINED_MAX } from "./limits.ts";
 import {
@@ -40,7 +40,13 @@ import {
   textOfConditions,
 } from "./run-query.ts";
 import { decodeRunRecord } from "./run-record.ts";
-import { type PlaceSpan, parseRunKey, placeOf, placesWithin, type RunName } from "./state-keys.ts";
+import {
+  type PositionSpan,
+  parseRunKey,
+  positionsWithin,
+  type RunName,
+  runPosition,
+} from "./state-keys.ts";
 import type { KeyRange, StateRow } from "./state-reader.ts";
 
 /** A filter and the page to return. */
@@ -61,13 +67,13 @@ export interface ListingSource<Run> {
 /** A scan to run, in descending key order. */
 export interface ListingScan {
   /** Status of all runs in the range; null if this is not the status index. */
-  readonly status: RunStatusWord | null;
+  readonly status: RunStatusName | null;
   readonly range: KeyRange;
   /** The start times that the range covers, if it is in start order. */
-  readonly span: PlaceSpan;
+  readonly span: PositionSpan;
   readonly limit: number;
   /** Returns the run's position in start order. @throws {MalformedBytesError} if the row is malformed. */
-  readonly placeOf: (row: StateRow) => string;
+  readonly positionOf: (row: StateRow) => string;
 }
 
 /** One page of runs. */
@@ -103,26 +109,26 @@ function* pageBelow<Run extends ListedRun>(
   { query, source, filter }: { query: RunQuery; source: ListingSource<Run>; filter: string },
 ): Search<ListedPage<Run>> {
   const { limit } = query;
-  const found: { readonly place: string; readonly run: Run }[] = [];
-  const take = (run: Run, place: string): boolean => {
-    found.push({ place, run });
+  const found: { readonly position: string; readonly run: Run }[] = [];
+  const visit = (run: Run, position: string): boolean => {
+    found.push({ position, run });
     // One extra run shows that there is another page.
     return found.length > limit;
   };
-  const search = { wanted: query, source, take, rowsMax: limit + 1 };
+  const search = { conditions: query, source, visit, rowsMax: limit + 1 };
   const end = yield* searchRuns(above, search);
   const runs = found.slice(0, limit);
-  const last = found.length > limit ? (runs.at(-1)?.place ?? null) : end;
+  const last = found.length > limit ? (runs.at(-1)?.position ?? null) : end;
   const nextCursor = last === null ? null : encodeCursor(last, filter);
   return { runs: runs.map(({ run }) => run), nextCursor };
 }
 
 /** The filter of a search, and the consumer of its results. */
 interface RunSearch<Run> {
-  readonly wanted: RunConditions;
+  readonly conditions: RunConditions;
   readonly source: ListingSource<Run>;
   /** Returns true to stop the search. */
-  readonly take: (run: Run, place: string) => boolean;
+  readonly visit: (run: Run, position: string) => boolean;
   /** Rows per scan when all of them are known to match. */
   readonly rowsMax: number;
   /** Maximum number of runs to examine. @defaultValue LIST_EXAMINED_MAX */
@@ -132,7 +138,7 @@ interface RunSearch<Run> {
 /** Finds runs below a position, newest first. Returns the position that it reached, or null at the end. */
 export function* searchRuns<Run extends ListedRun>(
   from: string | null,
-  { wanted: conditions, source, take, rowsMax, examinedMax = LIST_EXAMINED_MAX }: RunSearch<Run>,
+  { conditions, source, visit, rowsMax, examinedMax = LIST_EXAMINED_MAX }: RunSearch<Run>,
 ): Search<string | null> {
   const firstRows = Math.min(SCANNED_ROWS.firstMax, rowsFor(rowsMax));
   const { index, round: first } = yield* narrowest(conditions, { below: from, limit: firstRows });
@@ -157,17 +163,17 @@ export function* searchRuns<Run extends ListedRun>(
       if (all !== null) [round, toCheck] = [all, conditions];
     }
     round ??= yield* readRound(index, { ...spanOf(conditions), below: above }, limit);
-    const { places, floor } = round;
-    for (const place of places) {
-      const name = nameAt(place);
+    const { positions, floor } = round;
+    for (const position of positions) {
+      const name = nameAt(position);
       const run = isRequestedId(name.workflowId, conditions.workflowId)
         ? source.find(name)
         : undefined;
       if (run === undefined || !isRequested(run, toCheck, () => source.attributesOf(run))) continue;
       taken += 1;
-      if (take(run, place)) return place;
+      if (visit(run, position)) return position;
     }
-    examined += places.length;
+    examined += positions.length;
     if (floor === null || examined >= examinedMax) return floor;
     above = floor;
     round = null;
@@ -185,14 +191,14 @@ function rowsFor(expected: number): number {
 
 /** Consecutive runs in start order, newest first. */
 interface Round {
-  readonly places: readonly string[];
+  readonly positions: readonly string[];
   /** The round has all runs from this position upwards; null if it reaches the end. */
   readonly floor: string | null;
 }
 
 /** Keys that end with positions, one for each run. */
 interface Index {
-  readonly parts: readonly { readonly prefix: string; readonly status: RunStatusWord | null }[];
+  readonly parts: readonly { readonly prefix: string; readonly status: RunStatusName | null }[];
   /** The condition that every run in it meets; null for the status index. */
   readonly value: AttributeCondition | null;
   /** True if the filter has no other condition. */
@@ -226,7 +232,8 @@ function* narrowest(
 
 /** In a sparser index, the same number of rows reaches further back. */
 function isNarrower(one: Round, other: Round): boolean {
-  if (one.floor === null && other.floor === null) return one.places.length < other.places.length;
+  if (one.floor === null && other.floor === null)
+    return one.positions.length < other.positions.length;
   if (one.floor === null || other.floor === null) return one.floor === null;
   return compareUtf8(one.floor, other.floor) < 0;
 }
@@ -256,27 +263,29 @@ function indexesOf(conditions: RunConditions): readonly Index[] {
   return statuses === null && byValue.length > 0 ? byValue : [byStatus, ...byValue];
 }
 
-function* readRound(index: Index, span: PlaceSpan, limit: number): Search<Round> {
+function* readRound(index: Index, span: PositionSpan, limit: number): Search<Round> {
   const found = new Set<string>();
   let floor: string | null = null;
   for (const { prefix, status } of index.parts) {
-    const placeOfKey = ({ key }: StateRow): string => checkedPlace(key.slice(prefix.length));
-    const places = yield {
+    const placeOfKey = ({ key }: StateRow): string => checkedPosition(key.slice(prefix.length));
+    const positions = yield {
       status,
-      range: placesWithin(prefix, span),
+      range: positionsWithin(prefix, span),
       span,
       limit,
-      placeOf: placeOfKey,
+      positionOf: placeOfKey,
     };
-    for (const place of places) found.add(place);
-    const last = places.at(-1);
+    for (const position of positions) found.add(position);
+    const last = positions.at(-1);
     // This part has unread rows below its last one, which may sort above rows of other parts.
-    if (last === undefined || places.length < limit) continue;
+    if (last === undefined || positions.length < limit) continue;
     if (floor === null || compareUtf8(last, floor) > 0) floor = last;
   }
   const end = floor;
-  const places = [...found].filter((place) => end === null || compareUtf8(place, end) >= 0);
-  return { places: newestFirst(places), floor };
+  const positions = [...found].filter(
+    (position) => end === null || compareUtf8(position, end) >= 0,
+  );
+  return { positions: newestFirst(positions), floor };
 }
 
 /** Gathers all candidates from a range that is not in start order; null if no range has at most `rowsMax` rows. */
@@ -290,8 +299,8 @@ function* gathered(
   for (const range of rangesOf(conditions)) {
     const all = yield { status: null, span, limit: rowsMax + 1, ...range };
     if (all.length > rowsMax) continue;
-    const places = new Set(all.filter((place) => isWithin(place, span)));
-    return { places: newestFirst([...places]), floor: null };
+    const positions = new Set(all.filter((position) => isWithin(position, span)));
+    return { positions: newestFirst([...positions]), floor: null };
   }
   return null;
 }
@@ -299,40 +308,40 @@ function* gathered(
 function rangesOf({
   workflowId,
   attributes = [],
-}: RunConditions): readonly Pick<ListingScan, "range" | "placeOf">[] {
+}: RunConditions): readonly Pick<ListingScan, "range" | "positionOf">[] {
   const byValue = attributes.flatMap((condition) =>
     "within" in condition
-      ? [{ range: runsBetween(condition.name, condition.within), placeOf: placeOfValue }]
+      ? [{ range: runsBetween(condition.name, condition.within), positionOf: placeOfValue }]
       : [],
   );
   if (workflowId === undefined) return byValue;
-  return [{ range: recordsWith(workflowId), placeOf: placeOfRecord }, ...byValue];
+  return [{ range: recordsWith(workflowId), positionOf: placeOfRecord }, ...byValue];
 }
 
 function placeOfValue({ key }: StateRow): string {
-  return checkedPlace(parseAttributeKey(key).place);
+  return checkedPosition(parseAttributeKey(key).place);
 }
 
 /** Returns the run at a validated position. Parsing it fully again would cost as much as reading its row. */
-function nameAt(place: string): RunName {
-  const end = place.indexOf(END_OF_ID);
-  const workflowId = place.slice(place.indexOf("/") + 1, end);
+function nameAt(position: string): RunName {
+  const end = position.indexOf(END_OF_ID);
+  const workflowId = position.slice(position.indexOf("/") + 1, end);
   // Skip the digit count.
-  return { workflowId, runNumber: Number.parseInt(place.slice(end + 2), 16) };
+  return { workflowId, runNumber: Number.parseInt(position.slice(end + 2), 16) };
 }
 
 /** @throws {MalformedBytesError} if the position is malformed. */
-function checkedPlace(place: string): string {
-  runAt(place);
-  return place;
+function checkedPosition(position: string): string {
+  runAt(position);
+  return position;
 }
 
 function placeOfRecord({ key, value }: StateRow): string {
-  return placeOf({ ...parseRunKey(key), startedAt: decodeRunRecord(value).startedAt });
+  return runPosition({ ...parseRunKey(key), startedAt: decodeRunRecord(value).startedAt });
 }
 
-function newestFirst(places: string[]): readonly string[] {
-  return places.sort((one, other) => compareUtf8(other, one));
+function newestFirst(positions: string[]): readonly string[] {
+  return positions.sort((one, other) => compareUtf8(other, one));
 }
 
 // A cursor is an opaque position between two pages.
@@ -340,16 +349,16 @@ function newestFirst(places: string[]): readonly string[] {
 // A run's position consists of its start time and name, and never changes. So no run is repeated or skipped, however many start or end
 // between two pages. A cursor has a checksum of its position and its filter.
 
-/** Returns the cursor after the run at `place`, for the filter that `filter` describes. */
-export function encodeCursor(place: string, filter: string): string {
-  return Buffer.from(`${checkOf(place, filter)}${place}`).toString("base64url");
+/** Returns the cursor after the run at `position`, for the filter that `filter` describes. */
+export function encodeCursor(position: string, filter: string): string {
+  return Buffer.from(`${checkOf(position, filter)}${position}`).toString("base64url");
 }
 
 /** Returns the position of a cursor. @throws {InvalidArgumentError} if it is invalid or belongs to another filter. */
 export function decodeCursor(cursor: string, filter: string): string {
   const text = Buffer.from(cursor, "base64url").toString();
-  const place = text.slice(CHECK_DIGITS);
-  if (place !== "" && encodeCursor(place, filter) === cursor) return place;
+  const position = text.slice(CHECK_DIGITS);
+  if (position !== "" && encodeCursor(position, filter) === cursor) return position;
   throw new InvalidArgumentError({
     field: "cursor",
     expected: "the nextCursor of a page with the same filter",
@@ -360,9 +369,9 @@ export function decodeCursor(cursor: string, filter: string): string {
 const CHECK_DIGITS = 8;
 
 /** 32-bit FNV-1a. It detects mistakes, not forgery. */
-function checkOf(place: string, filter: string): string {
+function checkOf(position: string, filter: string): string {
   let hash = 0x811c9dc5;
-  for (const byte of Buffer.from(`${filter}\u0000${place}`)) {
+  for (const byte of Buffer.from(`${filter}\u0000${position}`)) {
     hash = Math.imul(hash ^ byte, 0x01000193);
   }
   return (hash >>> 0).toString(16).padStart(CHECK_DIGITS, "0");

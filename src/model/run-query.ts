@@ -9,10 +9,10 @@ import {
   type SingleValue,
   type ValueRange,
 } from "./attribute.ts";
-import type { RunStatusWord } from "./history-event.ts";
+import type { RunStatusName } from "./history-event.ts";
 import { allWith } from "./key-parts.ts";
 import { SCHEDULE_WORKFLOW } from "./names.ts";
-import { type PlaceSpan, parseStatusKey, type RunName, runsOf } from "./state-keys.ts";
+import { type PositionSpan, parseStatusKey, type RunName, runsOf } from "./state-keys.ts";
 import type { KeyRange } from "./state-reader.ts";
 
 /** An exact workflow id, or a prefix. */
@@ -28,7 +28,7 @@ export type AttributeCondition = { readonly name: string } & (
 /** A filter for runs. */
 export interface RunConditions {
   /** Null for all. */
-  readonly statuses: readonly RunStatusWord[] | null;
+  readonly statuses: readonly RunStatusName[] | null;
   readonly workflowName: string | null;
   readonly workflowVersion: number | null;
   /** Only runs that need attention; `find` returns no others. @defaultValue false */
@@ -45,7 +45,7 @@ export interface RunConditions {
 
 /** The fields of a run that a filter reads. */
 export interface ListedRun extends RunName {
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
   readonly workflowName: string;
   readonly workflowVersion: number;
 }
@@ -81,7 +81,10 @@ export function isRequestedId(workflowId: string, query: IdCondition | undefined
 }
 
 /** True if a position in start order is within a span. */
-export function isWithin(place: string, { startedFrom, startedBefore, below }: PlaceSpan): boolean {
+export function isWithin(
+  place: string,
+  { startedFrom, startedBefore, below }: PositionSpan,
+): boolean {
   if (below !== null && compareUtf8(place, below) >= 0) return false;
   if (startedFrom === null && startedBefore === null) return true;
   const { startedAt } = runAt(place);

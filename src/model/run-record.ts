@@ -6,11 +6,11 @@
  */
 import { raftwork } from "../gen/raftwork.js";
 import { Piece } from "../util/slab.ts";
-import { type ChildPolicy, decodeCommand, type Failure, type Place } from "./command.ts";
+import { type ChildPolicy, decodeCommand, type Failure, type QueueEntry } from "./command.ts";
 import { CALL_KINDS, REQUEST_OUTCOMES, RUN_STATUSES } from "./command-choices.ts";
 import { failureFromWire, failureToWire } from "./failure-wire.ts";
-import type { RunEvent, RunStatusWord } from "./history-event.ts";
-import { placeFromWire, placeToWire } from "./queue-commands.ts";
+import type { RunEvent, RunStatusName } from "./history-event.ts";
+import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import { childPolicyFromWire, childPolicyToWire } from "./run-links.ts";
 import type { RunName } from "./state-keys.ts";
 import { type Cursor, readVarint, varintSize, writeVarint } from "./varint.ts";
@@ -33,7 +33,7 @@ export interface RunRecord {
   readonly runId: Uint8Array;
   readonly workflowName: string;
   readonly workflowVersion: number;
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
   /** Machine time in ms. */
   readonly startedAt: number;
   /** Machine time in ms; null while it runs. */
@@ -80,7 +80,7 @@ export interface OperationRecord {
   /** True for a promise that is already settled. @defaultValue false */
   readonly isSettled?: boolean | undefined;
   /** The queue entry of a run that is waiting or admitted. */
-  readonly place?: Place | undefined;
+  readonly place?: QueueEntry | undefined;
   /** While the run waits to start, later starts with this key join it. */
   readonly debounceKey?: string | undefined;
 }
@@ -134,7 +134,7 @@ export interface RequestRecord {
   /** The run that it found or started; 0 for none. */
   readonly runNumber: number;
   /** Final status of that run if the outcome is `closed`, otherwise null. */
-  readonly status: RunStatusWord | null;
+  readonly status: RunStatusName | null;
   /** It is retained as long as its run, instead of for the dedupe window. @defaultValue false */
   readonly kept?: boolean | undefined;
   /** Seq of the event with its result. @defaultValue none yet */
@@ -227,7 +227,7 @@ export function encodeOperationRecord(record: OperationRecord): Uint8Array {
     replicaId: record.replicaId || null,
     child: child === undefined ? null : { ...child, policy: childPolicyToWire(child.policy) },
     isSettled: record.isSettled === true ? true : null,
-    place: place === undefined ? null : placeToWire(place),
+    place: place === undefined ? null : queueEntryToWire(place),
     debounceKey: debounceKey ?? null,
   }).finish();
 }
@@ -246,7 +246,7 @@ export function decodeOperationRecord(encoded: Uint8Array): OperationRecord {
     ...(replicaId === 0 ? null : { replicaId }),
     ...(wire.child ? { child: childFromWire(wire.child) } : null),
     ...(flag(wire.isSettled, "OperationRecord.isSettled") ? { isSettled: true } : null),
-    ...(wire.place ? { place: placeFromWire(wire.place) } : null),
+    ...(wire.place ? { place: queueEntryFromWire(wire.place) } : null),
     ...(wire.debounceKey
       ? { debounceKey: text(wire.debounceKey, "OperationRecord.debounceKey") }
       : null),

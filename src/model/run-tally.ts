@@ -10,7 +10,7 @@ import {
   runsWithValue,
   type SingleValue,
 } from "./attribute.ts";
-import type { RunStatusWord } from "./history-event.ts";
+import type { RunStatusName } from "./history-event.ts";
 import { allWith } from "./key-parts.ts";
 import { SCHEDULE_RUN_PREFIX } from "./names.ts";
 import {
@@ -22,7 +22,7 @@ import {
   runAt,
 } from "./run-query.ts";
 import { decodeRunRecord } from "./run-record.ts";
-import { parseStatusKey, placesWithin } from "./state-keys.ts";
+import { parseStatusKey, positionsWithin } from "./state-keys.ts";
 import type { KeyRange, StateRow } from "./state-reader.ts";
 
 /** The field to group by; null for a single total. */
@@ -30,7 +30,7 @@ export type CountBy = "status" | "workflowName" | { readonly attribute: string }
 
 /** Which runs to count, and how to group them. */
 export interface CountRequest {
-  readonly wanted: RunConditions;
+  readonly conditions: RunConditions;
   readonly by: CountBy;
 }
 
@@ -85,7 +85,7 @@ function tallyOf(
   const [value, another] = condition.anyOf;
   // A list may contain two of the values, and would be counted twice.
   if (value === undefined || another !== undefined) return null;
-  const range = placesWithin(runsWithValue(condition.name, value), { ...query, below: null });
+  const range = positionsWithin(runsWithValue(condition.name, value), { ...query, below: null });
   return byAttribute(query, range, () => ALL_RUNS);
 }
 
@@ -114,13 +114,13 @@ function byStatus(query: RunConditions, by: "status" | null): Tally {
   const isOne = status !== undefined && other === undefined;
   const span = { startedFrom, startedBefore, below: null };
   return {
-    range: isOne ? placesWithin(`status/${status}/`, span) : allWith("status/"),
+    range: isOne ? positionsWithin(`status/${status}/`, span) : allWith("status/"),
     groupOf: ({ key }) => {
       const end = key.indexOf("/", "status/".length);
       // A fence between statuses is not a run.
       if (end < 0) return null;
       const own = key.slice("status/".length, end);
-      if (statuses?.includes(own as RunStatusWord) === false) return null;
+      if (statuses?.includes(own as RunStatusName) === false) return null;
       if (!isInSpan(query, () => parseStatusKey(key).startedAt)) return null;
       return by === null ? ALL_RUNS : own;
     },

@@ -33,7 +33,7 @@
  * count of hex digits followed by those digits, so the strings sort like the numbers. Keys, including their workflow ids, are ordered by
  * their UTF-8 bytes.
  */
-import type { RunStatusWord } from "./history-event.ts";
+import type { RunStatusName } from "./history-event.ts";
 import {
   below,
   END_OF_ID,
@@ -185,13 +185,13 @@ function hexOf(bytes: Uint8Array): string {
 /** Key of a run in the order of start within its status. */
 export function statusKey(
   { workflowId, runNumber }: RunName,
-  { status, startedAt }: { status: RunStatusWord; startedAt: number },
+  { status, startedAt }: { status: RunStatusName; startedAt: number },
 ): string {
-  return `status/${status}/${placeOf({ workflowId, runNumber, startedAt })}`;
+  return `status/${status}/${runPosition({ workflowId, runNumber, startedAt })}`;
 }
 
 /** Returns the position of a run in start order, which is the suffix of its keys in several indexes. It never changes. */
-export function placeOf({
+export function runPosition({
   workflowId,
   runNumber,
   startedAt,
@@ -255,7 +255,7 @@ export function workflowIdOf(key: string): string {
 }
 
 /** Runs of one status, oldest first; `status/running` is what a host loads when it opens. */
-export function runsWithStatus(status: RunStatusWord): KeyRange {
+export function runsWithStatus(status: RunStatusName): KeyRange {
   return below(`status/${status}/`);
 }
 
@@ -283,24 +283,24 @@ export function expiresBetween(from: number, before: number | null): KeyRange {
 }
 
 /** A span of start times. With `below`, only the positions before that one. */
-export interface PlaceSpan {
+export interface PositionSpan {
   readonly startedFrom: number | null;
   readonly startedBefore: number | null;
   readonly below: string | null;
 }
 
 /** Runs of one status whose positions are within a span. */
-export function statusRange(status: RunStatusWord, span: PlaceSpan): KeyRange {
-  return placesWithin(`status/${status}/`, span);
+export function statusRange(status: RunStatusName, span: PositionSpan): KeyRange {
+  return positionsWithin(`status/${status}/`, span);
 }
 
 /** The key after those of all runs of a status. */
-export function fenceKey(status: RunStatusWord): string {
+export function fenceKey(status: RunStatusName): string {
   return upperBound(`status/${status}/`);
 }
 
 /** Keys that consist of `prefix` and a position within a span. */
-export function placesWithin(prefix: string, span: PlaceSpan): KeyRange {
+export function positionsWithin(prefix: string, span: PositionSpan): KeyRange {
   const gte = span.startedFrom === null ? prefix : `${prefix}${orderedNumber(span.startedFrom)}/`;
   const { startedBefore, below: place } = span;
   // A cursor is always within the span that it was created for.
@@ -310,7 +310,7 @@ export function placesWithin(prefix: string, span: PlaceSpan): KeyRange {
 }
 
 /** Strips the status from a status key, leaving the run's position in start order. */
-export function placeOfStatusKey(key: string): string {
+export function positionOfStatusKey(key: string): string {
   return key.slice(key.indexOf("/", "status/".length) + 1);
 }
 

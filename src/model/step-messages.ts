@@ -65,10 +65,10 @@ export interface AssignmentsAnswer {
 }
 
 /** Why an attempt did not start. The worker that reports this will not start it later. */
-export type NotBegun = "late" | "unable" | "full" | "draining" | "over";
+export type NotStartedReason = "late" | "unable" | "full" | "draining" | "over";
 
 /** Why the result of an attempt will never be reported. */
-export type Gone = "givenBack" | "unknown";
+export type LostReason = "givenBack" | "unknown";
 
 /** The result or progress of an attempt. */
 export type ReportedEnd =
@@ -82,8 +82,8 @@ export type ReportedEnd =
       /** The run is to be paused before the next attempt. @defaultValue false */
       readonly isExhausted?: boolean | undefined;
     }
-  | { readonly type: "notBegun"; readonly why: NotBegun }
-  | { readonly type: "gone"; readonly why: Gone }
+  | { readonly type: "notBegun"; readonly why: NotStartedReason }
+  | { readonly type: "gone"; readonly why: LostReason }
   /** Not a result: the attempt is alive. */
   | { readonly type: "heartbeat"; readonly details: Uint8Array }
   /** Not a result: the attempt has started and is long-running. */
@@ -108,8 +108,8 @@ export interface StepReports {
 }
 
 /** Numbered from 1 on the wire. */
-const NOT_STARTED: readonly NotBegun[] = ["late", "unable", "full", "draining", "over"];
-const GONE: readonly Gone[] = ["givenBack", "unknown"];
+const NOT_STARTED: readonly NotStartedReason[] = ["late", "unable", "full", "draining", "over"];
+const GONE: readonly LostReason[] = ["givenBack", "unknown"];
 
 /**
  * Maximum time in which an assigned step may start, in ms: one election timeout. The leader lease may be longer, but only while no

@@ -179,7 +179,7 @@ export interface StreamRow {
 }
 
 /** Encodes the header of a row whose first part has the offset `from`. */
-export function beginStreamRow(from: number): Uint8Array {
+export function encodeStreamRowHeader(from: number): Uint8Array {
   return raftwork.StreamRow.encode({ from: from || null }).finish();
 }
 

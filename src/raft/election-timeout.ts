@@ -70,7 +70,7 @@ export class AdaptiveTimeout {
   }
 
   /** Records a message from a leader. If the leader is unchanged, it was alive during the silence, which therefore counts as a measurement. */
-  heard(leader: PeerId): void {
+  observeLeader(leader: PeerId): void {
     if (leader === this.#leader && this.#silence !== null) this.#recordSilence(this.#silence);
     this.#leader = leader;
     this.#silence = 0;
@@ -83,7 +83,7 @@ export class AdaptiveTimeout {
   }
 
   /** Called when this peer requests votes. */
-  asks(): void {
+  campaignStarted(): void {
     this.#ticksSinceVoteRequest = 0;
   }
 

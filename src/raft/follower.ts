@@ -41,7 +41,7 @@ export function stepFollower(peer: Peer, message: Message): StepResult {
 /** Handles an append, heartbeat or snapshot message from the leader of this term. */
 export function followLeader(peer: Peer, message: Message): void {
   if (message.waitTicks > 0) peer.adaptiveTimeout.answered(message.waitTicks);
-  peer.heardFrom(message.from);
+  peer.observeLeader(message.from);
   switch (message.type) {
     case "append":
       handleAppend(peer, message);

@@ -99,7 +99,7 @@ export class RawNode {
   }
 
   /** Whether a leadership transfer is in progress. */
-  get isHandingOver(): boolean {
+  get isTransferring(): boolean {
     return this.#peer.leadTransferee !== NO_PEER;
   }
 

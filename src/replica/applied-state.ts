@@ -67,7 +67,7 @@ export class AppliedState {
   }
 
   /** Queues state that the sink has submitted for saving. */
-  given(change: AppliedPosition & { readonly changes: StateChanges }): void {
+  enqueue(change: AppliedPosition & { readonly changes: StateChanges }): void {
     const { appliedIndex, generation } = change;
     if (!this.#isCurrentGeneration(generation)) return;
     invariant(

@@ -84,7 +84,7 @@ export class FlushBatches {
       const runQueue = this.#options.openRunQueue?.() ?? null;
       this.#contention = runQueue && new Contention(runQueue);
     }
-    const waitedShare = this.#contention?.look(this.#options.now()) ?? null;
+    const waitedShare = this.#contention?.sample(this.#options.now()) ?? null;
     if (waitedShare !== null) this.#isSingleBatch = waitedShare > WAITED_SHARE_MAX;
   }
 }

@@ -65,7 +65,7 @@ export class LeaderLease {
    * Called during a leadership transfer. The successor may receive the request after this node has given up on it, and still be elected.
    * For the next maximum election timeout, the lease therefore lasts only the minimum one.
    */
-  handingOver(): void {
+  transferStarted(): void {
     const { clock, tickMs, electionTicksMax } = this.#options;
     this.#doubtUntil(clock.now() + tickMs * electionTicksMax);
   }

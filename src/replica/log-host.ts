@@ -135,7 +135,7 @@ export class LogHost implements ReplicaHost<Replica> {
       idleMs: this.#timing.idleFlushMs,
       groups: Array.from(this.#replicas.values(), ({ saves }) => saves),
       isBlocked: () => this.#isSwitching,
-      ask: () => this.#schedulePass(),
+      schedule: () => this.#schedulePass(),
       onSaved: () => {
         // A flush may have been waiting for this save.
         this.#maybeFlush();

@@ -59,7 +59,7 @@ export class OutgoingMessages {
     this.#waiting = new Map();
     let hasSent = false;
     for (const [group, messages] of waiting) {
-      const needed = worthSending(messages);
+      const needed = dropSuperseded(messages);
       const held = needed.every(isHeld) ? [...needed] : [];
       if (held.length > 0) {
         this.#waiting.set(group, held);
@@ -82,7 +82,7 @@ function isCommitNotification({ type, entries }: Message): boolean {
 }
 
 /** Returns the messages that no later message to the same peer supersedes. */
-export function worthSending(messages: readonly Message[]): readonly Message[] {
+export function dropSuperseded(messages: readonly Message[]): readonly Message[] {
   if (messages.length < 2) return messages;
   return messages.filter((message, at) => {
     for (let next = at + 1; next < messages.length; next += 1) {

@@ -20,7 +20,7 @@ export interface PackedEntry {
   readonly bytes: number;
 }
 
-interface PlacedEntry {
+interface AppendedEntry {
   readonly term: number;
   readonly tickets: readonly number[];
   /** 0 once the term is over. */
@@ -32,7 +32,7 @@ export class ProposalQueue {
   readonly #entryBytesMax: number;
   #waiting: Proposal[] = [];
   #unplaced: PackedEntry[] = [];
-  readonly #placed = new ChurnMap<number, PlacedEntry>();
+  readonly #placed = new ChurnMap<number, AppendedEntry>();
   #inFlightBytes = 0;
 
   constructor(options: { entryBytesMax: number }) {
@@ -82,7 +82,7 @@ export class ProposalQueue {
 
   /**
    * Packs all waiting commands, in order, into as few entries as possible. A command over `entryBytesMax` gets an entry of its own. The
-   * entries are unplaced until {@link place} sees them in the log.
+   * entries are unplaced until {@link recordAppended} sees them in the log.
    * @throws {InvariantError} when a command was proposed in another term than the one it is appended in.
    */
   pack({ machineTime, term }: { machineTime: number; term: number }): readonly Uint8Array[] {
@@ -129,7 +129,7 @@ export class ProposalQueue {
   }
 
   /** Records the indexes of this node's entries among those that the core has appended. */
-  place(entries: readonly Entry[]): void {
+  recordAppended(entries: readonly Entry[]): void {
     if (this.#unplaced.length === 0) return;
     let next = 0;
     for (const entry of entries) {
@@ -144,7 +144,7 @@ export class ProposalQueue {
   }
 
   /** Called when a snapshot has replaced the log. The outcome of placed entries is never reported. */
-  forgetPlaced(): void {
+  forgetAppended(): void {
     invariant(
       this.#unplaced.length === 0,
       "a snapshot was installed while proposals were appended",

@@ -25,7 +25,7 @@ interface ReadWaiter {
 /** One round of heartbeats. */
 interface Round {
   readonly waiters: ReadWaiter[];
-  readonly askedAt: number;
+  readonly requestedAt: number;
   /** Whether the round starts at once. False if the leader must first commit an entry of its term. */
   readonly isPrompt: boolean;
 }
@@ -86,7 +86,7 @@ export class ReadWaiters {
   }
 
   /** Requests a read index from the core for all waiting reads. */
-  ask(node: RawNode): void {
+  request(node: RawNode): void {
     if (!this.hasUnasked) return;
     const context = this.#nextContext(node.hasCommittedOwn);
     if (node.readIndex(context) !== "ok") this.#requeue(context);
@@ -97,7 +97,7 @@ export class ReadWaiters {
     const round = this.#nextRound;
     const askedAt = this.#options.clock.now();
     this.#nextRound += 1;
-    this.#rounds.set(round, { waiters: this.#queued, askedAt, isPrompt });
+    this.#rounds.set(round, { waiters: this.#queued, requestedAt: askedAt, isPrompt });
     this.#queued = [];
     this.#wantsProbe = false;
     this.#ticksSinceRound = 0;
@@ -117,8 +117,8 @@ export class ReadWaiters {
     const round = this.#take(state.context);
     if (round === undefined) return;
     const { clock, timing } = this.#options;
-    this.lease.answered(round.askedAt, state.promisedTicks);
-    const tookMs = clock.now() - round.askedAt;
+    this.lease.answered(round.requestedAt, state.promisedTicks);
+    const tookMs = clock.now() - round.requestedAt;
     if (round.isPrompt) node.roundTook(Math.ceil(tookMs / timing.tickMs));
     for (const waiter of round.waiters) {
       waiter.isAnswered = true;
@@ -127,7 +127,7 @@ export class ReadWaiters {
   }
 
   /** Requeues the reads of all rounds in flight, because their leader is gone. */
-  askAgain(): void {
+  requeue(): void {
     for (const { waiters } of this.#rounds.values()) this.#queued.push(...waiters);
     this.#rounds.clear();
   }
@@ -147,7 +147,7 @@ export class ReadWaiters {
       this.#rounds.set(id, { ...round, waiters });
       this.#resendOverdue(waiters);
     }
-    if (node.isHandingOver) this.lease.handingOver();
+    if (node.isTransferring) this.lease.transferStarted();
     if (isAlone || !node.hasCommittedOwn) return;
     this.#ticksSinceRound += ticks;
     if (this.#ticksSinceRound >= this.#options.timing.heartbeatTicks) this.#wantsProbe = true;
@@ -164,7 +164,7 @@ export class ReadWaiters {
 
   /** Rejects every read. */
   close(error: Error): void {
-    this.askAgain();
+    this.requeue();
     for (const waiter of this.#queued) waiter.reject(error);
     this.#queued = [];
   }

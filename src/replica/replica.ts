@@ -109,7 +109,7 @@ export class Replica implements ReplicatedLog {
 
   get position(): LogPosition {
     const { appliedIndex, generation, toldIndex } = this.#store;
-    return { appliedIndex, generation, toldIndex };
+    return { appliedIndex, generation, notifiedIndex: toldIndex };
   }
 
   get inFlightBytes(): number {
@@ -153,12 +153,12 @@ export class Replica implements ReplicatedLog {
   }
 
   save(change: AppliedPosition & { readonly changes: StateChanges }): void {
-    this.state.given(change);
+    this.state.enqueue(change);
     this.#options.host.schedule(this);
   }
 
   hasLease(): boolean {
-    return this.contactLeftMs >= 0;
+    return this.leaseLeftMs >= 0;
   }
 
   readIndex(): Promise<number> {
@@ -173,7 +173,7 @@ export class Replica implements ReplicatedLog {
 
   // ------------------------------------------------------------------ the host's side
   /** Remaining time of the leader lease, in ms; negative when {@link hasLease} is false. */
-  get contactLeftMs(): number {
+  get leaseLeftMs(): number {
     return this.#confs.isAlone ? Infinity : this.#reads.lease.leftMs;
   }
 
@@ -281,7 +281,7 @@ export class Replica implements ReplicatedLog {
     if (node === null) return null;
     this.#options.host.schedule(this);
     const result = act(node);
-    if (node.isHandingOver) this.#reads.lease.handingOver();
+    if (node.isTransferring) this.#reads.lease.transferStarted();
     return result;
   }
 
@@ -321,7 +321,7 @@ export class Replica implements ReplicatedLog {
     this.#inbox = [];
     for (const message of inbox) node.step(message);
     this.#snapshots.report(node);
-    this.#reads.ask(node);
+    this.#reads.request(node);
     while (node.hasReady()) {
       this.#handle(node, node.ready());
       // The sink must apply the delivered entries before it gets more.
@@ -348,7 +348,7 @@ export class Replica implements ReplicatedLog {
 
   #handle(node: RawNode, ready: Ready): void {
     if (ready.hardState !== null) this.#term = ready.hardState.term;
-    this.#proposals.place(ready.entries);
+    this.#proposals.recordAppended(ready.entries);
     this.#changeRole(ready);
     if (this.#leadership.term === 0) observeEntries(this.#clock, ready.entries);
     for (const read of ready.readStates) this.#reads.answer(read, node);
@@ -374,7 +374,7 @@ export class Replica implements ReplicatedLog {
     this.state.replaced(index);
     this.#confs.replaced(index, confState);
     this.saves.replaced(index);
-    this.#proposals.forgetPlaced();
+    this.#proposals.forgetAppended();
     this.#clock.observe(machineTime);
     this.#outbox.push({ type: "snapshotInstalled", index, term, generation });
   }
@@ -393,7 +393,7 @@ export class Replica implements ReplicatedLog {
       this.#outbox.push({ type: "becameLeader", ...won });
     }
     if (leader === null) return;
-    this.#reads.askAgain();
+    this.#reads.requeue();
     this.#outbox.push({ type: "leaderKnown", term: this.#term, leaderReplicaId: leader });
   }
 

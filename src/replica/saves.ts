@@ -105,7 +105,7 @@ interface SaverOptions {
   /** Whether a snapshot switch has exclusive use of the database. */
   readonly isBlocked: () => boolean;
   /** Schedules a call of {@link Saver.maybeSave} in a later event loop turn. */
-  readonly ask: () => void;
+  readonly schedule: () => void;
   /** Called when a save is durable and the groups have been notified. */
   readonly onSaved: () => void;
   readonly onFailed: (error: unknown) => void;
@@ -138,7 +138,7 @@ export class Saver {
   /** Saves at the next opportunity, whether or not a save is due. */
   force(): void {
     this.#isForced = true;
-    this.#options.ask();
+    this.#options.schedule();
   }
 
   /** Starts a save if one is due. Otherwise sets a timer for the pending writes. */

@@ -115,7 +115,7 @@ export class Snapshots<R> {
     }
     if ((message.snapshot?.index ?? Infinity) <= commit) return;
     try {
-      await this.#receiver.take(message, from.chunks);
+      await this.#receiver.receive(message, from.chunks);
     } catch (error) {
       this.#counts.receivesFailed += 1;
       throw error;
@@ -444,7 +444,7 @@ export class SnapshotReceiver {
    * @throws {MalformedBytesError} when bytes are malformed. The transfer can resume after the stored chunks.
    * @throws {SnapshotFailedError} when another snapshot is preferred, or the chunks end too early.
    */
-  async take(message: Message, chunks: ChunkSource): Promise<void> {
+  async receive(message: Message, chunks: ChunkSource): Promise<void> {
     const incoming = this.#startOrResume(message);
     incoming.isRunning = true;
     let iterator: AsyncIterator<Uint8Array> | null = null;
@@ -568,7 +568,7 @@ export class SnapshotReceiver {
       snapshot,
       header,
       from,
-      generation: store.ranges.begin(),
+      generation: store.ranges.startStaging(),
       next: 0,
       rows: 0,
       phase: "receiving",

@@ -41,7 +41,7 @@ export interface ExecutionOptions {
   /** Labels that steps can request with `runOn`. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
   /** Placement of steps that may run on any node. Tests use "others" to run them all remotely. @defaultValue "any" */
-  readonly placeSteps?: "any" | "others" | undefined;
+  readonly stepPlacement?: "any" | "others" | undefined;
   readonly historyLimits: HistoryLimits;
   /** Intercepts the leader's calls of step functions, so that test runtimes can count and replace them. */
   readonly interceptStep?: StepInterceptor | undefined;
@@ -193,7 +193,7 @@ export class NodeCore {
   }
 
   /** Lifecycle status of the node. */
-  get standing(): "open" | "closing" | "failed" {
+  get lifecycle(): "open" | "closing" | "failed" {
     if (this.#failure !== null) return "failed";
     return this.#closing === null ? "open" : "closing";
   }
@@ -214,8 +214,8 @@ export class NodeCore {
   }
 
   /** Workflows registered on other nodes; null for a standalone node. */
-  get elsewhere(): RemoteDefinitions | null {
-    return this.#host.elsewhere;
+  get remoteDefinitions(): RemoteDefinitions | null {
+    return this.#host.remoteDefinitions;
   }
 
   /** Cluster status and membership calls. */
@@ -230,7 +230,7 @@ export class NodeCore {
     };
     return {
       info,
-      stats: async () => clusterStats(info(), this.group.calls.asks),
+      stats: async () => clusterStats(info(), this.group.calls.queries),
       remove: (nodeId, options) => this.#unlessFailed(() => admin.remove(nodeId, options)),
       transfer: (options) => this.#unlessFailed(() => admin.transfer(options)),
       leave: async (options) => {
@@ -256,7 +256,7 @@ export class NodeCore {
   publish(): void {
     this.#host.publish();
     // In a cluster, the leader reports workflows that no node has.
-    if (this.elsewhere === null) this.#warnOfMissingWorkflows();
+    if (this.remoteDefinitions === null) this.#warnOfMissingWorkflows();
   }
 
   /** Drains, stops, flushes pending writes and releases the data directory. Idempotent. */
@@ -331,7 +331,7 @@ export class NodeCore {
       ids,
       callTimeoutMs,
       payloadBytesMax: this.payloadBytesMax,
-      elsewhere: () => this.elsewhere,
+      remoteDefinitions: () => this.remoteDefinitions,
       nodeIds: () => this.memberIds(),
     });
   }

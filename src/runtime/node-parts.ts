@@ -68,7 +68,7 @@ export async function openNodeParts(
 }
 
 async function openThreaded(options: DiscoveringParts): Promise<NodeCore> {
-  const directory = await DataDir.take(options);
+  const directory = await DataDir.acquire(options);
   let guard: NodeGuard;
   try {
     guard = new NodeGuard({ ...options, isSeenByHost: true });

@@ -83,7 +83,7 @@ export interface RunClientOptions {
   readonly callTimeoutMs: number;
   readonly payloadBytesMax: number;
   /** Workflows registered on other nodes. @defaultValue null: there are no other nodes */
-  readonly elsewhere?: (() => RemoteDefinitions | null) | undefined;
+  readonly remoteDefinitions?: (() => RemoteDefinitions | null) | undefined;
   /** Resolves with the ids of the members, once there are any. */
   readonly nodeIds: () => Promise<readonly string[]>;
 }
@@ -253,7 +253,11 @@ export class RunClient implements WorkflowClient {
     options?: ForEachRunOptions,
   ): Promise<BulkResult> {
     const list = (query: RunQuery): Promise<ListAnswer> => this.#list(query);
-    return forEachRun({ list, frame: this.#handleDependencies() }, { filter, action }, options);
+    return forEachRun(
+      { list, dependencies: this.#handleDependencies() },
+      { filter, action },
+      options,
+    );
   }
 
   countRuns(filter?: RunFilter): Promise<number>;
@@ -261,7 +265,7 @@ export class RunClient implements WorkflowClient {
   async countRuns(filter?: RunFilter, options?: CountOptions): Promise<number | RunCounts> {
     const wanted = runConditions("countRuns", filter);
     const by = countBy(options);
-    const counts = await this.#service().count({ wanted, by }, this.#defaultBounds);
+    const counts = await this.#service().count({ conditions: wanted, by }, this.#defaultBounds);
     return by === null ? (counts.get(ALL_RUNS) ?? 0) : shownCounts(counts);
   }
 
@@ -360,7 +364,7 @@ interface StartableSource {
   readonly registry: Pick<Registry, "get" | "newest">;
   readonly payloadBytesMax: number;
   /** Workflows registered on other nodes. @defaultValue null: there are no other nodes */
-  readonly elsewhere?: (() => RemoteDefinitions | null) | undefined;
+  readonly remoteDefinitions?: (() => RemoteDefinitions | null) | undefined;
 }
 
 /** A local definition, or a version that is registered on another node. */
@@ -401,7 +405,7 @@ function startable(
   if (registered !== undefined) return { type: "here", workflow: registered };
   // The definition's schema is available here, even though another node will run it.
   const details = definitionDetails(workflow);
-  const versions = source.elsewhere?.()?.versionsOf(name);
+  const versions = source.remoteDefinitions?.()?.versionsOf(name);
   if (details !== undefined && versions?.includes(defined) === true) {
     return { type: "here", workflow: { name, version: defined, ...details } };
   }
@@ -454,9 +458,9 @@ async function encodeForkInput(
 function findByName(
   name: string,
   version: number | undefined,
-  { registry, elsewhere }: StartableSource,
+  { registry, remoteDefinitions }: StartableSource,
 ): Startable {
-  const at = elsewhere?.() ?? null;
+  const at = remoteDefinitions?.() ?? null;
   const others = at?.versionsOf(name) ?? [];
   const newest = Math.max(registry.newest(name)?.version ?? 0, ...others);
   const wanted = version ?? newest;

@@ -72,7 +72,7 @@ function partsOf(
 ): RuntimeParts {
   const { registry, ids, callTimeoutMs } = options;
   const { payloadBytesMax } = core;
-  const elsewhere = (): RemoteDefinitions | null => core.elsewhere;
+  const elsewhere = (): RemoteDefinitions | null => core.remoteDefinitions;
   const service = (): NodeCore["group"]["calls"] => core.group.calls;
   return {
     core,
@@ -82,7 +82,7 @@ function partsOf(
       ids,
       callTimeoutMs,
       payloadBytesMax,
-      elsewhere,
+      remoteDefinitions: elsewhere,
       nodeIds: () => core.memberIds(),
     },
   };
@@ -195,7 +195,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
 
   /** Registers individual graph nodes and starts runs of them. To define a whole graph as a workflow, use `defineGraph`. */
   get graph(): GraphRegistry {
-    const { elsewhere, registry } = this.#core;
+    const { remoteDefinitions: elsewhere, registry } = this.#core;
     this.#graph ??= new GraphNodeRegistry({
       register: (definition) => {
         this.registerWorkflow(definition);

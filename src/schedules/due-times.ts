@@ -75,7 +75,7 @@ export class DueTimes {
   }
 
   /** Called when the run of a time has started. */
-  began(now: number): void {
+  started(now: number): void {
     this.#busy = { from: this.#busy?.from ?? now, until: null };
   }
 

@@ -11,7 +11,7 @@ export interface DueTime {
 }
 
 /** A request for the next times. */
-export interface TimesAsked {
+export interface TimesRequest {
   /** Exclusive lower bound, in ms since 1970. */
   readonly after: number;
   readonly count: number;
@@ -29,7 +29,7 @@ const CRON_COUNT_MAX = 1000;
 /** Returns up to `count` next times, ascending. */
 export async function nextTimes(
   timing: ScheduleTiming,
-  { after, count }: TimesAsked,
+  { after, count }: TimesRequest,
 ): Promise<number[]> {
   const { everyMs, startAt, endAt } = timing;
   const from = startAt === null ? after : Math.max(after, startAt - 1);
@@ -47,7 +47,7 @@ export async function nextTimes(
 export async function dueTimes(
   timing: ScheduleTiming,
   scheduleId: string,
-  { after, count }: TimesAsked,
+  { after, count }: TimesRequest,
 ): Promise<DueTime[]> {
   const times = await nextTimes(timing, { after, count: count + 1 });
   return times.slice(0, count).map((time, at) => {
@@ -80,7 +80,7 @@ export async function countTimes(timing: ScheduleTiming, range: TimeRange): Prom
 
 function intervalTimes(
   { everyMs, origin }: { readonly everyMs: number; readonly origin: number },
-  { after, count }: TimesAsked,
+  { after, count }: TimesRequest,
 ): number[] {
   const first = Math.floor((after - origin) / everyMs) + 1;
   return Array.from({ length: count }, (_, at) => origin + (first + at) * everyMs);

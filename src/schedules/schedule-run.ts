@@ -210,7 +210,7 @@ export class ScheduleRun {
     } else if (!isSameTiming(spec, this.#spec)) this.#times.restart(initialTime(spec, now));
     this.#spec = spec;
     this.#revision += 1;
-    this.#startFailures.over();
+    this.#startFailures.reset();
     return true;
   }
 
@@ -332,7 +332,7 @@ export class ScheduleRun {
     const { time } = planned;
     try {
       await this.#start({ ...how, time, workflowId: this.#idOf(time) });
-      this.#startFailures.over();
+      this.#startFailures.reset();
     } catch (error) {
       if (!hasCode(error, "ERR_WORKFLOW_ALREADY_STARTED")) {
         return this.#startFailures.isFinal(error, this.#ctx.now());
@@ -463,7 +463,7 @@ export class ScheduleRun {
   async #tryStart(run: ScheduledStartOf): Promise<boolean> {
     try {
       await this.#start(run);
-      this.#startFailures.over();
+      this.#startFailures.reset();
       return true;
     } catch (error) {
       return this.#startFailures.isFinal(error, this.#ctx.now());
@@ -500,7 +500,7 @@ export class ScheduleRun {
 
   #markBusy(now: number): void {
     const progress = this.#progress;
-    if (progress === null) this.#times.began(now);
+    if (progress === null) this.#times.started(now);
     else this.#progress = { ...progress, busy: { from: progress.busy?.from ?? now, until: null } };
   }
 
@@ -617,7 +617,7 @@ class StartFailures {
   }
 
   /** Resets the backoff after a successful start or a change of the schedule. */
-  over(): void {
+  reset(): void {
     this.lastError = null;
     this.#retryAt = 0;
     this.#pauseMs = FIRST_PAUSE_MS;

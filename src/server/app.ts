@@ -83,11 +83,11 @@ export class ServerApp {
     }
     hono.get("/live", () => oneWord(options.health.isLive, ["alive", "failed"]));
     hono.get("/ready", async () =>
-      oneWord((await options.health.look()).ready, ["ready", "unready"]),
+      oneWord((await options.health.check()).ready, ["ready", "unready"]),
     );
     hono.get("/health", async ({ req, env }) => {
       await options.access.allow(req.raw, env, "read");
-      const health = await options.health.look();
+      const health = await options.health.check();
       const headers = { "content-type": "application/json" };
       return new Response(JSON.stringify(health), { status: health.ready ? 200 : 503, headers });
     });

@@ -20,7 +20,7 @@ interface Reader {
   readonly controller: ReadableStreamDefaultController<Uint8Array>;
   readonly end: () => void;
   /** Time of the last write. */
-  toldAt: number;
+  writtenAt: number;
 }
 
 /** The change feed of one server. It watches the node only while it has readers. */
@@ -53,7 +53,7 @@ export class ChangeFeed {
             end: () => {
               controller.close();
             },
-            toldAt: 0,
+            writtenAt: 0,
           };
           this.#addReader(reader);
         },
@@ -135,7 +135,7 @@ export class ChangeFeed {
     this.#hasMore = false;
     this.#hasClusterChange = false;
     for (const reader of this.#readers) {
-      const { workflowId, toldAt } = reader;
+      const { workflowId, writtenAt: toldAt } = reader;
       const own = workflowId === null ? runs : runs.filter((id) => id === workflowId);
       if (own.length > 0 || change.more || change.cluster) {
         this.#send(reader, { ...change, runs: own });
@@ -150,7 +150,7 @@ export class ChangeFeed {
 
   #write(reader: Reader, text: string): void {
     const { controller } = reader;
-    reader.toldAt = Date.now();
+    reader.writtenAt = Date.now();
     if ((controller.desiredSize ?? 0) > 0) {
       controller.enqueue(this.#encoder.encode(text));
       return;

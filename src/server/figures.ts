@@ -244,14 +244,14 @@ export class ClusterFigures {
     this.#node = node;
     this.#count = count;
     this.#before = { at: performance.now(), committed: count.committed };
-    this.#timer = setInterval(() => void this.look(), PERIOD_MS);
+    this.#timer = setInterval(() => void this.sample(), PERIOD_MS);
     this.#timer.unref();
   }
 
   /** Takes a sample. */
-  async look(): Promise<void> {
+  async sample(): Promise<void> {
     const { core } = this.#node;
-    if (this.#isSampling || core.standing !== "open") return;
+    if (this.#isSampling || core.lifecycle !== "open") return;
     this.#isSampling = true;
     try {
       const sample = await this.#takeSample();
@@ -292,7 +292,7 @@ export class ClusterFigures {
       members
         .filter(({ isConnected }) => isConnected)
         .map(async ({ nodeId }) => {
-          const stats = await group.calls.asks.statsOf(nodeId, STATS_MS);
+          const stats = await group.calls.queries.statsOf(nodeId, STATS_MS);
           return { nodeId, stats };
         }),
     );

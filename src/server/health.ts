@@ -49,12 +49,12 @@ export class Health {
 
   /** False when only a restart helps. */
   get isLive(): boolean {
-    return this.#node.core.standing !== "failed";
+    return this.#node.core.lifecycle !== "failed";
   }
 
   /** Runs the readiness checks. */
-  async look(): Promise<HealthAnswer> {
-    const { standing } = this.#node.core;
+  async check(): Promise<HealthAnswer> {
+    const { lifecycle: standing } = this.#node.core;
     if (standing === "open") {
       // A leader is never behind: if it is slow, no other node would serve calls better.
       const { leads } = this.#node.core.group;
@@ -73,7 +73,7 @@ export class Health {
   }
 
   #nodeCheck(): HealthCheck {
-    const { standing } = this.#node.core;
+    const { lifecycle: standing } = this.#node.core;
     const texts = {
       open: "The node takes calls",
       closing: "The node closes: another one takes calls",
@@ -110,7 +110,7 @@ export class Health {
   /** A node that the leader cannot reach still gets its heartbeats, but no new entries. */
   #linkToLeader(): HealthCheck {
     const known = { ok: true, since: null, say: "A leader is known" };
-    if (this.#node.core.standing !== "open") return known;
+    if (this.#node.core.lifecycle !== "open") return known;
     const { nodeId, leaderNodeId, members, brokenLinks } = this.#node.core.clusterAdmin.info();
     if (!brokenLinks.some(({ from, to }) => from === leaderNodeId && to === nodeId)) return known;
     const address = members.find((member) => member.nodeId === nodeId)?.address ?? "its address";
@@ -119,7 +119,7 @@ export class Health {
   }
 
   #leaderlessText(): string {
-    if (this.#node.core.standing !== "open") return "No leader is known";
+    if (this.#node.core.lifecycle !== "open") return "No leader is known";
     const info = this.#node.core.clusterAdmin.info();
     const { members, brokenLinks } = info;
     if (brokenLinks.length > 0) return `This node knows no leader. ${brokenLinksText(info)}`;

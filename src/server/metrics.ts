@@ -208,12 +208,12 @@ export function nodeMetrics(core: NodeCore): Metric[] {
     ...metric,
     name: `raftwork_${name}`,
     samples: async () => {
-      if (core.standing !== "open") return [];
+      if (core.lifecycle !== "open") return [];
       try {
         return await samples();
       } catch (error) {
         // One failing metric must not fail the others. If the node has closed meanwhile, the error is expected.
-        if (core.standing === "open")
+        if (core.lifecycle === "open")
           core.logger.warn({ err: error, metric: name }, "metric left out");
         return [];
       }
@@ -240,7 +240,7 @@ function runMetrics({ group }: NodeCore): Metric[] {
       one(ofLeader(group.activeRuns)),
     ),
     gauge("runs_resident", "Runs whose functions are in the memory of this node", () =>
-      one(group.residentRuns),
+      one(group.cachedRunCount),
     ),
     gauge("runs_blocked", "Runs that are blocked, by workflow; 0 unless this node leads", () =>
       group.reader.blockedByWorkflow().map(([workflow, value]) => ({

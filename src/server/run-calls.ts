@@ -14,7 +14,7 @@ import type {
 import { whole } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { targetOf } from "./run-reads.ts";
-import { givenValue, shownValue } from "./values.ts";
+import { decodeInput, shownValue } from "./values.ts";
 
 const duration = v.union([v.number(), v.string()]);
 const valuesByName = v.record(v.string(), value);
@@ -73,7 +73,7 @@ export const runCalls: readonly Route[] = [
       const { workflow, input, attributes, memo, runTimeout, startDelay, debounce, ...choices } =
         body;
       const given = (field: string, sent: typeof input): unknown =>
-        givenValue(sent, field, view.isExact);
+        decodeInput(sent, field, view.isExact);
       const options: StartOptions & CallOptions = {
         workflowId: request.headers.get("idempotency-key") ?? undefined,
         ...choices,
@@ -101,7 +101,7 @@ export const runCalls: readonly Route[] = [
     handle: async (call) => {
       const { path, body, view, request } = call;
       const signalId = request.headers.get("idempotency-key") ?? undefined;
-      const payload = givenValue(body.payload, "payload", view.isExact);
+      const payload = decodeInput(body.payload, "payload", view.isExact);
       await runOf(call).signal(path["name"] ?? "", payload, { signalId });
       return { status: 204 };
     },
@@ -118,7 +118,7 @@ export const runCalls: readonly Route[] = [
     handle: async (call) => {
       const { path, body, view, request } = call;
       const updateId = request.headers.get("idempotency-key") ?? undefined;
-      const input = givenValue(body.input, "input", view.isExact);
+      const input = decodeInput(body.input, "input", view.isExact);
       const update = await runOf(call).startUpdate(path["name"] ?? "", { input, updateId });
       const answer = await update.result({ abortSignal: request.signal });
       return { status: 200, body: answerBody(shownValue(answer, view)) };
@@ -134,7 +134,7 @@ export const runCalls: readonly Route[] = [
     answers: { 200: messageAnswer },
     handle: async (call) => {
       const { path, body, view } = call;
-      const input = givenValue(body.input, "input", view.isExact);
+      const input = decodeInput(body.input, "input", view.isExact);
       const answer = await runOf(call).query(path["name"] ?? "", input);
       return { status: 200, body: answerBody(shownValue(answer, view)) };
     },
@@ -213,7 +213,7 @@ export const runCalls: readonly Route[] = [
     answers: { 201: startedAnswer },
     handle: async (call) => {
       const { input, ...choices } = call.body;
-      const given = givenValue(input, "input", call.view.isExact);
+      const given = decodeInput(input, "input", call.view.isExact);
       return started(await runOf(call).fork({ ...choices, input: given }));
     },
   }),

@@ -6,7 +6,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
 import { ALL_RUNS, type CountBy } from "../model/run-tally.ts";
 import { isRoundedInteger } from "../util/json-text.ts";
-import { standingOf } from "../view/standing.ts";
+import { summarizeStatus } from "../view/standing.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer } from "./answers.ts";
 import type { RunShapes } from "./histories.ts";
@@ -75,7 +75,7 @@ export async function countRows(
   const filter = filterOf(request);
   const by = groupingOf(request.by);
   const wanted = runConditions("the query", filter);
-  const counts = await node.core.group.calls.count({ wanted, by }, node.bounds());
+  const counts = await node.core.group.calls.count({ conditions: wanted, by }, node.bounds());
   if (by === null) return { asOf: node.asOf(), count: counts.get(ALL_RUNS) ?? 0, groups: null };
   const groups = shownCounts(counts);
   return { asOf: node.asOf(), count: null, groups };
@@ -118,7 +118,7 @@ export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: numbe
   return {
     ...summary,
     isNewest: node.core.group.reader.isNewest(runStatus),
-    standing: standingOf(runStatus, now).text,
+    standing: summarizeStatus(runStatus, now).text,
     pendingOperations: worstFirst.slice(0, PENDING_MAX),
   };
 }

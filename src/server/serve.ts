@@ -23,7 +23,7 @@ import {
   type ServeOptions,
 } from "./serve-options.ts";
 import { ServedNode } from "./served-node.ts";
-import { noteServer } from "./server-note.ts";
+import { writeServerFile } from "./server-note.ts";
 import { Tokens } from "./tokens.ts";
 
 /** The HTTP server of a node. */
@@ -94,7 +94,7 @@ export async function serve(
   const note =
     listening === null || dataDir === null
       ? null
-      : await noteServer({ dataDir, url: listening.nearUrl(publicUrl) }, core.logger);
+      : await writeServerFile({ dataDir, url: listening.nearUrl(publicUrl) }, core.logger);
   let closing: Promise<void> | null = null;
   const close = (): Promise<void> => {
     watchers.close();
@@ -103,7 +103,7 @@ export async function serve(
   };
   // If the node has failed, the server stays open to report that for as long as the process lives.
   inside.whenReleased(() =>
-    core.standing === "failed" ? watchers.parts.changes.close() : void close(),
+    core.lifecycle === "failed" ? watchers.parts.changes.close() : void close(),
   );
   const url = publicUrl?.href ?? listening?.url ?? basePath;
   core.logger.info({ url }, "the node is served");

@@ -10,7 +10,7 @@ import type { Logger } from "../util/logger.ts";
 const NAME = "SERVER";
 
 /** Writes the file and returns a function that removes it. A failed write only logs a warning. */
-export async function noteServer(
+export async function writeServerFile(
   { dataDir, url }: { readonly dataDir: string; readonly url: string },
   logger: Logger,
 ): Promise<() => Promise<void>> {
@@ -30,7 +30,7 @@ export async function noteServer(
 }
 
 /** Returns the server URL recorded in a data directory; null if there is none. */
-export async function notedServer(dataDir: string): Promise<string | null> {
+export async function readServerFile(dataDir: string): Promise<string | null> {
   try {
     const { url } = JSON.parse(await readFile(join(dataDir, NAME), "utf8")) as { url?: unknown };
     return typeof url === "string" ? url : null;

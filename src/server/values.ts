@@ -105,7 +105,7 @@ export function shownValues(
  *
  * @throws {MalformedBytesError} if `isExact` is set and superjson cannot read the value.
  */
-export function givenValue(value: Value | undefined, field: string, isExact: boolean): unknown {
+export function decodeInput(value: Value | undefined, field: string, isExact: boolean): unknown {
   if (!isExact || value === undefined) return value;
   const text = Buffer.from(JSON.stringify(value));
   return decodePayload(Buffer.concat([Buffer.of(FORMAT_RICH), text]), field);

@@ -41,7 +41,7 @@ export class LevelBackend implements StorageBackend {
   readonly location: string;
   readonly keyValue: KeyValueStore;
   readonly journal: JournalOnDisk;
-  readonly witness: WatermarkOnDisk;
+  readonly watermark: WatermarkOnDisk;
   readonly peers: HintFile;
   readonly #release: () => Promise<void>;
   #closing: Promise<void> | null = null;
@@ -58,7 +58,7 @@ export class LevelBackend implements StorageBackend {
     this.keyValue = parts.store;
     const { busyPoll, writesItself } = parts.options;
     this.journal = new JournalOnDisk({ directory: directory.journalPath, busyPoll, writesItself });
-    this.witness = new WatermarkOnDisk(directory);
+    this.watermark = new WatermarkOnDisk(directory);
     this.peers = hintOnDisk(directory.peersPath);
     this.#release = parts.release;
   }
@@ -72,7 +72,7 @@ export class LevelBackend implements StorageBackend {
    */
   static async open(options: LevelBackendOptions): Promise<LevelBackend> {
     const deadline = new LockDeadline(options);
-    const directory = await DataDir.acquire(options, deadline);
+    const directory = await DataDir.acquireBy(options, deadline);
     try {
       const store = await openDatabase(directory, options, deadline);
       return new LevelBackend(directory, { store, options, release: () => directory.close() });
@@ -111,7 +111,7 @@ export class LevelBackend implements StorageBackend {
       await this.journal.close();
     } finally {
       try {
-        await this.witness.close();
+        await this.watermark.close();
       } finally {
         try {
           await this.keyValue.close();

@@ -283,7 +283,7 @@ class DiskProcess implements StorageBackend {
   readonly location: string;
   readonly keyValue: KeyValueStore;
   readonly journal: JournalFiles;
-  readonly witness: WatermarkFile;
+  readonly watermark: WatermarkFile;
   readonly peers: HintFile;
   readonly #actions: DiskActions;
   readonly #journal: MemoryJournal;
@@ -309,7 +309,7 @@ class DiskProcess implements StorageBackend {
       make: (change) => actions.makeJournalFile(change),
     });
     this.journal = this.#journal;
-    this.witness = {
+    this.watermark = {
       read: async () => {
         this.#liveTable();
         return actions.readWatermark();

@@ -14,7 +14,7 @@ import {
   type NodeIdentity,
   type NodeRecord,
   STORAGE_FORMAT_VERSION,
-  type WitnessRecord,
+  type WatermarkRecord,
 } from "./journal/records.ts";
 import type { KeyValueStore, StorageBackend } from "./table/key-value-store.ts";
 import { readWatermark } from "./watermark-file.ts";
@@ -84,7 +84,7 @@ async function readJournal(
 /** Checks that the database, the journal and the watermark file belong to the same node and are consistent. */
 function checkConsistency(
   { record, saveNumber, journal }: FoundNode,
-  watermark: WitnessRecord | null,
+  watermark: WatermarkRecord | null,
   damaged: Damaged,
 ): void {
   const of = ({ clusterId, nodeId, incarnation }: NodeIdentity): string =>

@@ -34,7 +34,7 @@ import {
   type JournalFlush,
   type JournalOptions,
 } from "./journal/journal.ts";
-import type { EntryPosition, GroupStanding, JournalPart } from "./journal/journal-record.ts";
+import type { EntryPosition, GroupLogState, JournalPart } from "./journal/journal-record.ts";
 import type { LoadedJournal } from "./journal/loader.ts";
 import {
   encodeGroupRecord,
@@ -131,7 +131,7 @@ export class NodeStore {
     const value = encodeNodeRecord({ identity, groups: [] });
     await this.#withoutOtherWrites(async () => {
       await this.#writes.writeBatch({ keys: [NODE_KEY], values: [value] });
-      await this.#writes.begin(identity, this.#writes.saveNumber);
+      await this.#writes.createFiles(identity, this.#writes.saveNumber);
       this.#identity = identity;
     });
   }
@@ -261,7 +261,7 @@ export class NodeStore {
         found: `${identity.formatVersion}`,
       });
     }
-    if (found.journal === null) await this.#writes.begin(identity, found.saveNumber);
+    if (found.journal === null) await this.#writes.createFiles(identity, found.saveNumber);
     else await this.#resume(found, found.journal);
     this.#identity = identity;
   }
@@ -325,8 +325,8 @@ export class NodeStore {
 
   #append(
     parts: readonly JournalPart[],
-    standings = (): GroupStanding[] =>
-      Array.from(this.#groups.values(), ({ standing }) => standing),
+    standings = (): GroupLogState[] =>
+      Array.from(this.#groups.values(), ({ logState: standing }) => standing),
   ): Promise<readonly (readonly EntryPosition[])[]> {
     return this.#writes.append({ parts, standings });
   }
@@ -341,8 +341,8 @@ export class NodeStore {
 }
 
 /** Returns the hard state and last entry of each group, as recorded in the journal. */
-function standingsIn({ groups }: LoadedJournal): GroupStanding[] {
-  return Array.from(groups, ([group, { hardState, toldIndex, index }]): GroupStanding => {
+function standingsIn({ groups }: LoadedJournal): GroupLogState[] {
+  return Array.from(groups, ([group, { hardState, toldIndex, index }]): GroupLogState => {
     const { lastIndex, lastTerm } = index;
     return { group, hardState, toldIndex, last: { index: lastIndex, term: lastTerm } };
   });
@@ -396,7 +396,7 @@ class NodeWrites {
   }
 
   /** Creates the journal and the watermark file, after the first batch. */
-  async begin(identity: NodeIdentity, saveNumber: number): Promise<void> {
+  async createFiles(identity: NodeIdentity, saveNumber: number): Promise<void> {
     this.#saveNumber = saveNumber;
     this.#journal = await this.#guarded("a flush", () =>
       Journal.create(this.#journalOptions(), identity),
@@ -415,7 +415,7 @@ class NodeWrites {
   /** Advances the watermark file from flush `watermarkNumber` to the newest flush, and keeps it up to date from then on. */
   async witnessed(identity: NodeIdentity, watermarkNumber: number): Promise<void> {
     const keeper = new WatermarkKeeper({
-      file: this.#backend.witness,
+      file: this.#backend.watermark,
       identity,
       flushNumber: watermarkNumber,
       intervalMs: this.#settings.watermarkIntervalMs,

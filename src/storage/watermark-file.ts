@@ -17,7 +17,7 @@ import {
   decodeWatermark,
   encodeWatermark,
   type NodeIdentity,
-  type WitnessRecord,
+  type WatermarkRecord,
 } from "./journal/records.ts";
 import type { StorageBackend, WatermarkFile } from "./table/key-value-store.ts";
 
@@ -25,8 +25,8 @@ import type { StorageBackend, WatermarkFile } from "./table/key-value-store.ts";
 const WATERMARK_KEY = "WITNESS";
 
 /** Reads the watermark file. Returns undefined if there is none. @throws {StorageCorruptedError} when it is corrupt. */
-export async function readWatermark(backend: StorageBackend): Promise<WitnessRecord | undefined> {
-  const sealed = await backend.witness.read();
+export async function readWatermark(backend: StorageBackend): Promise<WatermarkRecord | undefined> {
+  const sealed = await backend.watermark.read();
   if (sealed === undefined) return undefined;
   const record = watermarkOf(sealed);
   if (record !== undefined) return record;
@@ -37,7 +37,7 @@ export async function readWatermark(backend: StorageBackend): Promise<WitnessRec
 }
 
 /** Decodes the contents of the file. Returns undefined if they are corrupt. */
-export function watermarkOf(sealed: Uint8Array): WitnessRecord | undefined {
+export function watermarkOf(sealed: Uint8Array): WatermarkRecord | undefined {
   const value = unseal(WATERMARK_KEY, sealed);
   try {
     return value && decodeWatermark(value);

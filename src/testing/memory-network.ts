@@ -82,8 +82,8 @@ export class MemoryNetwork {
   }
 
   /** Connects a host to the network. Cuts, pauses and crashes refer to hosts by this name. */
-  wire(place: string): MemoryWire {
-    const wire = new MemoryWire(this, place);
+  wire(host: string): MemoryWire {
+    const wire = new MemoryWire(this, host);
     this.#wires.add(wire);
     return wire;
   }
@@ -127,11 +127,11 @@ export class MemoryNetwork {
   }
 
   /** Cuts a host off from all other connected hosts, in both directions. */
-  isolate(place: string): void {
-    for (const { place: other } of this.#wires) {
-      if (other === place) continue;
-      this.cut(place, other);
-      this.cut(other, place);
+  isolate(host: string): void {
+    for (const { host: other } of this.#wires) {
+      if (other === host) continue;
+      this.cut(host, other);
+      this.cut(other, host);
     }
   }
 
@@ -151,16 +151,16 @@ export class MemoryNetwork {
   }
 
   /** Holds all messages to and from a host, as for a stopped process. Its timers keep running. */
-  pause(place: string): void {
-    if (!this.#paused.has(place)) this.#paused.set(place, []);
+  pause(host: string): void {
+    if (!this.#paused.has(host)) this.#paused.set(host, []);
   }
 
   /** Delivers all held messages, in order. */
-  resume(place: string): void {
+  resume(host: string): void {
     this.scheduler.setImmediate(() => {
       // The host stays paused until here, so that nothing overtakes the held messages.
-      const held = this.#paused.get(place) ?? [];
-      this.#paused.delete(place);
+      const held = this.#paused.get(host) ?? [];
+      this.#paused.delete(host);
       for (const run of held) run();
     });
   }
@@ -169,11 +169,11 @@ export class MemoryNetwork {
    * Kills the process on a host. Its streams break at the other ends, and its wire receives nothing more. A new wire on the same host is a
    * new process. Close the dead one's transport to stop its timers.
    */
-  crash(place: string): void {
+  crash(host: string): void {
     // The operating system closes a dead process's sockets, so close notifications that were held are still sent.
-    const hasHeld = this.#paused.delete(place);
-    if (hasHeld) for (const stream of this.#streams) stream.left(place);
-    for (const wire of this.#wires) if (wire.place === place) wire.die();
+    const hasHeld = this.#paused.delete(host);
+    if (hasHeld) for (const stream of this.#streams) stream.left(host);
+    for (const wire of this.#wires) if (wire.host === host) wire.die();
   }
 
   /** @internal Binds an address to a wire. Returns null if it is in use. */
@@ -208,8 +208,8 @@ export class MemoryNetwork {
   }
 
   /** @internal Calls `run` on a host: now, or when the host resumes. */
-  at(place: string, run: () => void): void {
-    const held = this.#paused.get(place);
+  at(host: string, run: () => void): void {
+    const held = this.#paused.get(host);
     if (held === undefined) run();
     else held.push(run);
   }
@@ -238,15 +238,15 @@ function withDefaults(faults: MemoryNetworkFaults = {}): AllFaults {
 
 /** One process's connection to a MemoryNetwork. */
 class MemoryWire implements Wire {
-  readonly place: string;
+  readonly host: string;
   readonly #network: MemoryNetwork;
   readonly #ends = new Set<MemoryEnd>();
   #accept: WireAcceptor | null = null;
   #isDead = false;
 
-  constructor(network: MemoryNetwork, place: string) {
+  constructor(network: MemoryNetwork, host: string) {
     this.#network = network;
-    this.place = place;
+    this.host = host;
   }
 
   get isDead(): boolean {
@@ -348,9 +348,9 @@ class MemoryStream {
     const opener = new MemoryEnd(this, wire, handler);
     this.#opener = opener;
     network.track(this);
-    network.at(wire.place, () => {
+    network.at(wire.host, () => {
       const target = network.listenerAt(this.#address);
-      const isCut = target !== undefined && this.#isCutBetween(wire.place, target.place);
+      const isCut = target !== undefined && this.#isCutBetween(wire.host, target.host);
       if (isCut) this.#refuseLater(opener);
       else opener.pass(() => this.#arrived(opener));
     });
@@ -374,8 +374,8 @@ class MemoryStream {
   isCutFrom(end: MemoryEnd): boolean {
     const { network } = this;
     const other = this.other(end)?.wire ?? network.listenerAt(this.#address);
-    const from = end.wire.place;
-    const to = other?.place ?? this.#address;
+    const from = end.wire.host;
+    const to = other?.host ?? this.#address;
     if (network.isCut(from, to)) return true;
     return end === this.#opener ? network.isBlocked(from, to) : network.isBlocked(to, from);
   }
@@ -385,7 +385,7 @@ class MemoryStream {
    * stall time.
    */
   watchStall(isDoomed = false): void {
-    const [one, other] = [this.#opener?.wire.place, this.#acceptor?.wire.place];
+    const [one, other] = [this.#opener?.wire.host, this.#acceptor?.wire.host];
     if (one === undefined || other === undefined) return;
     const isCut = (): boolean => this.#isCutBetween(one, other);
     this.#isDoomed ||= isDoomed;
@@ -400,9 +400,9 @@ class MemoryStream {
   }
 
   /** Called when the process on a host is gone. Notifies the other end, however the local one was closed. */
-  left(place: string): void {
+  left(host: string): void {
     for (const end of [this.#opener, this.#acceptor])
-      if (end?.wire.place === place && end.isOver) end.notifyEnded();
+      if (end?.wire.host === host && end.isOver) end.notifyEnded();
   }
 
   /** Forgets the stream when both ends are closed. */
@@ -475,9 +475,9 @@ export class MemoryEnd implements WireStream {
     const copy = message.slice();
     this.#written += 1;
     const isFirst = this.#written === 1;
-    network.at(this.wire.place, () => this.#transmit(copy, isFirst));
+    network.at(this.wire.host, () => this.#transmit(copy, isFirst));
     if (sent !== undefined) {
-      network.scheduler.setImmediate(() => network.at(this.wire.place, sent));
+      network.scheduler.setImmediate(() => network.at(this.wire.host, sent));
     }
   }
 
@@ -487,7 +487,7 @@ export class MemoryEnd implements WireStream {
     // When the accepting side ends the stream, it is over for both. The opening side only stops
     // writing.
     const isAcceptor = this.#stream.isAcceptor(this);
-    network.at(this.wire.place, () => {
+    network.at(this.wire.host, () => {
       const other = (): MemoryEnd | null => this.#stream.other(this);
       if (this.#stream.isCutFrom(this)) this.#stream.watchStall(true);
       else if (isAcceptor) this.pass(() => other()?.closed(null));
@@ -500,7 +500,7 @@ export class MemoryEnd implements WireStream {
     if (this.#isOver) return;
     const { network } = this.#stream;
     this.#finish();
-    network.at(this.wire.place, () => this.notifyEnded());
+    network.at(this.wire.host, () => this.notifyEnded());
   }
 
   /** @internal Notifies the other end that this one is closed, as soon as it can be reached. */
@@ -534,14 +534,14 @@ export class MemoryEnd implements WireStream {
 
   /** @internal Notes that the opening side writes no more. */
   ended(): void {
-    this.#stream.network.at(this.wire.place, () => {
+    this.#stream.network.at(this.wire.host, () => {
       if (!this.#isOver) this.handler.onEnd?.();
     });
   }
 
   /** @internal Notes that the other end, or the network, has closed the stream. */
   closed(error: Error | null): void {
-    this.#stream.network.at(this.wire.place, () => {
+    this.#stream.network.at(this.wire.host, () => {
       if (this.#isOver) return;
       this.#finish();
       this.handler.onClose(error);
@@ -577,7 +577,7 @@ export class MemoryEnd implements WireStream {
   #arrive(message: Uint8Array): void {
     const other = this.#stream.other(this);
     if (other === null) return;
-    this.#stream.network.at(other.wire.place, () => {
+    this.#stream.network.at(other.wire.host, () => {
       if (!other.isOver) other.handler.onMessage(message);
     });
   }

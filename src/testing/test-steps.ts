@@ -42,7 +42,7 @@ export class TestSteps implements StepsInFlight {
   /** Counts a call, and calls the mock if there is one. */
   readonly intercept: StepInterceptor = (name, fn) => (step) => {
     this.#executions.set(name, this.executions(name) + 1);
-    if (this.#count === 0) this.#resources.begin();
+    if (this.#count === 0) this.#resources.setBaseline();
     return this.#counted(() => (this.#mocks.get(name) ?? fn)(step));
   };
 
@@ -88,7 +88,7 @@ class ActiveResources {
   #othersBefore = 0;
 
   /** Takes the baseline: these resources belong to no step. */
-  begin(): void {
+  setBaseline(): void {
     this.#othersBefore = resources().others;
   }
 

@@ -122,16 +122,16 @@ export class Acceptor {
       return { onMessage: () => {}, onEnd: onGone, onClose: onGone };
     }
     if (common.listener === null || !identity.isKnown) return this.#refuse(stream, NOT_READY);
-    const mismatch = this.strangerIn(opening);
+    const mismatch = this.unknownPeerIn(opening);
     if (mismatch !== null) return this.#refuseIdentity(stream, opening, mismatch);
     if (want !== null) return this.#parts.openSnapshot(opening, want, stream);
-    stream.write(encodeAnswer({ status: "done", name: identity.name, life: identity.life }));
+    stream.write(encodeAnswer({ status: "done", name: identity.name, life: identity.bootId }));
     const onGone = this.#parts.openFrames(opening, stream);
     return { onMessage: () => {}, onClose: onGone };
   }
 
   /** Returns why the sender of an Opening is not a peer of this node, or null if it is one. */
-  strangerIn({ from }: Pick<Opening, "from">): NameDifference | null {
+  unknownPeerIn({ from }: Pick<Opening, "from">): NameDifference | null {
     const peer = this.#parts.peerOf(from.nodeId);
     const { clusterId } = this.#parts.common.identity.name;
     const difference = nameDifference({ clusterId, incarnation: peer?.incarnation }, from);

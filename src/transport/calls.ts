@@ -40,13 +40,13 @@ export interface CallDestination {
   readonly address: string;
   readonly expect: ExpectedName;
   /** True if the connection stays open while it is idle. */
-  readonly isKept: boolean;
+  readonly isPersistent: boolean;
 }
 
 interface SharedConnection {
   readonly connection: WireConnection;
   calls: number;
-  isKept: boolean;
+  isPersistent: boolean;
   isRetired: boolean;
 }
 
@@ -54,7 +54,7 @@ interface SharedConnection {
 interface PendingCall {
   readonly destination: CallDestination;
   readonly method: string;
-  readonly line: SharedConnection;
+  readonly shared: SharedConnection;
   readonly settle: (end: () => void) => void;
   resolve(payload: Uint8Array): void;
   reject(error: unknown): void;
@@ -98,9 +98,9 @@ export class CallClient {
 
   /** Keeps connections to these addresses open. Others close after their last call. */
   keepOnly(addresses: ReadonlySet<string>): void {
-    for (const [address, line] of this.#connections) {
-      line.isKept = addresses.has(address);
-      this.#closeIdle(address, line);
+    for (const [address, shared] of this.#connections) {
+      shared.isPersistent = addresses.has(address);
+      this.#closeIdle(address, shared);
     }
   }
 
@@ -109,7 +109,7 @@ export class CallClient {
     for (const pending of this.#pending) {
       pending.settle(() => pending.reject(new RuntimeClosedError()));
     }
-    for (const line of this.#connections.values()) line.connection.close();
+    for (const shared of this.#connections.values()) shared.connection.close();
     this.#connections.clear();
   }
 
@@ -123,7 +123,7 @@ export class CallClient {
     const { destination, method, options, resolve, reject } = call;
     const { scheduler, identity } = this.#common;
     const { abortSignal, timeoutMs, payload } = options;
-    const line = this.#acquireConnection(destination);
+    const shared = this.#acquireConnection(destination);
     let timer: TimerHandle | null = null;
     let stream: WireStream | null = null;
     const settle = (end: () => void): void => {
@@ -132,11 +132,11 @@ export class CallClient {
       abortSignal?.removeEventListener("abort", onAbort);
       // If there is no response yet, ending the stream notifies the handler that the caller has given up.
       stream?.end();
-      line.calls -= 1;
-      this.#closeIdle(destination.address, line);
+      shared.calls -= 1;
+      this.#closeIdle(destination.address, shared);
       end();
     };
-    const pending: PendingCall = { destination, method, line, settle, resolve, reject };
+    const pending: PendingCall = { destination, method, shared, settle, resolve, reject };
     const onAbort = (): void => settle(() => reject(abortSignal?.reason));
     this.#pending.add(pending);
     abortSignal?.addEventListener("abort", onAbort, { once: true });
@@ -147,7 +147,7 @@ export class CallClient {
         timeoutMs,
       );
     }
-    stream = line.connection.open("Call", {
+    stream = shared.connection.open("Call", {
       onMessage: (message) => this.#onAnswer(pending, message),
       onClose: (error) => this.#onStreamClosed(pending, error),
     });
@@ -219,9 +219,9 @@ export class CallClient {
 
   #onStreamClosed(pending: PendingCall, error: Error | null): void {
     if (!this.#pending.has(pending)) return;
-    pending.line.isRetired = true;
+    pending.shared.isRetired = true;
     const { address, peer } = pending.destination;
-    if (this.#connections.get(address) === pending.line) this.#connections.delete(address);
+    if (this.#connections.get(address) === pending.shared) this.#connections.delete(address);
     const reason = error?.message ?? "the stream ended without an answer";
     const maybeDelivered = !(error instanceof NeverConnectedError);
     pending.settle(() =>
@@ -234,22 +234,22 @@ export class CallClient {
     );
   }
 
-  #acquireConnection({ address, isKept }: CallDestination): SharedConnection {
-    let line = this.#connections.get(address);
-    if (line === undefined) {
+  #acquireConnection({ address, isPersistent }: CallDestination): SharedConnection {
+    let shared = this.#connections.get(address);
+    if (shared === undefined) {
       const connection = this.#common.wire.connect(address);
-      line = { connection, calls: 0, isKept, isRetired: false };
-      this.#connections.set(address, line);
+      shared = { connection, calls: 0, isPersistent, isRetired: false };
+      this.#connections.set(address, shared);
     }
-    line.isKept ||= isKept;
-    line.calls += 1;
-    return line;
+    shared.isPersistent ||= isPersistent;
+    shared.calls += 1;
+    return shared;
   }
 
-  #closeIdle(address: string, line: SharedConnection): void {
-    if (line.calls > 0 || (line.isKept && !line.isRetired)) return;
-    if (this.#connections.get(address) === line) this.#connections.delete(address);
-    line.connection.close();
+  #closeIdle(address: string, shared: SharedConnection): void {
+    if (shared.calls > 0 || (shared.isPersistent && !shared.isRetired)) return;
+    if (this.#connections.get(address) === shared) this.#connections.delete(address);
+    shared.connection.close();
   }
 }
 

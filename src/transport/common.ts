@@ -2,7 +2,7 @@
 import type { Logger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import type { LocalIdentity, NameDifference, RefusalWords } from "./identity.ts";
+import type { LocalIdentity, NameDifference, RefusalFields } from "./identity.ts";
 import type { TransportSettings } from "./options.ts";
 import type { TransportListener, TransportStats } from "./transport.ts";
 import type { Wire } from "./wire.ts";
@@ -48,7 +48,7 @@ export class TransportCommon {
   /**
    * Counts a refusal, and logs the first one of its kind. A node without an id is logged as "?".
    */
-  refused(nodeId: string, { field, expected, found }: NameDifference | RefusalWords): void {
+  refused(nodeId: string, { field, expected, found }: NameDifference | RefusalFields): void {
     const peer = nodeId === "" ? "?" : nodeId;
     this.counters.identityRefused += 1;
     const key = `${peer}/${field}/${expected}/${found}`;

@@ -45,7 +45,7 @@ export function answererDifference(
 }
 
 /** The fields of a refusal, as sent by the other side. */
-export interface RefusalWords {
+export interface RefusalFields {
   readonly field: string;
   readonly expected: string;
   readonly found: string;
@@ -55,7 +55,7 @@ export interface RefusalWords {
 export class CallerMismatchError extends Error {
   override readonly name: string = "CallerMismatchError";
   /** The difference as reported to the caller; its field starts with `from.`. */
-  readonly words: RefusalWords;
+  readonly words: RefusalFields;
 
   constructor({ field, expected, found }: NameDifference) {
     super(`Expected the caller's ${field} to be ${expected}, found ${found}`);
@@ -66,13 +66,13 @@ export class CallerMismatchError extends Error {
 /** Identity of this node: its id from the start, the rest once it belongs to a cluster. */
 export class LocalIdentity {
   /** Boot id of this transport; see boot-id.ts. */
-  readonly life: string;
+  readonly bootId: string;
   #name: NodeName;
 
   /** @throws {InvalidArgumentError} when the id is invalid. */
   constructor(nodeId: string, bootId: string) {
     assertWellFormed(nodeId, "nodeId");
-    this.life = bootId;
+    this.bootId = bootId;
     this.#name = { ...NO_NAME, nodeId };
   }
 

@@ -46,7 +46,7 @@ export interface NodeTransportOptions {
   /** Random numbers for jitter and transfer ids. */
   readonly random: Random;
   /** Boot id: 16 bytes that are unique to this transport (boot-id.ts). @defaultValue generated from `random` */
-  readonly life?: Uint8Array | undefined;
+  readonly bootId?: Uint8Array | undefined;
   readonly logger?: Logger | undefined;
   readonly settings?: (TransportLimits & TransportTiming) | undefined;
 }
@@ -78,7 +78,7 @@ export class NodeTransport implements Transport {
   /** @throws {InvalidArgumentError} naming the option that is out of range. */
   constructor(options: NodeTransportOptions) {
     const { nodeId, wire, scheduler, random, logger = silentLogger } = options;
-    const bootId = bootIdOf(options.life ?? new SeededIds(random).id16());
+    const bootId = bootIdOf(options.bootId ?? new SeededIds(random).id16());
     const identity = new LocalIdentity(nodeId, bootId);
     const settings = checkSettings(options.settings);
     this.nodeId = nodeId;
@@ -270,7 +270,7 @@ export class NodeTransport implements Transport {
   }
 
   async #handleOffer(payload: Uint8Array, { from }: IncomingCall): Promise<Uint8Array> {
-    const mismatch = this.#acceptor.strangerIn({ from });
+    const mismatch = this.#acceptor.unknownPeerIn({ from });
     if (mismatch !== null) throw new CallerMismatchError(mismatch);
     this.#snapshotReceiver.offered(from, payload);
     await Promise.resolve();
@@ -281,7 +281,7 @@ export class NodeTransport implements Transport {
     if (typeof target !== "string") {
       const { address, expect = {} } = target;
       parseAddress(address, "target.address");
-      return { peer: address, address, expect, isKept: this.#isPeersAddress(address) };
+      return { peer: address, address, expect, isPersistent: this.#isPeersAddress(address) };
     }
     const link = this.#links.get(target);
     if (link === undefined) {
@@ -291,7 +291,7 @@ export class NodeTransport implements Transport {
     const { address, incarnation } = link.peer;
     const { clusterId } = this.#common.identity.name;
     const expect = { clusterId, nodeId: target, incarnation };
-    return { peer: target, address, expect, isKept: true };
+    return { peer: target, address, expect, isPersistent: true };
   }
 
   #isPeersAddress(address: string): boolean {
@@ -355,7 +355,7 @@ export function openWireTransport(options: WireTransportOptions): Transport {
   const settings = checkSettings(options.settings);
   const random = options.random ?? new SeededRandom(seedOf(nodeId, scheduler));
   const bootId = secureIds.id16();
-  return new NodeTransport({ nodeId, wire, scheduler, random, life: bootId, logger, settings });
+  return new NodeTransport({ nodeId, wire, scheduler, random, bootId, logger, settings });
 }
 
 /** Returns a seed that differs between nodes and between restarts, so that nodes do not redial in lockstep. */

@@ -28,7 +28,7 @@ interface Dial {
   openedAt: number;
   name: NodeName;
   /** Boot id of the peer, from its response. */
-  life: string;
+  bootId: string;
 }
 
 /** The incoming connection from one peer. */
@@ -64,7 +64,7 @@ export class PeerReceiver {
   /** Called with the boot id of a stream that the peer has opened. Drops the incoming stream if it has a different one. */
   outlived(bootId: string): void {
     const dial = this.#dial;
-    if (dial !== null && isOtherBootId(dial.life, bootId))
+    if (dial !== null && isOtherBootId(dial.bootId, bootId))
       this.#lost(dial, "the peer started anew");
   }
 
@@ -108,7 +108,7 @@ export class PeerReceiver {
     const answerTimer = scheduler.setTimeout(() => {
       this.#lost(dial, `no answer within ${settings.dialTimeoutMs} ms`);
     }, settings.dialTimeoutMs);
-    const unknown = { route: null, openedAt: 0, name: NO_NAME, life: UNKNOWN_BOOT_ID };
+    const unknown = { route: null, openedAt: 0, name: NO_NAME, bootId: UNKNOWN_BOOT_ID };
     const dial: Dial = { connection, answerTimer, ...unknown };
     this.#dial = dial;
     stream.write(
@@ -117,7 +117,7 @@ export class PeerReceiver {
         to: this.#expected(),
         method: "",
         payload: new Uint8Array(0),
-        life: identity.life,
+        life: identity.bootId,
       }),
     );
   }
@@ -162,7 +162,7 @@ export class PeerReceiver {
     } else {
       scheduler.clearTimeout(dial.answerTimer);
       dial.name = answer.name;
-      dial.life = answer.life;
+      dial.bootId = answer.life;
       dial.openedAt = scheduler.now();
       dial.route = encodeRoute({ from: answer.name, to: identity.name });
     }

@@ -20,7 +20,7 @@ const WINDOW_BYTES = 512 * 1024;
 interface OpenStream {
   readonly stream: WireStream;
   readonly name: NodeName;
-  readonly life: string;
+  readonly bootId: string;
   readonly route: Uint8Array;
   /** Bytes written to the wire and not sent yet. */
   unsentBytes: number;
@@ -60,9 +60,9 @@ export class PeerSender {
   openWith(stream: WireStream, { from: name, life: bootId }: Opener): void {
     const previous = this.#open;
     previous?.stream.cancel();
-    if (previous !== null && isOtherBootId(previous.life, bootId)) this.closed(previous.stream);
+    if (previous !== null && isOtherBootId(previous.bootId, bootId)) this.closed(previous.stream);
     const route = encodeRoute({ from: this.#common.identity.name, to: name });
-    this.#open = { stream, name, life: bootId, route, unsentBytes: 0 };
+    this.#open = { stream, name, bootId, route, unsentBytes: 0 };
   }
 
   /** Called when a stream has closed. Ignores all but the current one. */

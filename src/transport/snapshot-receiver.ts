@@ -261,7 +261,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     // The sender treats all received parts as consumed, so parts that are still buffered reduce the window of the new stream.
     const windowBytes = Math.max(1, snapshotWindowBytes - this.#bufferedBytes);
     const payload = encodeWant({ transferId, have: this.#received, windowBytes });
-    const { name, life: bootId } = common.identity;
+    const { name, bootId } = common.identity;
     stream.write(encodeOpening({ from: name, to: from, method: "", payload, life: bootId }));
   }
 

@@ -39,12 +39,12 @@ interface Transfer {
   readonly id: string;
   readonly nodeId: string;
   /** Boot id of the receiver; unknown until it opens a stream. */
-  life: string;
+  bootId: string;
   readonly hash: Hash;
   /** Unacknowledged parts, starting at number `keptFrom`. */
-  readonly kept: RetainedPart[];
-  keptFrom: number;
-  keptBytes: number;
+  readonly retained: RetainedPart[];
+  retainedFrom: number;
+  retainedBytes: number;
   windowBytes: number;
   /** The encoded end marker; null until the source is exhausted. */
   end: Uint8Array | null;
@@ -117,11 +117,11 @@ export class SnapshotSender {
   /** Accepts the stream of a receiver that starts or resumes a transfer. Returns the handler for its progress messages. */
   accept({ from, life: bootId }: Opener, want: SnapshotWant, stream: WireStream): WireHandler {
     const transfer = this.#transfers.get(Buffer.from(want.transferId).toString("hex"));
-    const { name, life: ownBootId } = this.#common.identity;
+    const { name, bootId: ownBootId } = this.#common.identity;
     if (
       transfer === undefined ||
       transfer.nodeId !== from.nodeId ||
-      want.have < transfer.keptFrom
+      want.have < transfer.retainedFrom
     ) {
       stream.write(encodeAnswer({ status: "failed", name, found: "there is no such snapshot" }));
       stream.end();
@@ -129,7 +129,7 @@ export class SnapshotSender {
     }
     transfer.stream?.cancel();
     transfer.stream = stream;
-    transfer.life = bootId;
+    transfer.bootId = bootId;
     transfer.windowBytes = Math.min(want.windowBytes, this.#common.settings.snapshotWindowBytes);
     this.#clearResumeTimer(transfer);
     stream.write(encodeAnswer({ status: "done", name, life: ownBootId }));
@@ -154,7 +154,7 @@ export class SnapshotSender {
   /** Called with a node's current boot id. Fails the transfers to it that have a different one. */
   outlived(nodeId: string, bootId: string): void {
     const isStale = (transfer: Transfer): boolean =>
-      transfer.nodeId === nodeId && isOtherBootId(transfer.life, bootId);
+      transfer.nodeId === nodeId && isOtherBootId(transfer.bootId, bootId);
     this.#failEach("the receiver started anew", isStale);
   }
 
@@ -184,11 +184,11 @@ export class SnapshotSender {
     const transfer: Transfer = {
       id,
       nodeId,
-      life: UNKNOWN_BOOT_ID,
+      bootId: UNKNOWN_BOOT_ID,
       hash: createHash("sha256"),
-      kept: [],
-      keptFrom: 0,
-      keptBytes: 0,
+      retained: [],
+      retainedFrom: 0,
+      retainedBytes: 0,
       windowBytes: this.#common.settings.snapshotWindowBytes,
       end: null,
       stream: null,
@@ -207,7 +207,7 @@ export class SnapshotSender {
   async #produce(transfer: Transfer, source: AsyncIterator<Uint8Array>): Promise<void> {
     const { chunkBytesMax } = this.#common.settings;
     while (!transfer.isOver) {
-      while (transfer.keptBytes >= transfer.windowBytes && !transfer.isOver) {
+      while (transfer.retainedBytes >= transfer.windowBytes && !transfer.isOver) {
         await new Promise<void>((resolve) => {
           transfer.wake = resolve;
         });
@@ -215,7 +215,7 @@ export class SnapshotSender {
       if (transfer.isOver) return;
       const next = await source.next();
       if (transfer.isOver) return;
-      const number = transfer.keptFrom + transfer.kept.length;
+      const number = transfer.retainedFrom + transfer.retained.length;
       if (next.done === true) {
         const digest = transfer.hash.digest();
         transfer.end = encodePart({ state: "end", number, digest });
@@ -234,14 +234,14 @@ export class SnapshotSender {
       }
       transfer.hash.update(data);
       const encoded = encodePart({ state: "part", number, checksum: crc32(data), data });
-      transfer.kept.push({ encoded, bytes: data.length });
-      transfer.keptBytes += data.length;
+      transfer.retained.push({ encoded, bytes: data.length });
+      transfer.retainedBytes += data.length;
       this.#write(transfer);
     }
   }
 
   #write(transfer: Transfer): void {
-    const { stream, kept, keptFrom } = transfer;
+    const { stream, retained: kept, retainedFrom: keptFrom } = transfer;
     if (stream === null) return;
     const produced = keptFrom + kept.length;
     for (; transfer.cursor < produced; transfer.cursor += 1) {
@@ -274,11 +274,11 @@ export class SnapshotSender {
   }
 
   #acknowledge(transfer: Transfer, have: number): void {
-    while (transfer.keptFrom < have) {
-      const part = transfer.kept.shift();
+    while (transfer.retainedFrom < have) {
+      const part = transfer.retained.shift();
       if (part === undefined) break;
-      transfer.keptFrom += 1;
-      transfer.keptBytes -= part.bytes;
+      transfer.retainedFrom += 1;
+      transfer.retainedBytes -= part.bytes;
     }
     transfer.wake();
   }

@@ -34,7 +34,7 @@ const USUAL_OF = 8;
 
 /** Callbacks for code that checks something while the loop spins. */
 export interface PollWatch {
-  began(): void;
+  started(): void;
   /** Called on each iteration of the loop. */
   turned(): void;
   ended(): void;
@@ -93,7 +93,7 @@ export class BusyPoll {
   }
 
   /** Called when a wait starts. */
-  began(): void {
+  started(): void {
     const now = this.#scheduler.now();
     this.#startedAt = now;
     this.#lingers = now - this.#endedAt <= this.#lingerMs;
@@ -127,7 +127,7 @@ export class BusyPoll {
     this.#until = until;
     if (this.#isSpinning) return;
     this.#isSpinning = true;
-    this.#watch?.began();
+    this.#watch?.started();
     this.#scheduler.setImmediate(this.#spin);
   }
 
@@ -144,7 +144,7 @@ export class BusyPoll {
 
   /** Updates the contention estimate if a window has ended. */
   #checkContention(now: number): void {
-    const waitedShare = this.#contention.look(now);
+    const waitedShare = this.#contention.sample(now);
     if (waitedShare === null) return;
     this.#waitedShare ??= waitedShare;
     this.#waitedShare += (waitedShare - this.#waitedShare) / WAITED_OF;

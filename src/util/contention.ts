@@ -24,7 +24,7 @@ export class Contention {
    * Ends the window if it is long enough; `now` is in ms. Returns the share of it that the thread waited, from 0 to 1, or NaN if the
    * system does not report it. Returns null if no window has ended.
    */
-  look(now: number): number | null {
+  sample(now: number): number | null {
     if (this.#isClosed) return null;
     const window = this.#window;
     const age = window === null ? Infinity : now - window.since;

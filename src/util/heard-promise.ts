@@ -3,7 +3,7 @@
  * reports the error if that is false.
  */
 export class ObservedPromise<T> extends Promise<T> {
-  #isHeard = false;
+  #isObserved = false;
 
   constructor(
     executor: (
@@ -21,8 +21,8 @@ export class ObservedPromise<T> extends Promise<T> {
   }
 
   /** True if it was awaited or given a handler. */
-  get isHeard(): boolean {
-    return this.#isHeard;
+  get isObserved(): boolean {
+    return this.#isObserved;
   }
 
   // oxlint-disable-next-line unicorn/no-thenable -- a promise has one; calling it observes the outcome
@@ -30,7 +30,7 @@ export class ObservedPromise<T> extends Promise<T> {
     onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
     onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
   ): Promise<A | B> {
-    this.#isHeard = true;
+    this.#isObserved = true;
     return super.then(onFulfilled, onRejected);
   }
 }

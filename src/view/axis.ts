@@ -52,7 +52,7 @@ export interface Axis {
   readonly segments: readonly Segment[];
   readonly figures: readonly Figure[];
   /** Returns the position of a time; the nearest end for a time outside the axis. */
-  place(time: number): number;
+  positionOf(time: number): number;
   /** Returns the time at a position: the inverse of `place`. */
   timeAt(place: number): number;
 }
@@ -63,7 +63,7 @@ export function axisOf(whole: Span, busy: readonly Span[], size: AxisSize): Axis
   return {
     segments,
     figures: figuresOf(segments, whole.from, size),
-    place(time) {
+    positionOf(time) {
       const segment = find(segments, (one) => one.to < time);
       const length = segment.to - segment.from;
       const share = length === 0 ? 0 : (time - segment.from) / length;

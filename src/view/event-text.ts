@@ -1,5 +1,5 @@
 /** Short descriptions of history events: `charge done`, `status = "packed"`. */
-import { type OperationName, operationName, placedName } from "./operation-name.ts";
+import { type OperationName, occurrenceName, operationName } from "./operation-name.ts";
 import type { ShownEvent } from "./shown-event.ts";
 import { valueText } from "./words.ts";
 
@@ -25,7 +25,7 @@ export function eventText(event: ShownEvent, config = ""): string {
   if (key === null) return plain;
   if (key === "$timeout") return "The time of the run is over";
   const operation = operationName(key);
-  const name = placedName(operation) + (config === "" ? "" : ` ${config}`);
+  const name = occurrenceName(operation) + (config === "" ? "" : ` ${config}`);
   if (type === "AttributesSet") return `attributes ${valueText(value, VALUE_CHARACTERS_MAX)}`;
   if (type === "StepAttemptFailed") return `${name} failed${attemptText(value)}`;
   if (type === "TimerFired") return timerText(operation, name);

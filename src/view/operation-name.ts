@@ -49,7 +49,7 @@ export function rowName({ scopes, name }: Pick<OperationName, "name" | "scopes">
 }
 
 /** Returns the name of one occurrence, such as `reserve in pick 2`. */
-export function placedName({ scopes, name }: OperationName): string {
+export function occurrenceName({ scopes, name }: OperationName): string {
   const scope = scopes.at(-1);
   return scope === undefined ? name : `${name} in ${scope.name} ${scope.count + 1}`;
 }

@@ -4,10 +4,10 @@ import { operationName } from "./operation-name.ts";
 import { lengthText, timesText } from "./words.ts";
 
 /** A run needs attention once a step has failed this many times. */
-export const LOOK_AFTER_ATTEMPTS = 3;
+export const ATTENTION_AFTER_ATTEMPTS = 3;
 
 /** The fields of a run that the sentence is built from. */
-export interface StandingRun
+export interface StatusInput
   extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
     Partial<Pick<RunSummary, "needsLook">> {
   readonly closedAt: number | null;
@@ -23,7 +23,7 @@ export interface StandingRun
 export type Mark = "works" | "waits" | "look" | "failed" | "done" | "ended";
 
 /** The status of a run, for display. */
-export interface Standing {
+export interface StatusSummary {
   readonly mark: Mark;
   /** Such as `book_carrier failed 4 times, tries again in 8 s`. */
   readonly text: string;
@@ -32,7 +32,7 @@ export interface Standing {
 }
 
 /** Returns the line for a run in a list: the sentence, or the error itself if the sentence only reports that there is one. */
-export function briefOf({ mark, text, cause }: Standing): string {
+export function briefOf({ mark, text, cause }: StatusSummary): string {
   const isBare = mark === "failed" || text === BLOCKED;
   // Omit the error class, which the run's details show, and the workflow id, which the row already has.
   if (!isBare || cause === null) return text;
@@ -47,7 +47,7 @@ const BLOCKED = "Cannot go on";
 const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", "send", "update"]);
 
 /** Returns the status of a run at `now`, which is machine time in ms. */
-export function standingOf(run: StandingRun, now: number): Standing {
+export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
   const { rootCause: cause, startedAt, closedAt } = run;
   const length = lengthText((closedAt ?? now) - startedAt);
   switch (run.status) {
@@ -73,9 +73,9 @@ export function standingOf(run: StandingRun, now: number): Standing {
 }
 
 function runningOf(
-  { waitingFor, rootCause, pauseReason, pendingOperations }: StandingRun,
+  { waitingFor, rootCause, pauseReason, pendingOperations }: StatusInput,
   now: number,
-): Standing {
+): StatusSummary {
   if (waitingFor === "definition") {
     return { mark: "look", text: "No node has its workflow", cause: rootCause };
   }
@@ -101,7 +101,7 @@ function runningOf(
   const [worst] = operations
     .filter(({ attempt }) => attempt > 0)
     .sort((one, other) => other.attempt - one.attempt);
-  if (worst !== undefined && worst.attempt >= LOOK_AFTER_ATTEMPTS) {
+  if (worst !== undefined && worst.attempt >= ATTENTION_AFTER_ATTEMPTS) {
     return { mark: "look", text: failingText(worst, now), cause: worst.lastError };
   }
   const atWork = operations.filter(

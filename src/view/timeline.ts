@@ -12,11 +12,11 @@ import type { ShownEvent } from "./shown-event.ts";
 import { type VariableRow, variableRows } from "./variables.ts";
 
 /** Kind of a bar: a step attempt, a failed attempt, the delay before a retry, or a wait. */
-export type Look = "work" | "failed" | "delay" | "wait";
+export type BarKind = "work" | "failed" | "delay" | "wait";
 
 /** One bar. */
 export interface Bar extends Span {
-  readonly look: Look;
+  readonly look: BarKind;
   /** Lane within the row, from 0 at the top. */
   readonly lane: number;
   /** Index of the event that ended the bar; null if it is still in progress. */

@@ -15,7 +15,7 @@ import { AppliedEffects } from "./cache/applied-effects.ts";
 import { CachedRuns, RunSlots } from "./cache/cached-runs.ts";
 import type { EngineListener, EngineOptions, EngineSettings } from "./cache/engine-options.ts";
 import { isParked } from "./cache/eviction.ts";
-import { type Asked, askRun, RunStatusReader } from "./cache/run-status.ts";
+import { type QueryResult, queryRun, RunStatusReader } from "./cache/run-status.ts";
 import { Dispatcher } from "./dispatch/dispatcher.ts";
 import type { RunSlot } from "./dispatch/run-slot.ts";
 import type { StepDependencies } from "./dispatch/step-link.ts";
@@ -80,14 +80,18 @@ export class WorkflowEngine implements ExecutorHost {
       onError: onFatal,
     });
     const { nodeId, steps = null } = options;
-    const { stepConcurrency = Infinity, labels = [], placeSteps = "any" } = settings;
-    const self = { nodeId, stepConcurrency, labels, placeSteps };
+    const {
+      stepConcurrency = Infinity,
+      labels = [],
+      stepPlacement: stepPlacement = "any",
+    } = settings;
+    const self = { nodeId, stepConcurrency, labels, stepPlacement };
     this.#dispatcher = new Dispatcher({
       ...options,
       self,
       steps,
       assignedHere: () => this.assigned?.count ?? 0,
-      carryOn: (own) => this.assigned?.carryOn(own),
+      detachAttempt: (own) => this.assigned?.adopt(own),
       payloadBytesMax: settings.payloadBytesMax,
       historyLimits: settings.historyLimits,
       slotOf: ({ run, operation }) => {
@@ -154,7 +158,7 @@ export class WorkflowEngine implements ExecutorHost {
   }
 
   /** Number of cached runs. */
-  get residentRuns(): number {
+  get cachedRunCount(): number {
     return this.#cachedRuns.size;
   }
 
@@ -169,9 +173,9 @@ export class WorkflowEngine implements ExecutorHost {
    * Queries the function of an active run once it has consumed all current events. Hydrates the run if needed.
    * @throws {RuntimeClosedError} when the node stops.
    */
-  ask<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<Asked<T>> {
+  query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>> {
     if (this.#stopped) return Promise.reject(new RuntimeClosedError());
-    return askRun(run, { slots: this.#slots, residents: this.#cachedRuns, question });
+    return queryRun(run, { slots: this.#slots, residents: this.#cachedRuns, question });
   }
 
   /**
@@ -208,23 +212,23 @@ export class WorkflowEngine implements ExecutorHost {
   /** Handles the effects of an applied batch. */
   applied(effects: readonly Effect[]): void {
     if (this.#stopped) return;
-    for (const effect of effects) this.#effects.take(effect);
+    for (const effect of effects) this.#effects.handle(effect);
   }
 
   /** Called when the node of a replica is gone, or has been unresponsive for too long. */
   nodeLost(replicaId: number): void {
-    this.#dispatcher.places.lost(replicaId);
+    this.#dispatcher.workers.lost(replicaId);
   }
 
   /** Handles a worker's reports on the steps assigned to it. */
   reported(reports: StepReports): void {
-    this.#dispatcher.places.reported(reports);
+    this.#dispatcher.workers.reported(reports);
   }
 
   /** Called when this node leads in `term` and has applied everything before the term's first entry. */
   leads(term: number): void {
     if (this.#stopped) return;
-    this.#dispatcher.begin(term);
+    this.#dispatcher.startTerm(term);
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       slot.freshFrom = null;
@@ -233,7 +237,7 @@ export class WorkflowEngine implements ExecutorHost {
       executor.lead.dispatchFrom = slot.run.lastSeq;
       executor.lead.freshFrom = slot.run.lastSeq + 1;
       this.#stepTurn(slot, () => {
-        this.#dispatcher.maybeGoLive(slot, executor);
+        this.#dispatcher.maybeDispatch(slot, executor);
       });
     }
   }

@@ -264,8 +264,8 @@ export class WorkflowGroup {
   }
 
   /** Number of cached runs. */
-  get residentRuns(): number {
-    return this.#engine.residentRuns;
+  get cachedRunCount(): number {
+    return this.#engine.cachedRunCount;
   }
 
   /** Whether steps are running here, or their results are on their way to the log. */
@@ -355,7 +355,7 @@ export class WorkflowGroup {
    * @throws {MalformedBytesError} when the bytes are not a query.
    */
   answer(question: Uint8Array): Promise<Uint8Array> {
-    return this.calls.asks.answer(question);
+    return this.calls.queries.answer(question);
   }
 
   /** Resumes the runs of a definition that was just registered. */
@@ -404,7 +404,7 @@ function stateListener(
   return {
     applied: (effects) => {
       engine.applied(effects);
-      others().backgroundJobs.starts.look();
+      others().backgroundJobs.starts.admitChanged();
     },
     leads: (term) => {
       engine.leads(term);
@@ -461,7 +461,7 @@ function stepDependencies(
     host().term !== null && host().leaderReplicaId === replicaId;
   return {
     link: linkWithItself(stepLink, isItself, door),
-    life: ids.id16(),
+    bootId: ids.id16(),
     members: () => host().machine.members(),
     replicaId: () => host().leaderReplicaId,
     appliedIndex: () => host().appliedIndex,

@@ -44,7 +44,7 @@ test.each([
   const client = await clientOf((_request, response) =>
     response.writeHead(308, { location }).end(),
   );
-  await expect(client.ask("/runs")).rejects.toThrow(text);
+  await expect(client.request("/runs")).rejects.toThrow(text);
 });
 
 test("following resumes with the next line, however the connection was lost", async () => {

@@ -70,7 +70,7 @@ test("the next address is asked when nobody is at the first one", async () => {
     return Promise.resolve(Response.json({ is: "there" }));
   });
   const client = await ApiClient.open({ url: "a.test,b.test" });
-  expect(await client.ask("/cluster")).toEqual({ is: "there" });
+  expect(await client.request("/cluster")).toEqual({ is: "there" });
   expect(asked).toEqual(["a.test", "b.test"]);
 });
 
@@ -78,19 +78,19 @@ test("when nobody answers, the error says where and why", async () => {
   vi.stubGlobal("fetch", () => Promise.reject(failing("ECONNREFUSED")));
   vi.stubEnv("RAFTWORK_URL", "");
   const client = await ApiClient.open({});
-  await expect(client.ask("/cluster")).rejects.toMatchObject({
+  await expect(client.request("/cluster")).rejects.toMatchObject({
     exitCode: 4,
     message: expect.stringContaining("127.0.0.1:7480 (connection refused)"),
   });
   const named = await ApiClient.open({ url: "a.test" });
-  await expect(named.ask("/cluster")).rejects.toThrow("The address came from --url.");
+  await expect(named.request("/cluster")).rejects.toThrow("The address came from --url.");
 });
 
 test("a change that may have been done is not sent to another node", async () => {
   const fetch = vi.fn(() => Promise.reject(failing("ECONNRESET")));
   vi.stubGlobal("fetch", fetch);
   const client = await ApiClient.open({ url: "a.test,b.test" });
-  await expect(client.ask("/runs", { body: {} })).rejects.toThrow("nobody knows");
+  await expect(client.request("/runs", { body: {} })).rejects.toThrow("nobody knows");
   expect(fetch).toHaveBeenCalledTimes(1);
 });
 
@@ -101,7 +101,7 @@ test("another server is not taken for a node", async () => {
     return Promise.resolve(response);
   });
   const client = await ApiClient.open({ url: "a.test" });
-  await expect(client.ask("/cluster")).rejects.toMatchObject({ exitCode: 5 });
+  await expect(client.request("/cluster")).rejects.toMatchObject({ exitCode: 5 });
 });
 
 test("ids that a path would lose are sent as base64url", () => {

@@ -8,7 +8,7 @@ test("a wildcard address is ignored whichever node advertises it, because every 
   for (const address of everywhere) {
     book.configured([{ nodeId: "a", address }]);
     book.members([{ nodeId: "a", address }]);
-    expect(book.heard({ nodeId: "a", address, saidAt: 900 }, 1)).toBe(false);
+    expect(book.record({ nodeId: "a", address, saidAt: 900 }, 1)).toBe(false);
     expect(book.addressesOf("a")).toEqual([]);
     expect(book.advertisedAddressOf("a")).toBeUndefined();
     expect(book.all()).toEqual([]);

@@ -196,17 +196,17 @@ test("F20: a node is ready once it has all committed entries, and not while it k
     vi.useRealTimers();
   });
   const health = new Health(new ServedNode(at.node("n1"), at.core("n1")));
-  expect(await at.wait(health.look())).toMatchObject({ ready: true });
+  expect(await at.wait(health.check())).toMatchObject({ ready: true });
   for (const nodeId of ["n2", "n3"]) at.kill(nodeId);
   await at.until(() => at.node("n1").cluster.info().leaderNodeId === null);
   // Events report it a moment later.
   await at.advance(100);
   vi.setSystemTime(Date.now() + 60_000);
-  const { ready, checks } = await at.wait(health.look());
+  const { ready, checks } = await at.wait(health.check());
   expect([ready, checks.node.ok, checks.leader.ok]).toEqual([false, true, false]);
   expect(checks.leader.say).toContain("n2, n3");
   await at.wait(Promise.all(["n2", "n3"].map((nodeId) => at.start(nodeId))));
   await at.until(() => at.node("n1").cluster.info().leaderNodeId !== null);
-  expect(await at.wait(health.look())).toMatchObject({ ready: true });
+  expect(await at.wait(health.check())).toMatchObject({ ready: true });
   health.close();
 });

@@ -150,7 +150,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
     for (const id of ids) {
       expect(await at.wait(at.node(lagging).getRun(id).waitForCompletion())).toBe("done");
     }
-    await at.until(() => NODES.every((nodeId) => at.core(nodeId).group.residentRuns === 0));
+    await at.until(() => NODES.every((nodeId) => at.core(nodeId).group.cachedRunCount === 0));
     for (const nodeId of NODES) expect(at.core(nodeId).group.activeRuns).toBe(0);
     // Whatever it was given was what the others were given, in their order.
     for (const id of ids) {

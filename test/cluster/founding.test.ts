@@ -87,9 +87,9 @@ slowTest("two of three expected nodes do not bootstrap until the third arrives",
 test("a bootstrap vote stays with one node until it is released or expires", async () => {
   const scheduler = new VirtualScheduler();
   const word = new BootstrapVote("n2", scheduler);
-  expect([word.giveTo("n3"), word.giveTo("n1"), word.spend()]).toEqual([true, false, false]);
+  expect([word.grantTo("n3"), word.grantTo("n1"), word.spend()]).toEqual([true, false, false]);
   word.release("n3");
-  expect([word.giveTo("n2"), word.giveTo("n3"), word.giveTo("n1")]).toEqual([true, false, true]);
+  expect([word.grantTo("n2"), word.grantTo("n3"), word.grantTo("n1")]).toEqual([true, false, true]);
   await scheduler.run({ untilMs: scheduler.now() + VOTE_MS });
-  expect([word.spend(), word.giveTo("n1")]).toEqual([true, false]);
+  expect([word.spend(), word.grantTo("n1")]).toEqual([true, false]);
 });

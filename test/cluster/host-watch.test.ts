@@ -129,7 +129,7 @@ class Watched {
     const handedOverAt: number[] = [];
     const logger = recordingLogger(lines);
     const watch = new HostWatch({
-      silentForMs: () => (silentSince === null ? 0 : scheduler.now() - silentSince),
+      unresponsiveForMs: () => (silentSince === null ? 0 : scheduler.now() - silentSince),
       timeoutMs: TIMEOUT_MS,
       replica: this.replica(id),
       scheduler,
@@ -417,7 +417,7 @@ describe("the watch", () => {
     const { scheduler } = at.cluster;
     let isOpen = false;
     const watch = new HostWatch({
-      silentForMs: () => Infinity,
+      unresponsiveForMs: () => Infinity,
       timeoutMs: TIMEOUT_MS,
       replica: {
         status: () => (isOpen ? at.replica(one).status() : null),
@@ -442,7 +442,7 @@ describe("the watch", () => {
     const scheduler = new VirtualScheduler();
     let asked = 0;
     const watch = new HostWatch({
-      silentForMs: () => {
+      unresponsiveForMs: () => {
         asked += 1;
         return Infinity;
       },
@@ -473,7 +473,8 @@ describe("the watch", () => {
     const at = await Watched.open(10);
     const { scheduler } = at.cluster;
     const parts = { replica: at.replica(1), scheduler, logger: silentLogger };
-    const make = (): HostWatch => new HostWatch({ ...parts, silentForMs: () => 0, timeoutMs });
+    const make = (): HostWatch =>
+      new HostWatch({ ...parts, unresponsiveForMs: () => 0, timeoutMs });
     expect(make).toThrow(`Expected timeoutMs > 0, got ${timeoutMs}`);
   });
 });

@@ -55,7 +55,7 @@ async function residentAfterRestart(at: TestCluster, nodeId: string): Promise<nu
   await at.stop(nodeId);
   await at.wait(at.start(nodeId, { ...OPTIONS, commandLevels: NEW }));
   await at.converge();
-  return at.core(nodeId).group.residentRuns;
+  return at.core(nodeId).group.cachedRunCount;
 }
 
 /** The levels of the members, as a node knows them. */
@@ -113,14 +113,14 @@ describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
     const at = await halfUpgraded(seed);
     await at.leadBy("n1");
     await at.wait(at.node("n1").startWorkflow(listens, undefined, { workflowId: "a" }));
-    await at.until(() => at.core("n1").group.residentRuns === 0);
+    await at.until(() => at.core("n1").group.cachedRunCount === 0);
     const before = at.core("n1").group.appliedIndex;
     await at.advance(5000);
     expect(at.core("n1").group.appliedIndex).toBe(before);
     // A run that is not known to be parked comes back with its node.
     expect(await residentAfterRestart(at, "n2")).toBe(1);
     await at.wait(at.node("n2").startWorkflow(listens, undefined, { workflowId: "b" }));
-    await at.until(() => at.core("n1").group.residentRuns === 0);
+    await at.until(() => at.core("n1").group.cachedRunCount === 0);
     await upgrade(at, "n3");
     // On the disk of all nodes: what is parked there is not brought back.
     await at.advance(500);

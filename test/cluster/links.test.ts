@@ -58,7 +58,7 @@ async function probeOf(cluster: TestCluster, nodeId: string): Promise<() => Prom
     health.close();
     vi.useRealTimers();
   });
-  const probe = (): Promise<HealthAnswer> => cluster.wait(health.look());
+  const probe = (): Promise<HealthAnswer> => cluster.wait(health.check());
   expect(await probe()).toMatchObject({ ready: true });
   return probe;
 }

@@ -342,8 +342,8 @@ describe("the address book", () => {
     expect(book.addressOf("a")).toBe("state:1");
     book.configured([place("a", "configured:1")]);
     expect(book.addressOf("a")).toBe("configured:1");
-    expect(book.heard({ nodeId: "a", address: "said:2", saidAt: 2 })).toBe(true);
-    expect(book.heard({ nodeId: "a", address: "said:1", saidAt: 1 })).toBe(false);
+    expect(book.record({ nodeId: "a", address: "said:2", saidAt: 2 })).toBe(true);
+    expect(book.record({ nodeId: "a", address: "said:1", saidAt: 1 })).toBe(false);
     expect(book.addressesOf("a")).toEqual(["said:2", "configured:1", "state:1"]);
     expect(book.advertisedAddressOf("b")).toBeUndefined();
   });
@@ -351,7 +351,7 @@ describe("the address book", () => {
   test("evicts the least recently seen node", () => {
     const book = new AddressBook(() => 0);
     const hear = (number: number): void => {
-      book.heard({ nodeId: `s${number}`, address: `s${number}:1`, saidAt: 1 });
+      book.record({ nodeId: `s${number}`, address: `s${number}:1`, saidAt: 1 });
     };
     for (let number = 1; number <= UNKNOWN_NODES_MAX; number += 1) hear(number);
     hear(1);

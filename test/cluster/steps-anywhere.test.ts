@@ -23,7 +23,7 @@ const OTHERS: StepOptions = { runOn: "others" };
 
 describe("steps of a cluster", () => {
   test("few run on the leader, many on all nodes, each once, with the variables of their function", async () => {
-    const steps = await open({ execution: { placeSteps: "any" } });
+    const steps = await open({ execution: { stepPlacement: "any" } });
     const { leader } = steps;
     const few = await steps.run({ count: 10, ms: 20, options: { runOn: "any" } }, "few");
     expect(new Set(few.map(({ nodeId }) => nodeId))).toEqual(new Set([leader]));
@@ -49,7 +49,7 @@ describe("steps of a cluster", () => {
   });
 
   test("a node runs up to stepConcurrency steps at a time", async () => {
-    const steps = await open({ execution: { placeSteps: "any", stepConcurrency: 3 } });
+    const steps = await open({ execution: { stepPlacement: "any", stepConcurrency: 3 } });
     const ended = await steps.run({ count: 30, ms: 50 });
     expect(new Set(ended.map(({ nodeId }) => nodeId))).toEqual(new Set(NODES));
     const begun = steps.calls.map(({ atMs, nodeId }) => ({ from: atMs, to: atMs + 50, nodeId }));

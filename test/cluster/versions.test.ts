@@ -162,7 +162,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     await at.wait(one.signal("go"));
     expect(await at.wait(at.node("n3").getRun("one").waitForCompletion())).toBe("order 1");
     at.node("n3").registerWorkflow(V1);
-    await at.until(() => at.core("n3").group.residentRuns === 1);
+    await at.until(() => at.core("n3").group.cachedRunCount === 1);
     at.kill("n1");
     at.kill("n2");
     await at.wait(at.start("n2", { workflows: [] }));

@@ -2,7 +2,7 @@
 import * as fc from "fast-check";
 import { raftwork } from "../../src/gen/raftwork.js";
 import * as steps from "../../src/model/step-messages.ts";
-import { decodeAsk } from "../../src/workflow/calls/query-calls.ts";
+import { decodeQuery } from "../../src/workflow/calls/query-calls.ts";
 import { anyNumber, anyText, bytes16, failure } from "../model/support/commands.ts";
 import { type Target, target } from "./targets.ts";
 
@@ -73,6 +73,6 @@ export const STEP_TARGETS: readonly Target[] = [
       name: anyText.filter((text) => text !== ""),
       input: bytes,
     }),
-    { encode: (question) => raftwork.AskRequest.encode(question).finish(), decode: decodeAsk },
+    { encode: (question) => raftwork.AskRequest.encode(question).finish(), decode: decodeQuery },
   ),
 ];

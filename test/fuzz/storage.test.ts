@@ -53,13 +53,13 @@ async function rowsOf(disk: MemoryDisk): Promise<[string, Uint8Array][]> {
   for await (const page of new CheckedStore(backend.keyValue, "test").scan(ALL)) {
     for (const { key, value } of page) rows.push([key, value]);
   }
-  const witness = unseal(WITNESS, (await backend.witness.read()) ?? new Uint8Array());
+  const witness = unseal(WITNESS, (await backend.watermark.read()) ?? new Uint8Array());
   await backend.close();
   return [...rows, [WITNESS, witness ?? new Uint8Array()]];
 }
 
 async function write(
-  { keyValue, witness }: StorageBackend,
+  { keyValue, watermark: witness }: StorageBackend,
   [key, value]: readonly [string, Uint8Array],
 ): Promise<void> {
   if (key === WITNESS) await witness.write(seal(WITNESS, value));

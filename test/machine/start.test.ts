@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { decideStart } from "../../src/machine/start-policy.ts";
 import type { Command, IfClosed, IfRunning, RunStart } from "../../src/model/command.ts";
-import type { RunStatusWord } from "../../src/model/history-event.ts";
+import type { RunStatusName } from "../../src/model/history-event.ts";
 import {
   Bench,
   checkpoint,
@@ -59,7 +59,7 @@ describe("a start call for a workflow id", () => {
     }
   });
 
-  test.each<{ status: RunStatusWord; isFailed: boolean }>([
+  test.each<{ status: RunStatusName; isFailed: boolean }>([
     { status: "completed", isFailed: false },
     { status: "continuedAsNew", isFailed: false },
     { status: "failed", isFailed: true },

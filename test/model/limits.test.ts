@@ -1,6 +1,6 @@
 // History limits, and the threshold at which a history counts as large.
 import { expect, test } from "vitest";
-import { HISTORY_LIMITS, historyStanding } from "../../src/model/limits.ts";
+import { HISTORY_LIMITS, historyLimitStatus } from "../../src/model/limits.ts";
 
 const LIMITS = { historyEventsMax: 10, historyBytesMax: 1000 };
 
@@ -17,14 +17,14 @@ test.each<{ events: number; bytes: number; added: number | null; standing: strin
   { events: 3, bytes: 0, added: 1, standing: "fine" },
 ])("a history of $events events and $bytes bytes, with $added more, is $standing", (row) => {
   const size = { historyLength: row.events, historyBytes: row.bytes };
-  expect(historyStanding(size, LIMITS, row.added)).toBe(row.standing);
+  expect(historyLimitStatus(size, LIMITS, row.added)).toBe(row.standing);
 });
 
 test("a limit of 0 means no limit", () => {
   const size = { historyLength: 1e9, historyBytes: 1e15 };
   const none = { historyEventsMax: 0, historyBytesMax: 0 };
-  expect(historyStanding(size, none, 1)).toBe("fine");
-  expect(historyStanding(size, { ...none, historyEventsMax: 5 }, 1)).toBe("full");
+  expect(historyLimitStatus(size, none, 1)).toBe("fine");
+  expect(historyLimitStatus(size, { ...none, historyEventsMax: 5 }, 1)).toBe("full");
 });
 
 test("the defaults match the contract", () => {

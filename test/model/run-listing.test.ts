@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { InvalidArgumentError } from "../../src/errors/index.ts";
 import type { Attribute } from "../../src/model/attribute.ts";
 import { keysOfAttribute } from "../../src/model/attribute.ts";
-import type { RunStatusWord } from "../../src/model/history-event.ts";
+import type { RunStatusName } from "../../src/model/history-event.ts";
 import { orderedNumber } from "../../src/model/key-parts.ts";
 import { LIST_EXAMINED_MAX } from "../../src/model/limits.ts";
 import {
@@ -87,7 +87,7 @@ class Runs {
     });
     let next = listing.next();
     while (next.done !== true) {
-      const { range, limit, placeOf } = next.value;
+      const { range, limit, positionOf: placeOf } = next.value;
       const rows = [...this.#runs.values()]
         .flatMap(rowsOf)
         .filter(({ key }) => compare(key, range.gte) >= 0 && compare(key, range.lt) < 0)
@@ -168,7 +168,7 @@ function isLess(one: unknown, other: unknown): boolean {
   return Number(one) < Number(other);
 }
 
-const status = fc.constantFrom<RunStatusWord>(
+const status = fc.constantFrom<RunStatusName>(
   "running",
   "running",
   "completed",
@@ -405,9 +405,9 @@ test("a count by id prefix reads few more rows than there are matching runs", ()
   const wanted = { ...ALL, statuses: ["completed"] as const, workflowId: { prefix: "some-" } };
   const source = { find, attributesOf: () => [] };
   const search = searchRuns(null, {
-    wanted,
+    conditions: wanted,
     source,
-    take,
+    visit: take,
     rowsMax: 1000,
     examinedMax: Infinity,
   });

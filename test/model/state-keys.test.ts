@@ -20,7 +20,7 @@ import {
   parseRequestTimeKey,
   parseStatusKey,
   parseTimerKey,
-  placeOfStatusKey,
+  positionOfStatusKey,
   type RunName,
   requestKey,
   requestsBefore,
@@ -197,10 +197,10 @@ describe("state keys", () => {
       const below =
         place === null
           ? null
-          : placeOfStatusKey(statusKey(place[0], { status: "failed", startedAt: place[1] }));
+          : positionOfStatusKey(statusKey(place[0], { status: "failed", startedAt: place[1] }));
       const key = statusKey(run, { status: "running", startedAt });
       const range = statusRange("running", { startedFrom: from, startedBefore: before, below });
-      const isBelow = below === null || compare(placeOfStatusKey(key), below) < 0;
+      const isBelow = below === null || compare(positionOfStatusKey(key), below) < 0;
       // A position must lie within the requested span.
       fc.pre(place === null || before === null || place[1] < before);
       const inSpan = startedAt >= (from ?? 0) && startedAt < (before ?? Number.POSITIVE_INFINITY);

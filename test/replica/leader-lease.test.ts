@@ -50,7 +50,7 @@ test("when promises are in doubt the lease lasts an election timeout, until a la
 test("during a transfer, and for the maximum election timeout after it, the lease lasts an election timeout", () => {
   const { contact, clock } = make();
   contact.answered(980, 80);
-  contact.handingOver();
+  contact.transferStarted();
   expect(contact.leftMs).toBe(100);
   clock.ms = 1000 + 128 * 15;
   contact.answered(clock.ms, 80);
@@ -61,7 +61,7 @@ test("during a transfer, and for the maximum election timeout after it, the leas
 
 test("after a re-election the lease relies on promises again", () => {
   const { contact } = make();
-  contact.handingOver();
+  contact.transferStarted();
   contact.elected();
   contact.answered(1000, 80);
   expect(contact.leftMs).toBe(80 * 15);

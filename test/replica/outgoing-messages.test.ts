@@ -2,7 +2,7 @@
 // are counted.
 import { describe, expect, test } from "vitest";
 import { type Message, makeEntry, makeMessage, NO_ENTRIES } from "../../src/raft/types.ts";
-import { OutgoingMessages, worthSending } from "../../src/replica/outgoing-messages.ts";
+import { dropSuperseded, OutgoingMessages } from "../../src/replica/outgoing-messages.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 
 const term = 3;
@@ -62,12 +62,12 @@ describe("messages of one pass", () => {
     { what: "the last word of a host", given: [answer(1, false), answer(1, true)], left: [1] },
     { what: "its word to a read", given: [answer(1, false, [1]), answer(1, true)], left: [0, 1] },
   ])("sends $what", ({ given, left }) => {
-    expect(worthSending(given).map((message) => given.indexOf(message))).toEqual(left);
+    expect(dropSuperseded(given).map((message) => given.indexOf(message))).toEqual(left);
   });
 
   test("a message of an older term is not superseded by one of a newer term", () => {
     const old = { ...taken(1, 5), term: term - 1 };
-    expect(worthSending([old, taken(1, 6)])).toHaveLength(2);
+    expect(dropSuperseded([old, taken(1, 6)])).toHaveLength(2);
   });
 });
 

@@ -49,12 +49,12 @@ test.each(TURNS)(
   "a newer snapshot that arrives %i turns after the last rows of another is refused or replaces it",
   async (turns) => {
     const { receiver } = receiving();
-    const older = endOf(receiver.take(announced(10), () => oneChunk(10)));
+    const older = endOf(receiver.receive(announced(10), () => oneChunk(10)));
     await loopTurn();
     expect(receiver.takeRows()?.keys).toEqual(["a"]);
     receiver.rowsWritten();
     for (let turn = 0; turn < turns; turn += 1) await Promise.resolve();
-    const newer = endOf(receiver.take(announced(11), () => oneChunk(11)));
+    const newer = endOf(receiver.receive(announced(11), () => oneChunk(11)));
     await loopTurn();
     receiver.takeRows();
     receiver.rowsWritten();
@@ -74,11 +74,11 @@ test.each(TURNS)(
       await given;
       yield* oneChunk(10);
     }
-    const older = endOf(receiver.take(announced(10), later));
+    const older = endOf(receiver.receive(announced(10), later));
     await loopTurn();
     give();
     for (let turn = 0; turn < turns; turn += 1) await Promise.resolve();
-    const newer = endOf(receiver.take(announced(11), () => oneChunk(11)));
+    const newer = endOf(receiver.receive(announced(11), () => oneChunk(11)));
     await loopTurn();
     expect(receiver.takeRows()?.generation).toBe(ranges.staged);
     receiver.rowsWritten();

@@ -127,9 +127,9 @@ describe("eviction", () => {
     const { core, client } = await open(world, { idleEviction: "1m" });
     const run = await within(world, client.startWorkflow(waiter, undefined, { workflowId: "w" }));
     await pass(world, 50_000);
-    expect(core.group.residentRuns).toBe(1);
+    expect(core.group.cachedRunCount).toBe(1);
     await pass(world, MINUTE);
-    expect(core.group.residentRuns).toBe(0);
+    expect(core.group.cachedRunCount).toBe(0);
     expect(core.group.activeRuns).toBe(1);
     await within(world, run.signal("go", "on"));
     expect(await within(world, run.waitForCompletion())).toEqual(["w", "on", 1]);
@@ -143,10 +143,10 @@ describe("eviction", () => {
     await within(world, client.startWorkflow(waiter));
     const run = await within(world, client.startWorkflow(busy));
     await pass(world, 10_000);
-    expect(core.group.residentRuns).toBe(1);
+    expect(core.group.cachedRunCount).toBe(1);
     release();
     expect(await within(world, run.waitForCompletion())).toBe(1);
-    expect(core.group.residentRuns).toBe(0);
+    expect(core.group.cachedRunCount).toBe(0);
     await within(world, core.close({ drainMs: 0 }));
   });
 
@@ -157,7 +157,7 @@ describe("eviction", () => {
     const sleeping = await within(world, client.startWorkflow(sleeper, 10 * MINUTE));
     const retrying = await within(world, client.startWorkflow(retrier));
     await pass(world, 3 * MINUTE);
-    expect(core.group.residentRuns).toBe(0);
+    expect(core.group.cachedRunCount).toBe(0);
     expect(await within(world, sleeping.waitForCompletion())).toBe(10 * MINUTE);
     expect(await within(world, retrying.waitForCompletion())).toBe(2);
     expect(calls).toBe(4);
@@ -171,7 +171,7 @@ describe("eviction", () => {
     const run = await within(world, client.startWorkflow(watcher));
     for (const item of ["a", "b"]) {
       await pass(world, 3 * MINUTE);
-      expect(core.group.residentRuns).toBe(0);
+      expect(core.group.cachedRunCount).toBe(0);
       await within(world, run.signal("item", item));
     }
     expect(await within(world, run.waitForCompletion())).toEqual(["a", "b"]);
@@ -189,7 +189,7 @@ describe("eviction", () => {
       );
       const runs = await within(world, Promise.all(starts));
       await pass(world, 1000);
-      expect(core.group.residentRuns).toBeLessThanOrEqual(100);
+      expect(core.group.cachedRunCount).toBeLessThanOrEqual(100);
       expect(core.group.activeRuns).toBe(1000);
       await within(world, Promise.all(runs.map((run) => run.signal("go", "on"))));
       const results = await within(world, Promise.all(runs.map((run) => run.waitForCompletion())));
@@ -220,7 +220,7 @@ describe("eviction", () => {
       calls = 0;
       const second = await open(world);
       await pass(world, 1000);
-      expect([second.core.group.activeRuns, second.core.group.residentRuns, calls]).toEqual([
+      expect([second.core.group.activeRuns, second.core.group.cachedRunCount, calls]).toEqual([
         201, 1, 1,
       ]);
       const done = Array.from({ length: 200 }, (_, at) =>
@@ -237,14 +237,14 @@ describe("eviction", () => {
     const first = await open(world);
     await within(world, first.client.startWorkflow(sleeper, 10 * MINUTE, { workflowId: "s" }));
     await pass(world, 3 * MINUTE);
-    expect(first.core.group.residentRuns).toBe(0);
+    expect(first.core.group.cachedRunCount).toBe(0);
     await within(world, first.core.close({ drainMs: 0 }));
     const registry = new Registry();
     const { core, client } = await open(world, {}, RETENTION, registry);
     const { runs } = await within(world, client.listRuns());
     expect(runs).toMatchObject([{ workflowId: "s", waitingFor: "definition" }]);
     await pass(world, 12 * MINUTE);
-    expect([core.group.activeRuns, core.group.residentRuns]).toEqual([1, 0]);
+    expect([core.group.activeRuns, core.group.cachedRunCount]).toEqual([1, 0]);
     core.group.definitionAdded(registry.add(sleeper));
     const run = client.getRun("s");
     expect(await within(world, run.waitForCompletion(), MINUTE)).toBe(10 * MINUTE);
@@ -256,7 +256,7 @@ describe("eviction", () => {
     const first = await open(world);
     await within(world, first.client.startWorkflow(stubborn, undefined, { workflowId: "s" }));
     await pass(world, 3 * MINUTE);
-    expect(first.core.group.residentRuns).toBe(0);
+    expect(first.core.group.cachedRunCount).toBe(0);
     await within(world, first.core.close({ drainMs: 0 }));
     await pass(world, 12 * MINUTE);
     const second = await open(world);
@@ -275,11 +275,11 @@ describe("eviction", () => {
     const { core, client } = await open(world);
     const run = await within(world, client.startWorkflow(waiter));
     await pass(world, 3 * MINUTE);
-    expect(core.group.residentRuns).toBe(0);
+    expect(core.group.cachedRunCount).toBe(0);
     const { pendingOperations } = await within(world, run.describe());
     expect(pendingOperations.map(({ key }) => key)).toEqual(["signal:go#0"]);
     await pass(world, 3 * MINUTE);
-    expect(core.group.residentRuns).toBe(0);
+    expect(core.group.cachedRunCount).toBe(0);
     await within(world, core.close({ drainMs: 0 }));
   });
 });

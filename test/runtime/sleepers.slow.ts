@@ -48,7 +48,7 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
     // Memory for compiled code must not count towards the runs.
     await start();
     const settled = async (): Promise<void> => {
-      while (core.group.residentRuns > 0) await pause();
+      while (core.group.cachedRunCount > 0) await pause();
       await saved();
       // The workflows observe it in the next turn.
       await pause();
@@ -68,7 +68,7 @@ describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
       client.startWorkflow(sleeper, 2000 + (at % 10) * 100),
     );
     const runs = await Promise.all(due);
-    while (core.group.residentRuns > 0) await pause();
+    while (core.group.cachedRunCount > 0) await pause();
     const slept = await Promise.all(runs.map((run) => run.waitForCompletion()));
     expect(Math.min(...slept)).toBeGreaterThanOrEqual(2000);
     await core.close({ drainMs: 0 });

@@ -334,7 +334,7 @@ test("a run is identified although the line before its own was truncated", async
   await writeFile(suspectsPath, cut);
   const watch = watchTurns(suspectsPath);
   const run = { workflowId: "spins", runNumber: 1 };
-  watch.began({ run, watchId: 0 });
+  watch.started({ run, watchId: 0 });
   while (!readFileSync(suspectsPath, "utf8").slice(cut.length).trimStart().endsWith("\n"));
   watch.ended();
   await watch.close();
@@ -351,11 +351,11 @@ test("the report names the right run, however many others have had turns", async
     watchId: 0,
   }));
   for (const turn of turns) {
-    watch.began(turn);
+    watch.started(turn);
     watch.ended();
   }
   const spins = turns[1500] as (typeof turns)[number];
-  watch.began(spins);
+  watch.started(spins);
   // The file is created before its line is written.
   while (!existsSync(suspectsPath) || statSync(suspectsPath).size === 0);
   watch.ended();

@@ -98,10 +98,10 @@ describe("shared memory cells", () => {
 
   test("the log clock advances between two updates by the host, and never goes back", () => {
     const { advance, host, main } = cells();
-    host.notifyMain({ machineTime: 5000, contactLeftMs: 0 });
+    host.notifyMain({ machineTime: 5000, leaseLeftMs: 0 });
     advance(20);
     expect(main.machineTimeNow()).toBe(5020);
-    host.notifyMain({ machineTime: 5010, contactLeftMs: 0 });
+    host.notifyMain({ machineTime: 5010, leaseLeftMs: 0 });
     expect(main.machineTimeNow()).toBe(5020);
     advance(15);
     expect(main.machineTimeNow()).toBe(5025);
@@ -110,14 +110,14 @@ describe("shared memory cells", () => {
   test("the leader lease expires on time, without another update from the host", () => {
     const { advance, host, main } = cells();
     expect(main.hasLease()).toBe(false);
-    host.notifyMain({ machineTime: 1, contactLeftMs: 100 });
+    host.notifyMain({ machineTime: 1, leaseLeftMs: 100 });
     expect(main.hasLease()).toBe(true);
     advance(101);
     expect(main.hasLease()).toBe(false);
-    host.notifyMain({ machineTime: 1, contactLeftMs: Infinity });
+    host.notifyMain({ machineTime: 1, leaseLeftMs: Infinity });
     advance(1e9);
     expect(main.hasLease()).toBe(true);
-    host.notifyMain({ machineTime: 1, contactLeftMs: -1 });
+    host.notifyMain({ machineTime: 1, leaseLeftMs: -1 });
     expect(main.hasLease()).toBe(false);
   });
 
@@ -125,9 +125,9 @@ describe("shared memory cells", () => {
     const { advance, host, main } = cells();
     main.alive();
     advance(10);
-    expect(host.silentForMs()).toBeCloseTo(10, 2);
+    expect(host.unresponsiveForMs()).toBeCloseTo(10, 2);
     main.alive();
-    expect(host.silentForMs()).toBeCloseTo(0, 2);
+    expect(host.unresponsiveForMs()).toBeCloseTo(0, 2);
   });
 });
 
@@ -271,7 +271,7 @@ describe("the log, seen from the main thread", () => {
         replicaId: 1,
         isCluster: false,
       },
-      line: notingMain(ports.main, []),
+      channel: notingMain(ports.main, []),
       cells: new ThreadCells(() => scheduler.now()),
       reader: backend.keyValue,
       location: backend.location,
@@ -322,7 +322,7 @@ describe("the log, seen from the main thread", () => {
     const { log: main, posted, turn } = await openLog();
     propose(main, 1);
     await Promise.resolve();
-    main.take(committed(1, [1]));
+    main.handleEvents(committed(1, [1]));
     turn();
     await Promise.resolve();
     expect(posted()).toEqual(["propose", "propose", "applied 1"]);
@@ -331,7 +331,7 @@ describe("the log, seen from the main thread", () => {
   test("the acknowledgement is sent at the end of the turn when no proposal follows", async () => {
     const { log: main, posted, turn } = await openLog();
     propose(main, 1);
-    main.take(committed(1, [1]));
+    main.handleEvents(committed(1, [1]));
     turn();
     turn();
     expect(posted().filter((one) => one !== "propose")).toEqual(["applied 1"]);
@@ -339,17 +339,17 @@ describe("the log, seen from the main thread", () => {
 
   test("the acknowledgement is sent at once while more is in flight, and on a follower", async () => {
     const { log: main, posted } = await openLog();
-    main.take(committed(1, null));
+    main.handleEvents(committed(1, null));
     expect(posted()).toEqual(["applied 1"]);
     propose(main, 1);
     propose(main, 2);
-    main.take(committed(2, [1]));
+    main.handleEvents(committed(2, [1]));
     expect(posted()).toEqual(["applied 1", "applied 2"]);
   });
 
   test("state is sent at the end of the turn, after the acknowledgement", async () => {
     const { log: main, posted, turn } = await openLog();
-    main.take(committed(9, null));
+    main.handleEvents(committed(9, null));
     expect(posted()).toEqual(["applied 9"]);
     turn();
     expect(posted()).toEqual(["applied 9", "save 9"]);
@@ -359,10 +359,10 @@ describe("the log, seen from the main thread", () => {
     const { log: main } = await openLog();
     propose(main, 1);
     propose(main, 2);
-    main.take(packEvents([{ type: "lostLeadership", term: 1 }]));
+    main.handleEvents(packEvents([{ type: "lostLeadership", term: 1 }]));
     // Another leader may have overwritten these entries, so their outcome may never arrive.
     expect(main.inFlightBytes).toBe(0);
-    main.take(packEvents([{ type: "dropped", tickets: [1], reason: "notLeader" }]));
+    main.handleEvents(packEvents([{ type: "dropped", tickets: [1], reason: "notLeader" }]));
     expect(main.inFlightBytes).toBe(0);
   });
 
@@ -371,7 +371,7 @@ describe("the log, seen from the main thread", () => {
     async (end) => {
       const { log: main, ports, posted } = await openLog();
       propose(main, 1);
-      main.take(committed(9, [1]));
+      main.handleEvents(committed(9, [1]));
       await ports.settle(Promise.resolve(main[end]()));
       const first = ["applied 9", "save 9"];
       expect(posted().slice(0, 3)).toEqual(end === "close" ? first : [...first, "flushed"]);
@@ -403,7 +403,7 @@ describe("the host, served to the main thread", () => {
       }),
     );
     const cells = new ThreadCells(() => scheduler.now());
-    const server = new ThreadServer({ host, group, line, cells, watch: null });
+    const server = new ThreadServer({ host, group, channel: line, cells, watch: null });
     const known = (leaderReplicaId: number): LogEvent => ({
       type: "leaderKnown",
       term: 2,

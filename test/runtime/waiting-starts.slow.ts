@@ -49,7 +49,7 @@ test(`${COUNT} waiting starts take little heap each, and a new leader loads only
   for (let at = AT_ONCE; at < COUNT + AT_ONCE; at += AT_ONCE) await start(at);
   await first.saved();
   const heapPerRun = (heapUsed() - before) / COUNT;
-  expect(first.core.group.residentRuns).toBeLessThan(2);
+  expect(first.core.group.cachedRunCount).toBeLessThan(2);
   await first.core.close({ drainMs: 0 });
 
   const second = await openCore(given);
@@ -60,6 +60,6 @@ test(`${COUNT} waiting starts take little heap each, and a new leader loads only
     if (running === 1 && waiting === COUNT + AT_ONCE - 2) break;
   }
   expect(heapPerRun).toBeLessThan(HEAP_PER_RUN_MAX);
-  expect(second.core.group.residentRuns).toBeLessThanOrEqual(2);
+  expect(second.core.group.cachedRunCount).toBeLessThanOrEqual(2);
   await second.core.close({ drainMs: 0 });
 }, 180_000);

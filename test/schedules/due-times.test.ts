@@ -28,7 +28,7 @@ function played(
     now = Math.max(now, due.dueAt);
     if (now > until) break;
     starts.push([due.time, now]);
-    times.began(now);
+    times.started(now);
     times.done(due);
     now += lastsMs;
     times.ended(now);

@@ -119,15 +119,15 @@ test("a node records commits, lagging nodes and unreachable nodes", async () => 
   const count = { committed: 0, lengths: { take: () => null } };
   const figures = new ClusterFigures(new ServedNode(cluster.node("birch"), core), count);
   await cluster.leadBy("amber");
-  await cluster.wait(figures.look());
+  await cluster.wait(figures.sample());
   const runs = Array.from({ length: 20 }, () => cluster.node("amber").runWorkflow(hello));
   await cluster.wait(Promise.all(runs));
   await cluster.converge();
   count.committed = 60;
   await cluster.advance(5000);
-  await cluster.wait(figures.look());
+  await cluster.wait(figures.sample());
   cluster.kill("cedar");
-  await cluster.wait(figures.look());
+  await cluster.wait(figures.sample());
   const answer: FiguresAnswer = figures.answer();
   expect(v.parse(figuresAnswer, answer)).toEqual(answer);
   expect(answer.times).toHaveLength(3);
@@ -156,7 +156,7 @@ test("at most 15 minutes are retained", async () => {
   const core = insideOf(runtime)?.core;
   if (core === undefined) throw new Error("a runtime has an inside");
   const figures = new ClusterFigures(new ServedNode(runtime, core), new SeenRuns(core.group));
-  for (let look = 0; look < 200; look += 1) await figures.look();
+  for (let look = 0; look < 200; look += 1) await figures.sample();
   expect(figures.answer().times).toHaveLength((15 * 60) / 5);
   figures.close();
 });

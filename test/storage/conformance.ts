@@ -178,13 +178,13 @@ export function conformance(name: string, makePlace: () => Place): void {
     test("the watermark file is replaced atomically and survives reopening", async () => {
       const place = makePlace();
       const first = await place.open();
-      expect(await first.witness.read()).toBeUndefined();
-      await first.witness.write(bytesOf("a longer one"));
-      await first.witness.write(bytesOf("second"));
-      expect(textOf(await first.witness.read())).toBe("second");
+      expect(await first.watermark.read()).toBeUndefined();
+      await first.watermark.write(bytesOf("a longer one"));
+      await first.watermark.write(bytesOf("second"));
+      expect(textOf(await first.watermark.read())).toBe("second");
       await first.close();
       const second = await place.open();
-      expect(textOf(await second.witness.read())).toBe("second");
+      expect(textOf(await second.watermark.read())).toBe("second");
       await second.close();
     });
 
@@ -221,7 +221,7 @@ async function opened(place: Place): Promise<StorageBackend & AsyncDisposable> {
     keyValue: backend.keyValue,
     journal: backend.journal,
     peers: backend.peers,
-    witness: backend.witness,
+    watermark: backend.watermark,
     close: () => backend.close(),
     [Symbol.asyncDispose]: () => backend.close(),
   };

@@ -23,7 +23,7 @@ import { IDENTITY } from "./support.ts";
 
 async function setWitness(disk: MemoryDisk, flushNumber: number): Promise<void> {
   const backend = await disk.open();
-  await backend.witness.write(
+  await backend.watermark.write(
     seal("WITNESS", encodeWatermark({ identity: IDENTITY, flushNumber })),
   );
   await backend.close();

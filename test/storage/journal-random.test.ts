@@ -189,7 +189,7 @@ class Twin {
     const term = before.term + 1;
     const index = before.commit + 1 + this.#random.below(10);
     const { key, value } = this.#row(index);
-    const generation = node.group(group).ranges.begin();
+    const generation = node.group(group).ranges.startStaging();
     this.#begin(null, new Map());
     const values = [bytesOf(value)];
     await node.save([part({ group, staged: { generation, keys: [key], values } })]);

@@ -35,7 +35,7 @@ async function switched(install: Install): Promise<MemoryDisk> {
     const hardState = { term, vote, commit: 1 };
     await node.flush([part({ entries: [entry(index, 1, "x".repeat(dataBytes))], hardState })]);
   }
-  const generation = node.group(1).ranges.begin();
+  const generation = node.group(1).ranges.startStaging();
   const staged = { generation, keys: ["a"], values: [bytesOf("of the snapshot")] };
   await node.save([part({ staged })]);
   const crashed = new Promise<void>((resolve) => {
@@ -129,7 +129,7 @@ test("readers see the old state until the whole switch is durable, including its
   await finish(scheduler, node.initialise(IDENTITY));
   await finish(scheduler, node.createGroup({ group: 1, replicaId: 7, confState: ALONE }));
   const { ranges, diskState } = node.group(1);
-  const generation = ranges.begin();
+  const generation = ranges.startStaging();
   const staged = { generation, keys: ["a"], values: [bytesOf("of the snapshot")] };
   await finish(scheduler, node.save([part({ staged })]));
   const installed = { generation, index: 50, term: 3, confState: CONF_STATE };
@@ -150,7 +150,7 @@ test("files from before a snapshot are removed, although none of their entries w
   for (let index = 2; index < 40; index += 1)
     await node.flush([grown(index, index, { commit: 1 })]);
   expect(Math.min(...disk.journal.keys())).toBe(1);
-  const generation = node.group(1).ranges.begin();
+  const generation = node.group(1).ranges.startStaging();
   await node.save([part({ staged: { generation, keys: [], values: [] } })]);
   const installed = { generation, index: 50, term: 1, confState: CONF_STATE };
   const hardState = { term: 1, vote: 7, commit: 50 };

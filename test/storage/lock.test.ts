@@ -245,7 +245,7 @@ describe("a directory is free again", () => {
     await node.initialise(IDENTITY);
     await node.close();
     const other = await LevelBackend.open({ dataDir });
-    await other.witness.write(bytesOf("nonsense"));
+    await other.watermark.write(bytesOf("nonsense"));
     await expect(NodeStore.open(other)).rejects.toMatchObject({ code: "ERR_STORAGE_CORRUPTED" });
     await (await LevelBackend.open({ dataDir, lockTimeoutMs: 0 })).close();
   });

@@ -13,13 +13,13 @@ describe("a crash", () => {
     const disk = new MemoryDisk();
     const backend = await disk.open();
     await backend.keyValue.write(ROWS);
-    await backend.witness.write(bytesOf("w"));
+    await backend.watermark.write(bytesOf("w"));
     disk.crash();
     expect(() => backend.keyValue.get("a")).toThrow(/crashed/);
     await expect(backend.keyValue.write(ROWS)).rejects.toThrow(/crashed|Storage failed/);
     const again = await disk.open();
     expect(textOf(again.keyValue.get("b"))).toBe("2");
-    expect(textOf(await again.witness.read())).toBe("w");
+    expect(textOf(await again.watermark.read())).toBe("w");
     // Closing the crashed process's backend must not close the current one.
     await backend.close();
     expect(disk.isOpen).toBe(true);

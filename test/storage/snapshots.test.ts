@@ -153,8 +153,8 @@ describe("the storage refuses", () => {
     await expect(node.save([part({ staged: { generation: 2, ...rows } })])).rejects.toThrow(
       /generation 2/,
     );
-    const generation = group.ranges.begin();
-    expect(() => group.ranges.begin()).toThrow(/being filled/);
+    const generation = group.ranges.startStaging();
+    expect(() => group.ranges.startStaging()).toThrow(/being filled/);
     const installed = { generation: generation + 1, index: 9, term: 1, confState: ALONE };
     const hardState = { term: 1, vote: 0, commit: 9 };
     await expect(node.flush([part({ installed, hardState })])).rejects.toThrow(/switch to/);

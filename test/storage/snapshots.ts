@@ -52,7 +52,7 @@ export async function fill(node: NodeStore, through: number, term = 1): Promise<
 /** Puts all rows of a snapshot into a fresh range. */
 export async function stage(node: NodeStore, snapshot: GroupSnapshot): Promise<number> {
   const group = node.group(1);
-  const generation = group.ranges.begin();
+  const generation = group.ranges.startStaging();
   let number = 0;
   for await (const chunk of snapshot.chunks()) {
     const { keys, values } = decodeChunk(chunk, { group: 1, index: snapshot.index, number });
@@ -255,7 +255,7 @@ export function snapshotSuite(name: string, makePlace: () => Place): void {
         for (const { key } of page) ranges.add(prefix.exec(key)?.[1]);
       }
       expect(ranges.size).toBe(1);
-      expect(again.group(1).ranges.begin()).toBeGreaterThan(again.group(1).generation);
+      expect(again.group(1).ranges.startStaging()).toBeGreaterThan(again.group(1).generation);
       await snapshot.close();
       await Promise.all([again.close(), sender.node.close()]);
     });

@@ -40,11 +40,11 @@ function watched(
     keyValue: backend.keyValue,
     journal: backend.journal,
     peers: backend.peers,
-    witness: {
-      read: () => backend.witness.read(),
+    watermark: {
+      read: () => backend.watermark.read(),
       write: (bytes) => {
         onWitness(decodeWatermark(bytes.subarray(0, -4)).flushNumber);
-        return backend.witness.write(bytes);
+        return backend.watermark.write(bytes);
       },
     },
     close: () => backend.close(),
@@ -96,15 +96,15 @@ describe("the WITNESS is written", () => {
       keyValue: inner.keyValue,
       journal: inner.journal,
       peers: inner.peers,
-      witness: {
-        read: () => inner.witness.read(),
+      watermark: {
+        read: () => inner.watermark.read(),
         write: async (bytes) => {
           if (isHeld) {
             await new Promise<void>((resolve) => {
               release = resolve;
             });
           }
-          await inner.witness.write(bytes);
+          await inner.watermark.write(bytes);
         },
       },
       close: () => inner.close(),
@@ -148,11 +148,11 @@ test("a WITNESS that cannot be written stops the node", async () => {
     keyValue: inner.keyValue,
     journal: inner.journal,
     peers: inner.peers,
-    witness: {
-      read: () => inner.witness.read(),
+    watermark: {
+      read: () => inner.watermark.read(),
       write: async (bytes) => {
         if (isBroken) throw new Error("no space");
-        await inner.witness.write(bytes);
+        await inner.watermark.write(bytes);
       },
     },
     close: () => inner.close(),
@@ -269,7 +269,7 @@ describe("opening", () => {
     const identity = { ...IDENTITY, formatVersion: STORAGE_FORMAT_VERSION + 1 };
     await put(disk, NODE_KEY, encodeNodeRecord({ identity, groups: [1] }));
     const backend = await disk.open();
-    await backend.witness.write(seal("WITNESS", encodeWatermark({ identity, flushNumber: 2 })));
+    await backend.watermark.write(seal("WITNESS", encodeWatermark({ identity, flushNumber: 2 })));
     await expect(NodeStore.open(backend)).rejects.toMatchObject({ code: "ERR_DATA_DIR_MISMATCH" });
   });
 
@@ -290,7 +290,7 @@ describe("opening", () => {
     expect([again.flushNumber, again.saveNumber]).toEqual([1, 1]);
     disk.crash();
     const backend = await disk.open();
-    expect(await backend.witness.read()).toBeDefined();
+    expect(await backend.watermark.read()).toBeDefined();
     await backend.close();
   });
 });

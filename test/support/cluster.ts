@@ -154,7 +154,7 @@ export class TestCluster {
         idleEvictionMs: 60_000,
         maxResidentRuns: 10_000,
         historyLimits: HISTORY_LIMITS,
-        placeSteps: STEPS_ELSEWHERE ? "others" : "any",
+        stepPlacement: STEPS_ELSEWHERE ? "others" : "any",
         interceptStep: (name, fn) => {
           const inner = intercepted?.(name, fn) ?? fn;
           return (step) => {

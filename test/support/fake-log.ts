@@ -81,7 +81,7 @@ export class FakeLog implements ReplicatedLog {
 
   get position(): LogPosition {
     const { appliedIndex, toldIndex, generation } = this.disk;
-    return { appliedIndex, toldIndex: Math.max(appliedIndex, toldIndex), generation };
+    return { appliedIndex, notifiedIndex: Math.max(appliedIndex, toldIndex), generation };
   }
 
   get inFlightBytes(): number {
@@ -166,7 +166,7 @@ export class FakeLog implements ReplicatedLog {
     }
   }
 
-  get contactLeftMs(): number {
+  get leaseLeftMs(): number {
     return this.hasLease() ? Infinity : -1;
   }
 

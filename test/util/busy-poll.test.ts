@@ -39,7 +39,7 @@ class Loop {
         },
       },
       watch: {
-        began: () => this.watched.push("began"),
+        started: () => this.watched.push("began"),
         turned: () => {
           const last = this.watched.at(-1);
           if (typeof last === "number") this.watched[this.watched.length - 1] = last + 1;
@@ -68,7 +68,7 @@ class Loop {
 
   /** One wait and a pause after it; returns the turns of both. */
   wait(ms: number = 0.2, pauseMs: number = 0.1): { during: number; after: number } {
-    this.poll.began();
+    this.poll.started();
     const during = this.pass(ms);
     this.poll.ended();
     return { during, after: this.pass(pauseMs) };
@@ -123,10 +123,10 @@ describe("a waiting thread", () => {
   test("runs a single poll loop, however closely waits follow each other", () => {
     const loop = quiet();
     for (let count = 0; count < 5; count += 1) {
-      loop.poll.began();
+      loop.poll.started();
       loop.poll.ended();
     }
-    loop.poll.began();
+    loop.poll.started();
     expect(loop.pass(0.5)).toBeLessThanOrEqual(50);
   });
 });
@@ -210,7 +210,7 @@ test("an observer is notified of the start, each iteration and the end, includin
   const { during, after } = loop.wait(0.2, 0.1);
   expect(loop.watched).toEqual(["began", during + after, "ended"]);
   loop.watched.length = 0;
-  loop.poll.began();
+  loop.poll.started();
   loop.poll.stop();
   loop.pass(1);
   expect(loop.watched).toEqual(["began", 1, "ended"]);
@@ -218,7 +218,7 @@ test("an observer is notified of the start, each iteration and the end, includin
 
 test("polling ends after stop(), and the run queue is closed once", () => {
   const loop = quiet();
-  loop.poll.began();
+  loop.poll.started();
   loop.poll.stop();
   loop.poll.stop();
   expect(loop.pass(1)).toBeLessThanOrEqual(1);

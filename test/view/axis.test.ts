@@ -58,7 +58,7 @@ describe("a time axis", () => {
   test("has one figure for a run without any length", () => {
     const axis = axisOf({ from: 5, to: 5 }, [], size);
     expect(axis.figures).toEqual([{ at: 0, text: "0", isLength: false }]);
-    expect(axis.place(5)).toBe(0);
+    expect(axis.positionOf(5)).toBe(0);
   });
 
   test("places every time once, in order, and finds it again", () => {
@@ -72,7 +72,7 @@ describe("a time axis", () => {
         const axis = axisOf(whole, busy, size);
         const end = axis.segments.at(-1);
         expect((end?.at ?? 0) + (end?.width ?? 0)).toBeCloseTo(size.width, 6);
-        const places = times.sort((one, other) => one - other).map((time) => axis.place(time));
+        const places = times.sort((one, other) => one - other).map((time) => axis.positionOf(time));
         expect(places).toEqual([...places].sort((one, other) => one - other));
         const gaps = axis.figures.map(
           ({ at }, index) => at - (axis.figures[index - 1]?.at ?? -size.figure),
@@ -81,8 +81,8 @@ describe("a time axis", () => {
         const labels = axis.figures.filter(({ isLength }) => !isLength).map(({ text }) => text);
         expect(labels).toEqual([...new Set(labels)]);
         for (const time of times) {
-          const again = axis.place(axis.timeAt(axis.place(time)));
-          expect(again).toBeCloseTo(axis.place(time), 3);
+          const again = axis.positionOf(axis.timeAt(axis.positionOf(time)));
+          expect(again).toBeCloseTo(axis.positionOf(time), 3);
         }
       }),
     );

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { eventText } from "../../src/view/event-text.ts";
-import { briefOf, type StandingRun, standingOf } from "../../src/view/standing.ts";
+import { briefOf, type StatusInput, summarizeStatus } from "../../src/view/standing.ts";
 import { lengthText } from "../../src/view/words.ts";
 
-const run: StandingRun = {
+const run: StatusInput = {
   status: "running",
   waitingFor: "operation",
   pauseReason: null,
@@ -15,8 +15,8 @@ const run: StandingRun = {
 const operation = { attempt: 0, nextAttemptAt: null, lastError: null };
 const failing = { key: "step:book#0", kind: "step", lastError: "503", nextAttemptAt: 9000 };
 
-function say(given: Partial<StandingRun>, now = 1000): string {
-  const { mark, text } = standingOf({ ...run, ...given }, now);
+function say(given: Partial<StatusInput>, now = 1000): string {
+  const { mark, text } = summarizeStatus({ ...run, ...given }, now);
   return `${mark}: ${text}`;
 }
 
@@ -74,19 +74,22 @@ describe("where a run stands", () => {
   });
 
   test("the error of a failing step stands below the sentence", () => {
-    const { cause } = standingOf({ ...run, pendingOperations: [{ ...failing, attempt: 3 }] }, 0);
+    const { cause } = summarizeStatus(
+      { ...run, pendingOperations: [{ ...failing, attempt: 3 }] },
+      0,
+    );
     expect(cause).toBe("503");
   });
 });
 
 test("a list names the error of a run that has failed or cannot go on", () => {
   const rootCause = "CardError: declined: 4242";
-  const failed = standingOf({ ...run, status: "failed", closedAt: 5, rootCause }, 5);
+  const failed = summarizeStatus({ ...run, status: "failed", closedAt: 5, rootCause }, 5);
   expect(briefOf(failed)).toBe("declined: 4242");
-  expect(briefOf(standingOf({ ...run, waitingFor: "blocked", rootCause }, 5))).toBe(
+  expect(briefOf(summarizeStatus({ ...run, waitingFor: "blocked", rootCause }, 5))).toBe(
     "declined: 4242",
   );
-  expect(briefOf(standingOf(run, 5))).toBe("Runs");
+  expect(briefOf(summarizeStatus(run, 5))).toBe("Runs");
 });
 
 test.each([

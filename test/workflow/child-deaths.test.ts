@@ -105,10 +105,10 @@ describe("the leader dies", () => {
     const first = await story.open({ housekeeping, settings: { idleEvictionMs: 1000 } });
     await first.start(parent, 7, { workflowId: "p" });
     await first.advance(60_000);
-    expect(first.group.residentRuns).toBe(0);
+    expect(first.group.cachedRunCount).toBe(0);
     await first.crash();
     const second = await story.open();
-    expect(second.group.residentRuns).toBe(0);
+    expect(second.group.cachedRunCount).toBe(0);
     expect(await second.wait(second.get(parent, "p").waitForCompletion())).toBe(7);
   });
 

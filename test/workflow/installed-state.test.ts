@@ -45,7 +45,7 @@ test("runs of the installed state resume from that state when the node becomes l
   await leader.crash();
   follower.log.install(leader.disk);
   await follower.advance(10);
-  expect(follower.group.residentRuns).toBe(1);
+  expect(follower.group.cachedRunCount).toBe(1);
   expect(follower.events).toEqual([expect.stringMatching(/^missed since \d+$/), "started a"]);
   follower.log.commitsAtOnce = true;
   follower.log.lead();

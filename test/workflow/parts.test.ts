@@ -187,13 +187,13 @@ describe("TimerHeap", () => {
           } else {
             const earliest = deadlinesOf(naive)[0];
             expect(heap.peek()).toBe(earliest);
-            const taken = heap.take();
+            const taken = heap.pop();
             expect(taken?.operation.deadline).toBe(earliest);
             naive = naive.filter((other) => taken === undefined || !isSame(other, taken));
           }
         }
         const rest: number[] = [];
-        for (let next = heap.take(); next !== undefined; next = heap.take())
+        for (let next = heap.pop(); next !== undefined; next = heap.pop())
           rest.push(next.operation.deadline);
         expect(rest).toEqual(deadlinesOf(naive));
       }),
@@ -306,7 +306,7 @@ describe("Hydration", () => {
     const onError = (error: unknown): void => {
       errors.push(error);
     };
-    const hydration = new Hydration({ state, group: 1, atOnceMax: 1, onError });
+    const hydration = new Hydration({ state, group: 1, concurrencyMax: 1, onError });
     let isActive = true;
     const request = { run, through: 3, isRequested: () => isActive, onRead: () => fail("read") };
     // The first run ends while its history is being read; the second read has not started.

@@ -62,11 +62,11 @@ test("a run that is evicted before its turn under a new leader keeps its timer, 
   const node = await Harness.open({ workflows: [workflow], settings, housekeeping });
   const run = await node.start(workflow, undefined, { workflowId: "w" });
   await node.advance(1000);
-  expect(node.group.residentRuns).toBe(1);
+  expect(node.group.cachedRunCount).toBe(1);
   node.log.depose();
   node.log.lead();
   await housekeeping.run({ untilMs: 1000 });
-  expect(node.group.residentRuns).toBe(0);
+  expect(node.group.cachedRunCount).toBe(0);
   await node.advance(1000);
   expect(cancelledTimers(node)).toEqual([]);
   expect(await node.wait(run.waitForCompletion(), 2 * HOUR_MS)).toBe("awake");

@@ -46,7 +46,7 @@ describe.each([51, 52, 53])("a node that was down (SEED=%d)", (seed) => {
     for (let at = 0; at < 6; at += 1) await cluster.startRun(order, `before-${at}`, `before-${at}`);
     const away = leader.id === 3 ? cluster.node(2) : cluster.node(3);
     await cluster.caughtUp(away.id);
-    expect(away.group.residentRuns).toBe(6);
+    expect(away.group.cachedRunCount).toBe(6);
     // A caller on that node gets an end that happened while the node was down.
     const asked = { workflowId: "before-0", runNumber: 1 };
     const waiting = away.group.calls.ending(asked, {
@@ -141,7 +141,7 @@ test("a new node loads the runs from a snapshot and follows them", async () => {
   }
   const fresh = await cluster.start(4, { isBlank: true });
   await cluster.caughtUp(4);
-  await cluster.until(() => fresh.group.residentRuns === 3);
+  await cluster.until(() => fresh.group.cachedRunCount === 3);
   await cluster.advance(3000);
   for (let at = 0; at < 3; at += 1) await cluster.signal(`order-${at}`, "go", "yes");
   for (let at = 0; at < 3; at += 1) {

@@ -521,7 +521,7 @@ describe("interruptions", () => {
     });
     const run = await node.start(workflow);
     await node.advance(60_000);
-    expect(node.group.residentRuns).toBe(0);
+    expect(node.group.cachedRunCount).toBe(0);
     expect(await node.wait(run.waitForCompletion())).toBe(1);
     expect(commandsOf(node).some(({ type }) => type === "StepAttemptStarted")).toBe(false);
     expect(seen).toEqual([1]);

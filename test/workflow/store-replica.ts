@@ -100,7 +100,7 @@ export class StoreReplica implements ReplicatedLog {
 
   get position(): LogPosition {
     const { appliedIndex, toldIndex, generation } = this.log;
-    return { appliedIndex, toldIndex: Math.max(appliedIndex, toldIndex), generation };
+    return { appliedIndex, notifiedIndex: Math.max(appliedIndex, toldIndex), generation };
   }
 
   get isLoading(): boolean {
@@ -209,7 +209,7 @@ export class StoreReplica implements ReplicatedLog {
     return 0;
   }
 
-  get contactLeftMs(): number {
+  get leaseLeftMs(): number {
     return this.hasLease() ? Infinity : -1;
   }
 

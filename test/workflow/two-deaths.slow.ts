@@ -184,7 +184,7 @@ describe("an attempt whose start was recorded while its run was evicted", () => 
     const node = await open(disk, scheduler);
     await node.start(patient, undefined, { workflowId: "p" });
     await pass(scheduler, MINUTE / 2);
-    expect(node.group.residentRuns).toBe(0);
+    expect(node.group.cachedRunCount).toBe(0);
     await node.crash();
   }
 
@@ -219,7 +219,7 @@ describe("an attempt whose start was recorded while its run was evicted", () => 
     const follower = await open(new FakeDisk(), scheduler, false);
     follower.log.follow(disk);
     await pass(scheduler, MINUTE / 2);
-    expect(follower.group.residentRuns).toBe(0);
+    expect(follower.group.cachedRunCount).toBe(0);
     await announced(scheduler, disk);
     follower.log.follow(disk);
     follower.log.lead();

@@ -1,6 +1,6 @@
 /** SVG paths for timeline bars, so that thousands of bars need only a few elements. Bars that would touch are merged. */
 import type { Axis } from "../../src/view/axis.ts";
-import type { Bar, Look, TimelineRow } from "../../src/view/timeline.ts";
+import type { Bar, BarKind, TimelineRow } from "../../src/view/timeline.ts";
 
 /** Height of a row with one lane, and of its bar. */
 export const ROW_HEIGHT = 30;
@@ -17,7 +17,7 @@ const WIDTH_MIN = 2;
 const RADIUS = 3;
 
 /** One SVG path for each kind of bar. */
-export type Paths = Readonly<Partial<Record<Look, string>>>;
+export type Paths = Readonly<Partial<Record<BarKind, string>>>;
 
 /** Returns true if a row is drawn as a density plot rather than bar by bar. */
 export function isCrowd(row: TimelineRow): boolean {
@@ -36,8 +36,8 @@ export function barBox(
   row: TimelineRow,
   axis: Axis,
 ): { x: number; y: number; width: number; height: number } {
-  const x = axis.place(bar.from);
-  const width = Math.max(WIDTH_MIN, axis.place(bar.to) - x);
+  const x = axis.positionOf(bar.from);
+  const width = Math.max(WIDTH_MIN, axis.positionOf(bar.to) - x);
   if (row.lanes <= 1) {
     return { x, y: (ROW_HEIGHT - BAR_HEIGHT) / 2, width, height: BAR_HEIGHT };
   }
@@ -47,7 +47,7 @@ export function barBox(
 /** Returns the paths of all bars of a row. */
 export function pathsOf(row: TimelineRow, axis: Axis): Paths {
   if (isCrowd(row)) return crowdPaths(row, axis);
-  const parts: Record<Look, string[]> = { work: [], failed: [], delay: [], wait: [] };
+  const parts: Record<BarKind, string[]> = { work: [], failed: [], delay: [], wait: [] };
   /** Right edge of the last bar of each lane and kind. */
   const ends = new Map<string, number>();
   for (const bar of row.bars) {
@@ -99,8 +99,8 @@ function crowdPaths({ bars, lanes }: TimelineRow, axis: Axis): Paths {
   const changes = { work: new Int32Array(columns + 1), failed: new Int32Array(columns + 1) };
   for (const { from, to, look } of bars) {
     if (look !== "work" && look !== "failed") continue;
-    const first = Math.min(columns - 1, Math.floor(axis.place(from) / WIDTH_MIN));
-    const last = Math.max(first + 1, Math.min(columns, Math.ceil(axis.place(to) / WIDTH_MIN)));
+    const first = Math.min(columns - 1, Math.floor(axis.positionOf(from) / WIDTH_MIN));
+    const last = Math.max(first + 1, Math.min(columns, Math.ceil(axis.positionOf(to) / WIDTH_MIN)));
     changes[look][first] = (changes[look][first] ?? 0) + 1;
     changes[look][last] = (changes[look][last] ?? 0) - 1;
   }

@@ -1,6 +1,6 @@
 /** A run in a list: its status icon, id, status text and activity strip. */
 import type { RunRow } from "../../src/server/answers.ts";
-import { briefOf, standingOf } from "../../src/view/standing.ts";
+import { briefOf, summarizeStatus } from "../../src/view/standing.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { follow, isOpen, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
@@ -16,7 +16,7 @@ interface RunLinkProps {
 /** A list row that links to the run. */
 export function RunLink({ row, refusal }: RunLinkProps) {
   const { workflowId, startedAt } = row;
-  const standing = standingOf(row, now.value);
+  const standing = summarizeStatus(row, now.value);
   const { mark } = standing;
   const target = runAddress(row);
   return (

@@ -1,7 +1,7 @@
 /** The detail pane of the open run: its status, timeline, variables and history. */
 
 import type { RunAnswer } from "../../src/server/answers.ts";
-import { standingOf } from "../../src/view/standing.ts";
+import { summarizeStatus } from "../../src/view/standing.ts";
 import { lengthText } from "../../src/view/words.ts";
 import { address, follow, linkTo } from "../app/address.ts";
 import { now } from "../app/clock.ts";
@@ -132,7 +132,7 @@ function Duration({ run: open }: { readonly run: RunAnswer }) {
 
 /** The status sentence, with the underlying error below it. */
 function Band({ run: open }: { readonly run: RunAnswer }) {
-  const { mark, text, cause } = standingOf(open, now.value);
+  const { mark, text, cause } = summarizeStatus(open, now.value);
   return (
     <div class={`says-why ${mark}`}>
       <RunMark mark={mark} />

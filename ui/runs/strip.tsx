@@ -17,8 +17,8 @@ export function Strip({ row }: { readonly row: RunRow }) {
     <svg class="strip" viewBox={`0 0 ${WIDTH} 12`} aria-hidden="true">
       <path class="line" d={`M0 6.5H${WIDTH}`} />
       {spans.map(({ from, to: end, hasFailed }) => {
-        const x = Math.min(axis.place(from), WIDTH - PIECE_MIN);
-        const width = Math.max(PIECE_MIN, axis.place(end) - x - 1);
+        const x = Math.min(axis.positionOf(from), WIDTH - PIECE_MIN);
+        const width = Math.max(PIECE_MIN, axis.positionOf(end) - x - 1);
         return (
           <rect
             key={from}

@@ -121,8 +121,10 @@ function Before({ axis, timeline: { to } }: { readonly axis: Axis; readonly time
   const moment = chosen.value;
   return (
     <div class="before" aria-hidden="true">
-      <i class="now" style={{ left: `${axis.place(to)}px` }} />
-      {moment !== null && <i class="moment" style={{ left: `${axis.place(moment.time)}px` }} />}
+      <i class="now" style={{ left: `${axis.positionOf(to)}px` }} />
+      {moment !== null && (
+        <i class="moment" style={{ left: `${axis.positionOf(moment.time)}px` }} />
+      )}
     </div>
   );
 }
@@ -253,8 +255,8 @@ interface BandBox {
 function bandBoxes({ bands }: VariableRow, axis: Axis, end: number): BandBox[] {
   const boxes: BandBox[] = [];
   for (const { from, to, value, index } of bands) {
-    const x = axis.place(from) + 1;
-    const width = axis.place(to ?? end) - x - 1;
+    const x = axis.positionOf(from) + 1;
+    const width = axis.positionOf(to ?? end) - x - 1;
     const last = boxes.at(-1);
     if (width < 2 && to !== null) {
       if (last === undefined || last.text !== "" || last.x + last.width < x - 4) {

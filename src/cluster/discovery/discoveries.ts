@@ -5,22 +5,22 @@ import type { DiscoveringNode, Discovery } from "./source.ts";
 /** The view of discovery that a ClusterNode needs. */
 export interface CandidateSource {
   /** Starts discovery once this node listens. Called again when the node's address changes. */
-  begin(self: DiscoveringNode): void;
+  start(self: DiscoveringNode): void;
   /** Returns the addresses at which nodes may be. */
   addresses(): readonly string[];
 }
 
 /** Addresses that are supplied from outside, such as from another thread. */
 export class KnownCandidates implements CandidateSource {
-  readonly #begin: (self: DiscoveringNode) => void;
+  readonly #start: (self: DiscoveringNode) => void;
   #addresses: readonly string[] = [];
 
   constructor(begin: (self: DiscoveringNode) => void) {
-    this.#begin = begin;
+    this.#start = begin;
   }
 
-  begin(self: DiscoveringNode): void {
-    this.#begin(self);
+  start(self: DiscoveringNode): void {
+    this.#start(self);
   }
 
   addresses(): readonly string[] {
@@ -51,7 +51,7 @@ export class Discoveries implements CandidateSource {
     this.#logger = logger;
   }
 
-  begin({ nodeId, address }: DiscoveringNode): void {
+  start({ nodeId, address }: DiscoveringNode): void {
     if (this.#self !== null) {
       this.#self.address = address;
       return;

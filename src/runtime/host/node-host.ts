@@ -136,8 +136,8 @@ export class NodeHost implements RaftHost {
     return this.cluster?.stepLink ?? null;
   }
 
-  get elsewhere(): RemoteDefinitions | null {
-    return this.cluster?.elsewhere ?? null;
+  get remoteDefinitions(): RemoteDefinitions | null {
+    return this.cluster?.remoteDefinitions ?? null;
   }
 
   /** The replica of the node's group. */

@@ -42,7 +42,7 @@ export interface RaftHost {
   /** Connects leaders with the workers that run their steps; null for a standalone node. */
   readonly stepLink: StepLink | null;
   /** Workflows registered on other nodes; null for a standalone node, and before `start`. */
-  readonly elsewhere: RemoteDefinitions | null;
+  readonly remoteDefinitions: RemoteDefinitions | null;
   /** Cluster status and membership calls. */
   readonly admin: HostAdmin;
   /** Returns the node id of a replica; null for 0 or an unknown replica. */

@@ -40,7 +40,13 @@ export class ThreadCells {
   }
 
   /** Publishes the log clock and the remaining leader lease, in ms. A negative `contactLeftMs` means no lease. */
-  notifyMain({ machineTime, contactLeftMs }: { machineTime: number; contactLeftMs: number }): void {
+  notifyMain({
+    machineTime,
+    leaseLeftMs: contactLeftMs,
+  }: {
+    machineTime: number;
+    leaseLeftMs: number;
+  }): void {
     const now = this.#now();
     this.#put(CLOCK, machineTime - now);
     if (contactLeftMs === Infinity) Atomics.store(this.#cells, LEASE, FOREVER);
@@ -60,7 +66,7 @@ export class ThreadCells {
   }
 
   /** Remaining time of the leader lease, in ms. */
-  get contactLeftMs(): number {
+  get leaseLeftMs(): number {
     return this.#get(LEASE) - this.#now();
   }
 
@@ -70,7 +76,7 @@ export class ThreadCells {
   }
 
   /** Returns the time since the main thread's last heartbeat, in ms. */
-  silentForMs(): number {
+  unresponsiveForMs(): number {
     return Math.max(0, this.#now() - this.#get(ALIVE));
   }
 

@@ -34,7 +34,7 @@ export class ThreadCluster {
   }
 
   /** Stores the host's latest view. */
-  take(view: ClusterView): void {
+  update(view: ClusterView): void {
     this.#view = view;
     this.#seen = new Map(view.members.map((member) => [member.nodeId, member]));
   }

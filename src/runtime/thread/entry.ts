@@ -72,7 +72,7 @@ async function open(): Promise<OpenedHost> {
   });
   const cells = new ThreadCells(processClock(), data.cells);
   const watch = new HostWatch({
-    silentForMs: () => cells.silentForMs(),
+    unresponsiveForMs: () => cells.unresponsiveForMs(),
     timeoutMs: data.watchdogMs,
     replica: host.replica,
     mayLead: (replicaId) => group.members().members.some((one) => one.replicaId === replicaId),
@@ -82,7 +82,7 @@ async function open(): Promise<OpenedHost> {
   server = new ThreadServer({
     host,
     group,
-    line: channel,
+    channel,
     cells,
     watch: cluster === null ? null : watch,
   });
@@ -147,8 +147,8 @@ const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>
     readIndex: (body, signal) => openServer().calls.readIndex(body, signal),
     flushed: (body, signal) => openServer().calls.flushed(body, signal),
     forward: (body, signal) => openServer().calls.forward(body, signal),
-    askAboutSteps: (body, signal) => openServer().calls.askAboutSteps(body, signal),
-    ask: (body, signal) => openServer().calls.ask(body, signal),
+    sendStepRequest: (body, signal) => openServer().calls.sendStepRequest(body, signal),
+    query: (body, signal) => openServer().calls.query(body, signal),
     prepare: (body, signal) => openServer().calls.prepare(body, signal),
     remove: (body, signal) => openServer().calls.remove(body, signal),
     transfer: (body, signal) => openServer().calls.transfer(body, signal),

@@ -63,7 +63,7 @@ export class ThreadGroup implements ClusterGroup {
   }
 
   /** Tracks leadership from the events that are about to be sent to the main thread. */
-  told(events: readonly LogEvent[]): void {
+  trackLeadership(events: readonly LogEvent[]): void {
     for (const event of events) {
       if (event.type === "becameLeader") this.#firstIndex = event.firstIndex;
       else if (event.type === "lostLeadership") this.#firstIndex = null;
@@ -77,7 +77,7 @@ export class ThreadGroup implements ClusterGroup {
   }
 
   /** Stores the latest view of the main thread's state. */
-  show(view: GroupView): void {
+  updateMirror(view: GroupView): void {
     this.#view = view;
     this.#published = new Map(view.published);
   }

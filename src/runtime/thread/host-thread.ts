@@ -80,7 +80,7 @@ function startWorker(entry: URL, workerData: ThreadData): Worker {
 
 /** The worker thread of one Raft host. */
 export class HostThread {
-  readonly line: ThreadChannel<ToHost, ToMain>;
+  readonly channel: ThreadChannel<ToHost, ToMain>;
   readonly cells: ThreadCells = new ThreadCells(processClock());
   /** Node ids of the replicas known to the main thread. */
   readonly map: ReplicaMap = new ReplicaMap();
@@ -90,13 +90,13 @@ export class HostThread {
   log: ThreadLog | null = null;
   /** Null until the group is open. */
   group: ClusterGroup | null = null;
-  show: GroupMirror | null = null;
+  mirror: GroupMirror | null = null;
   /** Receives the host's messages while this thread busy-polls. */
   readonly watch: PollWatch;
   readonly #worker: Worker;
   readonly #options: HostThreadOptions;
   #isEnding = false;
-  #isGone = false;
+  #hasExited = false;
 
   constructor(options: HostThreadOptions) {
     this.#options = options;
@@ -120,7 +120,7 @@ export class HostThread {
       scheduler: systemScheduler,
     });
     this.watch = port.watch;
-    this.line = new ThreadChannel<ToHost, ToMain>(port, handlers);
+    this.channel = new ThreadChannel<ToHost, ToMain>(port, handlers);
     this.#worker.on("error", (error: unknown) => {
       this.#onExit(existsSync(entry) ? error : missing(error));
     });
@@ -131,30 +131,30 @@ export class HostThread {
   }
 
   /** True once the thread has exited or failed. */
-  get isGone(): boolean {
-    return this.#isGone;
+  get hasExited(): boolean {
+    return this.#hasExited;
   }
 
   /** Waits for a response, ignoring the rejection if the thread has exited. */
-  async unlessGone(answer: Promise<unknown>): Promise<void> {
+  async unlessExited(answer: Promise<unknown>): Promise<void> {
     try {
       await answer;
     } catch (error) {
-      if (!this.#isGone) throw error;
+      if (!this.#hasExited) throw error;
     }
   }
 
   /** Terminates the thread immediately. */
   async end(): Promise<void> {
     this.#isEnding = true;
-    this.line.end(new RuntimeClosedError());
+    this.channel.end(new RuntimeClosedError());
     await this.#worker.terminate();
   }
 
   #onExit(error: unknown): void {
-    if (this.#isGone) return;
-    this.#isGone = true;
-    this.line.end(error instanceof Error ? error : new RuntimeClosedError({ cause: error }));
+    if (this.#hasExited) return;
+    this.#hasExited = true;
+    this.channel.end(error instanceof Error ? error : new RuntimeClosedError({ cause: error }));
     if (!this.#isEnding) this.#options.onFatal(error);
   }
 
@@ -164,18 +164,18 @@ export class HostThread {
       listening: (self) => {
         if (discoveries === undefined) return;
         discoveries.onChange = () => {
-          this.line.post("candidates", discoveries.addresses());
+          this.channel.post("candidates", discoveries.addresses());
         };
-        discoveries.begin(self);
+        discoveries.start(self);
       },
       events: (packed) => {
-        this.log?.take(packed);
+        this.log?.handleEvents(packed);
       },
       leaderNamed: ({ replicaId, nodeId }) => {
         this.map.seen(replicaId, nodeId);
       },
       cluster: (view) => {
-        this.cluster?.take(view);
+        this.cluster?.update(view);
       },
       knownToAll: (commandLevel) => {
         this.group?.knownToAll(commandLevel);
@@ -206,7 +206,7 @@ export class HostThread {
       proposeMember: async (command) => {
         const result = await this.#opened().proposeMember(command);
         // The caller reads the resulting members next, so send the new view first.
-        this.show?.now();
+        this.mirror?.now();
         return result;
       },
       drain: async (drainMs) => {
@@ -250,7 +250,7 @@ export function threadEnvironment(
 interface GroupMirrorOptions {
   readonly group: ClusterGroup;
   readonly catalog: Catalog;
-  readonly line: ThreadChannel<ToHost, ToMain>;
+  readonly channel: ThreadChannel<ToHost, ToMain>;
 }
 
 /** Polling interval for changes that have no event, in ms. */
@@ -293,7 +293,7 @@ export class GroupMirror {
     const text = JSON.stringify(view);
     if (text === this.#lastSent) return;
     this.#lastSent = text;
-    this.#options.line.post("view", view);
+    this.#options.channel.post("view", view);
   }
 
   /** Idempotent. */

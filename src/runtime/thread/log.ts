@@ -43,7 +43,7 @@ import {
 export interface ThreadLogOptions {
   readonly group: number;
   readonly opened: OpenedHost;
-  readonly line: ThreadChannel<ToHost, ToMain>;
+  readonly channel: ThreadChannel<ToHost, ToMain>;
   readonly cells: ThreadCells;
   /** The database, opened for reading. */
   readonly reader: KeyValueStore;
@@ -99,7 +99,7 @@ export class ThreadLog implements ReplicatedLog {
 
   open(sink: LogSink, loaded: { machineTime: number }): void {
     this.#sink = sink;
-    this.#options.line.post("openLog", loaded);
+    this.#options.channel.post("openLog", loaded);
   }
 
   propose(proposal: Proposal): void {
@@ -110,7 +110,7 @@ export class ThreadLog implements ReplicatedLog {
     this.#inFlight.set(proposal.ticket, bytes);
     this.#inFlightBytes += bytes;
     this.#unsent.push(proposal);
-    if (isAlone) this.#options.poll?.began();
+    if (isAlone) this.#options.poll?.started();
     // Send after the pending microtasks, so that concurrent proposals go in one batch.
     if (isAlone || this.#unsent.length === this.#earlyBatchSize) queueMicrotask(this.#send);
     else this.#scheduleSend();
@@ -124,8 +124,8 @@ export class ThreadLog implements ReplicatedLog {
     return this.#options.cells.machineTimeNow();
   }
 
-  get contactLeftMs(): number {
-    return this.#options.cells.contactLeftMs;
+  get leaseLeftMs(): number {
+    return this.#options.cells.leaseLeftMs;
   }
 
   hasLease(): boolean {
@@ -146,18 +146,18 @@ export class ThreadLog implements ReplicatedLog {
   }
 
   readIndex(): Promise<number> {
-    return this.#options.line.call("readIndex", null);
+    return this.#options.channel.call("readIndex", null);
   }
 
   async flushed(): Promise<void> {
     this.#sendProgress();
-    await this.#options.line.call("flushed", null);
+    await this.#options.channel.call("flushed", null);
   }
 
   /** Handles events from the host. */
-  take(packed: PackedEvents): void {
+  handleEvents(packed: PackedEvents): void {
     if (this.#isClosed) return;
-    const { line } = this.#options;
+    const { channel } = this.#options;
     const events = unpackEvents(packed);
     const inFlightCount = this.#inFlight.size;
     this.#earlyBatchSize = earlyCommands(inFlightCount);
@@ -174,7 +174,7 @@ export class ThreadLog implements ReplicatedLog {
     // The sink has stopped reading the previous state.
     const installed = events.findLast(({ type }) => type === "snapshotInstalled");
     if (!this.#isClosed && installed?.type === "snapshotInstalled")
-      line.post("switched", installed.generation);
+      channel.post("switched", installed.generation);
   }
 
   /** Sends the pending applied position and saves now, ahead of the next message. */
@@ -224,14 +224,14 @@ export class ThreadLog implements ReplicatedLog {
 
   readonly #send = (): void => {
     if (this.#isClosed) return;
-    const { line } = this.#options;
+    const { channel } = this.#options;
     const proposals = this.#unsent;
     const dropped = this.#dropped;
     this.#unsent = [];
     this.#dropped = [];
     if (proposals.length > 0) {
       const packed = packProposals(proposals);
-      line.post("propose", packed, [packed.bytes.buffer, packed.numbers.buffer]);
+      channel.post("propose", packed, [packed.bytes.buffer, packed.numbers.buffer]);
     }
     this.#sendProgress();
     if (dropped.length > 0) this.#deliver(dropped);
@@ -240,12 +240,12 @@ export class ThreadLog implements ReplicatedLog {
   #sendProgress(): void {
     const applied = this.#applied;
     this.#applied = null;
-    if (applied !== null) this.#options.line.post("applied", applied);
+    if (applied !== null) this.#options.channel.post("applied", applied);
     const saves = this.#saves;
     this.#saves = [];
     for (const change of saves) {
       const packed = packSave(change);
-      this.#options.line.post("save", packed, [packed.bytes.buffer, packed.lengths.buffer]);
+      this.#options.channel.post("save", packed, [packed.bytes.buffer, packed.lengths.buffer]);
     }
   }
 

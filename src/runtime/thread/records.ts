@@ -91,7 +91,7 @@ export interface ToHost {
       asked: { readonly leaderReplicaId: number; readonly command: Uint8Array },
       answer: Forwarded,
     ];
-    readonly askAboutSteps: readonly [
+    readonly sendStepRequest: readonly [
       asked: {
         readonly replicaId: number;
         readonly method: StepMethod;
@@ -99,7 +99,7 @@ export interface ToHost {
       },
       answer: StepLinkAnswer,
     ];
-    readonly ask: readonly [
+    readonly query: readonly [
       asked: {
         readonly nodeId: string;
         readonly question: Uint8Array;

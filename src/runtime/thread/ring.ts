@@ -118,7 +118,7 @@ export class ThreadRing {
   }
 
   /** Publishes whether the reader is polling. After passing false, the reader must check the ring once more. */
-  looks(isPolling: boolean): void {
+  setPolling(isPolling: boolean): void {
     Atomics.store(this.#cells, POLLING, isPolling ? 1 : 0);
   }
 
@@ -195,9 +195,9 @@ export class RingPort implements ChannelPort {
   constructor(options: RingPortOptions) {
     this.#options = options;
     this.watch = {
-      began: () => {
+      started: () => {
         this.#isBusyPolling = true;
-        options.in.ring.looks(true);
+        options.in.ring.setPolling(true);
       },
       turned: () => {
         if (this.#hasNext()) this.#deliverNext();
@@ -290,7 +290,7 @@ export class RingPort implements ChannelPort {
   #schedulePoll(): void {
     if (this.#isPollScheduled) return;
     this.#isPollScheduled = true;
-    this.#options.in.ring.looks(true);
+    this.#options.in.ring.setPolling(true);
     this.#options.scheduler.setImmediate(() => {
       this.#isPollScheduled = false;
       this.#poll();
@@ -300,7 +300,7 @@ export class RingPort implements ChannelPort {
   /** Stops polling, unless the thread is busy-polling or a poll is scheduled. */
   #stopPolling(): void {
     if (this.#isBusyPolling || this.#isPollScheduled) return;
-    this.#options.in.ring.looks(false);
+    this.#options.in.ring.setPolling(false);
     // A record may have arrived between the last check and clearing the flag.
     if (this.#hasNext()) this.#schedulePoll();
   }

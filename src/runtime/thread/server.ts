@@ -28,7 +28,7 @@ import {
 interface ThreadServerOptions {
   readonly host: NodeHost;
   readonly group: ThreadGroup;
-  readonly line: ThreadChannel<ToMain, ToHost>;
+  readonly channel: ThreadChannel<ToMain, ToHost>;
   readonly cells: ThreadCells;
   /** Null on a standalone node, where no other node could take over. */
   readonly watch: HostWatch | null;
@@ -64,18 +64,18 @@ export class ThreadServer implements LogSink {
 
   /** Forwards log events to the main thread. */
   onEvents(events: readonly LogEvent[]): void {
-    const { line, group, host } = this.#options;
-    group.told(events);
+    const { channel, group, host } = this.#options;
+    group.trackLeadership(events);
     for (const event of events) {
       if (event.type !== "leaderKnown") continue;
       const replicaId = event.leaderReplicaId;
       const nodeId = host.nodeIdOf(replicaId);
-      if (nodeId !== null) line.post("leaderNamed", { replicaId, nodeId });
+      if (nodeId !== null) channel.post("leaderNamed", { replicaId, nodeId });
     }
     // Refresh first, so that the clock and lease that the main thread reads are no older than the events.
     this.refresh();
     const packed = packEvents(events);
-    line.post("events", packed, [packed.bytes.buffer, packed.lengths.buffer]);
+    channel.post("events", packed, [packed.bytes.buffer, packed.lengths.buffer]);
     // Send the view after the event, so that it is no older than the event.
     if (events.some(({ type }) => type === "leaderKnown")) this.#mirror.now();
   }
@@ -85,8 +85,8 @@ export class ThreadServer implements LogSink {
     const { host, group, cells } = this.#options;
     if (this.#isStopped) return;
     const { replica } = host;
-    const contactLeftMs = group.isLeader ? replica.contactLeftMs : -1;
-    cells.notifyMain({ machineTime: replica.machineTimeNow(), contactLeftMs });
+    const contactLeftMs = group.isLeader ? replica.leaseLeftMs : -1;
+    cells.notifyMain({ machineTime: replica.machineTimeNow(), leaseLeftMs: contactLeftMs });
   }
 
   #makePosts(): Omit<PostHandlers<ToHost>, "candidates"> {
@@ -117,7 +117,7 @@ export class ThreadServer implements LogSink {
         });
       },
       view: (view) => {
-        group.show(view);
+        group.updateMirror(view);
         host.membersChanged(view.members);
         this.#mirror.now();
       },
@@ -138,7 +138,7 @@ export class ThreadServer implements LogSink {
     const { admin, log } = host;
     return {
       start: async (view) => {
-        group.show(view);
+        group.updateMirror(view);
         await host.start(group);
         watch?.start();
         return this.#mirror.start();
@@ -150,15 +150,15 @@ export class ThreadServer implements LogSink {
       },
       forward: ({ leaderReplicaId, command }, abortSignal) =>
         host.link?.forward(leaderReplicaId, command, abortSignal) ?? { type: "refused" },
-      askAboutSteps: ({ replicaId, method, payload }) =>
-        host.stepLink?.ask(replicaId, method, payload) ?? { type: "unreached" },
-      ask: ({ nodeId, question, timeoutMs }) => {
+      sendStepRequest: ({ replicaId, method, payload }) =>
+        host.stepLink?.request(replicaId, method, payload) ?? { type: "unreached" },
+      query: ({ nodeId, question, timeoutMs }) => {
         const { link } = host;
         invariant(link !== null, "a standalone node has no other node to query");
-        return link.ask(nodeId, question, timeoutMs);
+        return link.query(nodeId, question, timeoutMs);
       },
       prepare: ({ workflow, input, timeoutMs }, abortSignal) => {
-        const { elsewhere } = host;
+        const { remoteDefinitions: elsewhere } = host;
         invariant(elsewhere !== null, "a standalone node has no other node to prepare a start");
         return elsewhere.prepare(workflow, input, { timeoutMs, abortSignal });
       },
@@ -205,7 +205,7 @@ export class ThreadServer implements LogSink {
 interface ThreadMirrorOptions {
   readonly host: Pick<NodeHost, "admin" | "cluster" | "replica">;
   readonly group: Pick<ClusterGroup, "members">;
-  readonly line: ThreadChannel<ToMain, ToHost>;
+  readonly channel: ThreadChannel<ToMain, ToHost>;
 }
 
 /** Polling interval for changes that have no event (configuration, connections, addresses), in ms. */
@@ -244,7 +244,7 @@ class ThreadMirror {
     const text = JSON.stringify(view);
     if (text === this.#lastSent) return;
     this.#lastSent = text;
-    this.#options.line.post("cluster", view);
+    this.#options.channel.post("cluster", view);
   }
 
   /** Stops sending, before the host stops. Idempotent. */

@@ -65,27 +65,27 @@ export class ThreadHost implements RaftHost {
   readonly #heartbeat: NodeJS.Timeout;
   readonly #cluster: ThreadCluster;
   #mirror: GroupMirror | null = null;
-  #elsewhere: RemoteDefinitions | null = null;
+  #remoteDefinitions: RemoteDefinitions | null = null;
   #stopping: Promise<void> | null = null;
 
   private constructor(options: ThreadHostOptions & HostDependencies, parts: OpenParts) {
     const { thread, opened, log } = parts;
-    const { line, cells } = thread;
+    const { channel, cells } = thread;
     this.#options = options;
     this.#parts = parts;
     this.log = log;
     this.limits = opened.limits;
-    this.link = opened.isCluster ? linkOver(line) : null;
-    this.stepLink = opened.isCluster ? stepLinkOver(line) : null;
+    this.link = opened.isCluster ? linkOver(channel) : null;
+    this.stepLink = opened.isCluster ? stepLinkOver(channel) : null;
     this.#cluster = new ThreadCluster({
       nodeId: options.nodeId,
       nodeIdOf: (replicaId) => this.nodeIdOf(replicaId),
     });
     thread.cluster = this.#cluster;
     this.admin = {
-      ...adminOver(line),
+      ...adminOver(channel),
       info: () => {
-        if (this.#stopping !== null || thread.isGone) throw new RuntimeClosedError();
+        if (this.#stopping !== null || thread.hasExited) throw new RuntimeClosedError();
         return this.#cluster.info();
       },
     };
@@ -107,9 +107,9 @@ export class ThreadHost implements RaftHost {
       // Start the thread first, so that it loads its modules while the database is checked and opened here.
       thread = new HostThread(options);
       database = await openShared(directory, options);
-      const opened = await thread.line.call("open", null);
+      const opened = await thread.channel.call("open", null);
       const log = new ThreadLog({
-        line: thread.line,
+        channel: thread.channel,
         cells: thread.cells,
         group: ONLY_GROUP,
         opened,
@@ -130,8 +130,8 @@ export class ThreadHost implements RaftHost {
     }
   }
 
-  get elsewhere(): RemoteDefinitions | null {
-    return this.#elsewhere;
+  get remoteDefinitions(): RemoteDefinitions | null {
+    return this.#remoteDefinitions;
   }
 
   nodeIdOf(replicaId: number): string | null {
@@ -144,20 +144,20 @@ export class ThreadHost implements RaftHost {
   async start(group: ClusterGroup): Promise<void> {
     const { thread, opened } = this.#parts;
     const { catalog, nodeId } = this.#options;
-    const { line } = thread;
+    const { channel } = thread;
     thread.map.update(group.members());
-    const mirror = new GroupMirror({ group, catalog, line });
+    const mirror = new GroupMirror({ group, catalog, channel });
     this.#mirror = mirror;
     thread.group = group;
-    thread.show = mirror;
+    thread.mirror = mirror;
     if (opened.isCluster) this.#cluster.membersChanged(group.members());
-    this.#cluster.take(await line.call("start", mirror.view()));
+    this.#cluster.update(await channel.call("start", mirror.view()));
     if (!opened.isCluster) return;
     mirror.start();
-    this.#elsewhere = {
+    this.#remoteDefinitions = {
       versionsOf: (name) => remoteVersions(name, { nodeId, group }),
       prepare: (workflow, input, { timeoutMs, abortSignal }) =>
-        line.call("prepare", { workflow, input, timeoutMs }, abortSignal),
+        channel.call("prepare", { workflow, input, timeoutMs }, abortSignal),
     };
   }
 
@@ -174,24 +174,24 @@ export class ThreadHost implements RaftHost {
 
   publish(): void {
     this.#mirror?.now();
-    this.#parts.thread.line.post("publish", null);
+    this.#parts.thread.channel.post("publish", null);
   }
 
   closing(): void {
-    this.#parts.thread.line.post("closing", null);
+    this.#parts.thread.channel.post("closing", null);
   }
 
   figures(): Promise<HostFigures> {
-    return this.#parts.thread.line.call("figures", null);
+    return this.#parts.thread.channel.call("figures", null);
   }
 
   async transferToVoter(to?: string): Promise<void> {
     const { thread, opened } = this.#parts;
-    if (opened.isCluster) await thread.unlessGone(thread.line.call("transferToVoter", to));
+    if (opened.isCluster) await thread.unlessExited(thread.channel.call("transferToVoter", to));
   }
 
   fail(error: unknown): void {
-    this.#parts.thread.line.post("fail", failureOf(error));
+    this.#parts.thread.channel.post("fail", failureOf(error));
   }
 
   stop(): Promise<void> {
@@ -202,7 +202,7 @@ export class ThreadHost implements RaftHost {
   async end(): Promise<void> {
     const { thread, database } = this.#parts;
     try {
-      await thread.unlessGone(thread.line.call("end", null));
+      await thread.unlessExited(thread.channel.call("end", null));
     } finally {
       await thread.end();
       await database.close();
@@ -222,7 +222,7 @@ export class ThreadHost implements RaftHost {
     // Otherwise the host would stop without the latest state, and the next start would apply those entries again.
     this.log.hurry();
     try {
-      await thread.unlessGone(thread.line.call("stop", null));
+      await thread.unlessExited(thread.channel.call("stop", null));
     } finally {
       this.#stopSending();
     }
@@ -236,29 +236,33 @@ export class ThreadHost implements RaftHost {
 }
 
 /** Returns a link to remote leaders that goes through the host's thread. */
-function linkOver(line: ThreadChannel<ToHost, ToMain>): LeaderLink {
+function linkOver(channel: ThreadChannel<ToHost, ToMain>): LeaderLink {
   return {
     forward: async (leaderReplicaId, command, abortSignal) => {
       try {
         // Copy, because posting a view would clone its whole buffer.
         const call = { leaderReplicaId, command: command.slice() };
-        return await line.call("forward", call, abortSignal);
+        return await channel.call("forward", call, abortSignal);
       } catch {
         // The caller has aborted, or the thread has ended.
         return { type: "unknown" };
       }
     },
-    ask: (nodeId, question, timeoutMs) =>
-      line.call("ask", { nodeId, question: question.slice(), timeoutMs }),
+    query: (nodeId, question, timeoutMs) =>
+      channel.call("query", { nodeId, question: question.slice(), timeoutMs }),
   };
 }
 
 /** Returns a link for step messages that goes through the host's thread. */
-function stepLinkOver(line: ThreadChannel<ToHost, ToMain>): StepLink {
+function stepLinkOver(channel: ThreadChannel<ToHost, ToMain>): StepLink {
   return {
-    ask: async (replicaId, method, payload) => {
+    request: async (replicaId, method, payload) => {
       try {
-        return await line.call("askAboutSteps", { replicaId, method, payload: payload.slice() });
+        return await channel.call("sendStepRequest", {
+          replicaId,
+          method,
+          payload: payload.slice(),
+        });
       } catch {
         // The thread has ended.
         return { type: "unclear" };
@@ -267,21 +271,21 @@ function stepLinkOver(line: ThreadChannel<ToHost, ToMain>): StepLink {
   };
 }
 
-function adminOver(line: ThreadChannel<ToHost, ToMain>): Omit<HostAdmin, "info"> {
+function adminOver(channel: ThreadChannel<ToHost, ToMain>): Omit<HostAdmin, "info"> {
   return {
     // Validate here, because only plain values can be sent to the thread.
     remove: async (nodeId, options) => {
       const callTimeout = removalTimeout(nodeId, options);
-      await line.call("remove", { nodeId, options: { callTimeout } });
+      await channel.call("remove", { nodeId, options: { callTimeout } });
     },
     transfer: async (options) => {
       const { nodeId, drainMs, timeoutMs } = transferBounds(options);
       const to = nodeId === "" ? undefined : nodeId;
-      return line.call("transfer", { to, drain: drainMs, callTimeout: timeoutMs });
+      return channel.call("transfer", { to, drain: drainMs, callTimeout: timeoutMs });
     },
     leave: async (options) => {
       const { drainMs, timeoutMs } = leaveBounds(options);
-      await line.call("leave", { drain: drainMs, callTimeout: timeoutMs });
+      await channel.call("leave", { drain: drainMs, callTimeout: timeoutMs });
     },
   };
 }

@@ -82,7 +82,7 @@ export class NodeGuard implements RunGuard {
   }
 
   turnStarted(turns: WatchedTurns): void {
-    this.#watch.began(turns);
+    this.#watch.started(turns);
   }
 
   turnEnded(): void {

@@ -98,7 +98,7 @@ export class TurnWatch {
   }
 
   /** Called when a turn of a run starts. */
-  began(turns: WatchedTurns): void {
+  started(turns: WatchedTurns): void {
     const cells = this.#cells;
     const { watchId } = turns;
     if (watchId === 0 || this.#owners[watchId % SLOTS] !== watchId) this.#write(turns);

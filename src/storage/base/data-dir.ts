@@ -118,8 +118,8 @@ export class DataDir extends DataPaths {
    *
    * @throws {DataDirLockedError} when it is in use for longer than `lockTimeoutMs`.
    */
-  static take(options: DataDirOptions): Promise<DataDir> {
-    return DataDir.acquire(options, new LockDeadline(options));
+  static acquire(options: DataDirOptions): Promise<DataDir> {
+    return DataDir.acquireBy(options, new LockDeadline(options));
   }
 
   /**
@@ -128,7 +128,7 @@ export class DataDir extends DataPaths {
    * @throws {InvalidArgumentError} when the path cannot be a directory, or this process may not use it.
    * @throws {DataDirLockedError} when it is in use for longer than `lockTimeoutMs`.
    */
-  static async acquire(options: DataDirOptions, deadline: LockDeadline): Promise<DataDir> {
+  static async acquireBy(options: DataDirOptions, deadline: LockDeadline): Promise<DataDir> {
     await makeUsable(options.dataDir).catch((cause: NodeJS.ErrnoException) => {
       throw new InvalidArgumentError(
         {

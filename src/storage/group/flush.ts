@@ -15,7 +15,7 @@ export interface StateFlush {
 
 /** Rows of an incoming snapshot. They are written to a range that is not read yet. */
 export interface StagedRows {
-  /** Generation that `StateRanges.begin` returned. */
+  /** Generation that `StateRanges.startStaging` returned. */
   readonly generation: number;
   readonly keys: readonly string[];
   readonly values: readonly Uint8Array[];

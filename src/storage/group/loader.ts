@@ -59,7 +59,7 @@ export function emptyLog({ appliedIndex, appliedTerm }: GroupRecord): LoadedLog 
     hardState: { term: appliedTerm, vote: 0, commit: appliedIndex },
     toldIndex: appliedIndex,
     index: new LogIndex({ index: appliedIndex, term: appliedTerm }),
-    places: new EntryPositions(appliedIndex),
+    positions: new EntryPositions(appliedIndex),
   };
 }
 

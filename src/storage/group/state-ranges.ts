@@ -82,7 +82,7 @@ export class StateRanges {
   }
 
   /** Starts staging a new range and returns its generation. */
-  begin(): number {
+  startStaging(): number {
     invariant(this.#staged === null, () => `generation ${this.#staged} is being filled already`);
     this.#newest += 1;
     this.#staged = this.#newest;
@@ -134,7 +134,7 @@ export class StateRanges {
   }
 
   /** Adds deletions of the rows found by {@link read} to a batch. */
-  take(rows: RemovedRows): void {
+  addDeletions(rows: RemovedRows): void {
     for (const key of this.#keys) {
       rows.keys.push(key);
       rows.values.push(null);

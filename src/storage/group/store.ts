@@ -31,7 +31,7 @@ import { invariant } from "../../util/assert.ts";
 import { groupMetaKey, statePrefix } from "../base/keys.ts";
 import {
   type EntryPosition,
-  type GroupStanding,
+  type GroupLogState,
   isWhole,
   type JournalPart,
 } from "../journal/journal-record.ts";
@@ -95,7 +95,7 @@ export class GroupStore implements LogStorage {
     this.#location = parts.location;
     this.#limits = parts.limits;
     this.#index = parts.log.index;
-    this.#positions = parts.log.places;
+    this.#positions = parts.log.positions;
     this.#hardState = parts.log.hardState;
     this.#toldIndex = parts.log.toldIndex;
     this.#readEntry = parts.readEntry;
@@ -134,7 +134,7 @@ export class GroupStore implements LogStorage {
   }
 
   /** Hard state and last entry of the log. */
-  get standing(): GroupStanding {
+  get logState(): GroupLogState {
     const { lastIndex: index, lastTerm: term } = this.#index;
     const { group } = this;
     return { group, hardState: this.#hardState, toldIndex: this.#toldIndex, last: { index, term } };
@@ -233,7 +233,7 @@ export class GroupStore implements LogStorage {
   prepareFlush(part: GroupFlush): JournalPart {
     const { group, entries, installed } = part;
     const hardState = part.hardState ?? this.#hardState;
-    checkFlush(part, { standing: this.standing, hardState, index: this.#index });
+    checkFlush(part, { logState: this.logState, hardState, index: this.#index });
     const origin = installed ? { index: installed.index, term: installed.term } : null;
     const toldIndex = Math.max(this.#toldIndex, part.toldIndex ?? 0, origin?.index ?? 0);
     return { group, hardState, toldIndex, origin, entries };
@@ -241,7 +241,7 @@ export class GroupStore implements LogStorage {
 
   /** The journal part that starts this group's log, for a journal that has no record of it. Used by NodeStore. */
   get originPart(): JournalPart {
-    const { group, hardState, toldIndex, last } = this.standing;
+    const { group, hardState, toldIndex, last } = this.logState;
     return { group, hardState, toldIndex, origin: last, entries: [] };
   }
 
@@ -277,7 +277,7 @@ export class GroupStore implements LogStorage {
   prepareSave(part: GroupSave, numbers: BatchNumbers, rows: BatchRows): GroupRecord {
     const { state, staged } = part;
     checkSave(part, { record: this.#record, index: this.#index, ranges: this.ranges });
-    this.ranges.take(rows);
+    this.ranges.addDeletions(rows);
     if (staged !== undefined) this.#put(staged.generation, staged, rows);
     if (state === null) return this.#record;
     this.#put(state.generation, state.changes, rows);
@@ -303,7 +303,7 @@ export class GroupStore implements LogStorage {
   prepareSwitch(installed: SnapshotSwitch, numbers: BatchNumbers, rows: BatchRows): GroupRecord {
     const { index: appliedIndex, term: appliedTerm, generation, confState } = installed;
     checkSwitch(generation, this.ranges);
-    this.ranges.take(rows);
+    this.ranges.addDeletions(rows);
     return this.#putRecord(
       {
         ...this.#record,
@@ -359,7 +359,7 @@ export class GroupStore implements LogStorage {
     const place = this.#positions.get(index);
     const term = this.#index.term(index);
     const data = this.#readEntry(place);
-    if (isWhole(data, { group, index, term, place }))
+    if (isWhole(data, { group, index, term, position: place }))
       return { index, term, type: place.type, data };
     throw new StorageCorruptedError({
       dataDir: this.#location,
@@ -425,7 +425,7 @@ function trailingOf(
 
 /** The state of a group's log before a flush. */
 interface FlushBase {
-  readonly standing: GroupStanding;
+  readonly logState: GroupLogState;
   /** The hard state after the flush. */
   readonly hardState: HardState;
   readonly index: LogIndex;
@@ -443,7 +443,7 @@ interface SaveBase {
  * stored.
  */
 function checkFlush(part: GroupFlush, base: FlushBase): void {
-  const { standing, hardState } = base;
+  const { logState: standing, hardState } = base;
   const { installed, entries } = part;
   checkEntries(part, base);
   checkHardState(standing.hardState, hardState);
@@ -502,7 +502,7 @@ function checkSave({ state, staged }: GroupSave, base: SaveBase): void {
 
 function checkEntries(
   { entries, installed }: GroupFlush,
-  { standing, hardState, index }: FlushBase,
+  { logState: standing, hardState, index }: FlushBase,
 ): void {
   const first = entries[0];
   if (first === undefined) return;

@@ -135,7 +135,7 @@ export class JournalOnDisk implements JournalFiles {
       const descriptor = this.#openToWrite(file);
       const pending: PendingWrite = { file, descriptor, at, bytes, done: 0, resolve, reject };
       this.#pending = pending;
-      this.#poll?.began();
+      this.#poll?.started();
       this.#startedAt = performance.now();
       const isSmall =
         bytes.length <= BLOCKING_WRITE_BYTES_MAX && this.#averageMs <= BLOCKING_WRITE_MS_MAX;

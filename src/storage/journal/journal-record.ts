@@ -40,7 +40,7 @@ export interface JournalPart {
 }
 
 /** The state of a group's log at one moment. */
-export interface GroupStanding {
+export interface GroupLogState {
   readonly group: number;
   readonly hardState: HardState;
   readonly toldIndex: number;
@@ -51,7 +51,7 @@ export interface GroupStanding {
 /** Stored in the first frame of a file: the node's identity and the state of its logs before the file's first flush. */
 export interface JournalBase {
   readonly identity: NodeIdentity;
-  readonly groups: readonly GroupStanding[];
+  readonly groups: readonly GroupLogState[];
 }
 
 /** One append to the journal. */
@@ -76,7 +76,7 @@ export interface EntryPosition {
 export interface FoundEntry {
   readonly index: number;
   readonly term: number;
-  readonly place: EntryPosition;
+  readonly position: EntryPosition;
 }
 
 /** The part of one group as it was read from the journal. */
@@ -113,7 +113,7 @@ export interface PreparedFrame {
   /** Writes the frame to the start of `into`, overwriting its contents. */
   write(into: Buffer): void;
   /** Returns the position that each entry's data will have, per part, if the frame starts at `at`. */
-  places(at: number): readonly (readonly EntryPosition[])[];
+  positions(at: number): readonly (readonly EntryPosition[])[];
 }
 
 /** Prepares a frame for a file. */
@@ -147,7 +147,7 @@ export function prepareFrame(append: JournalAppend, file: number): PreparedFrame
       }
       into.fill(0, at, aligned(end));
     },
-    places(frameAt) {
+    positions(frameAt) {
       let at = frameAt + FRAME_BYTES + head.length;
       let next = 0;
       return parts.map(({ entries }) =>
@@ -192,7 +192,7 @@ export function readFrame(
   }
   for (const { group, entries } of parts) {
     for (const entry of entries) {
-      const { place } = entry;
+      const { position: place } = entry;
       const data = view.subarray(place.at, place.at + place.length);
       if (!isWhole(data, { group, ...entry })) return null;
     }
@@ -231,7 +231,7 @@ export function hasLaterFrame(
 
 /** Returns true if an entry's data matches its checksum. */
 export function isWhole(data: Uint8Array, entry: FoundEntry & { readonly group: number }): boolean {
-  const { group, index, term, place } = entry;
+  const { group, index, term, position: place } = entry;
   return entryChecksum(group, { index, term, type: place.type, data }) === place.checksum;
 }
 
@@ -278,7 +278,7 @@ function partRecord(part: JournalPart, checksums: number[]): raftwork.IJournalGr
   };
 }
 
-function standingRecord(standing: GroupStanding): raftwork.IJournalGroupRecord {
+function standingRecord(standing: GroupLogState): raftwork.IJournalGroupRecord {
   const { group, hardState, toldIndex, last } = standing;
   return { group, ...hardState, toldIndex, ...originFields(last) };
 }
@@ -290,7 +290,7 @@ function originFields(origin: LogPosition | null): raftwork.IJournalGroupRecord 
 
 function foundBase(record: raftwork.IJournalBase | null | undefined): JournalBase | null {
   if (record === null || record === undefined) return null;
-  const groups = (record.groups ?? []).map((part): GroupStanding => {
+  const groups = (record.groups ?? []).map((part): GroupLogState => {
     const { group, hardState, toldIndex, origin } = foundPart(part, { file: 0, at: 0 });
     if (origin === null) {
       throw new MalformedBytesError({
@@ -341,7 +341,7 @@ function foundPart(
       const checksum = uint32(entry.checksum, "journal.entry.checksum");
       cursor.at += length;
       const term = uint64(entry.term, "journal.entry.term");
-      return { index: first + offset, term, place: { file, at, length, type, checksum } };
+      return { index: first + offset, term, position: { file, at, length, type, checksum } };
     }),
   };
 }

@@ -12,7 +12,7 @@ import { invariant } from "../../util/assert.ts";
 import type { JournalFiles } from "../table/key-value-store.ts";
 import {
   type EntryPosition,
-  type GroupStanding,
+  type GroupLogState,
   type JournalBase,
   type JournalPart,
   prepareFrame,
@@ -41,7 +41,7 @@ export interface JournalFlush {
   /** Number of the newest durable database batch. */
   readonly saved: number;
   /** Returns the hard state and last entry of every group before the append. */
-  readonly standings: () => readonly GroupStanding[];
+  readonly standings: () => readonly GroupLogState[];
 }
 
 /** The current file, and the position of the next frame in it. */
@@ -147,7 +147,7 @@ export class Journal {
     const buffer = this.#bufferOf(frame.bytes);
     frame.write(buffer);
     await this.#files.write(position.file, position.at, buffer);
-    const places = frame.places(position.at);
+    const places = frame.positions(position.at);
     position.at += frame.bytes;
     this.#number = number;
     this.#durableFile = position.file;

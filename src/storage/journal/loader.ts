@@ -13,7 +13,7 @@ import {
   type FoundAppend,
   type FoundEntry,
   type FoundPart,
-  type GroupStanding,
+  type GroupLogState,
   hasLaterFrame,
   JournalDamage,
   type LogPosition,
@@ -28,7 +28,7 @@ export interface LoadedLog {
   /** Index through which entries had been applied and their effects reported to listeners. */
   toldIndex: number;
   index: LogIndex;
-  places: EntryPositions;
+  positions: EntryPositions;
 }
 
 /** A journal as it was read from its files. */
@@ -62,7 +62,7 @@ export async function loadJournal(files: JournalFiles): Promise<LoadedJournal | 
   for (const file of numbers) {
     const size = await files.size(file);
     const bytes = files.read(file, { at: 0, length: size });
-    const found = reader.takeFile(file, bytes);
+    const found = reader.readFile(file, bytes);
     if (found === null) {
       // Only the last file can have been created but not yet written.
       if (file !== numbers.at(-1))
@@ -99,7 +99,7 @@ class JournalReader {
   #saved = 0;
 
   /** Reads the frames of a file. Returns null if it has no valid first frame. */
-  takeFile(file: number, bytes: Uint8Array): Pick<LoadedJournal, "lastAt" | "end"> | null {
+  readFile(file: number, bytes: Uint8Array): Pick<LoadedJournal, "lastAt" | "end"> | null {
     let at = 0;
     let lastAt = 0;
     for (;;) {
@@ -142,12 +142,12 @@ class JournalReader {
     for (const standing of base.groups) this.#checkBase(file, standing);
   }
 
-  #initGroup({ group, hardState, toldIndex, last }: GroupStanding): void {
+  #initGroup({ group, hardState, toldIndex, last }: GroupLogState): void {
     this.#groups.set(group, { hardState, toldIndex, ...emptyLog(last) });
   }
 
   /** Checks a group's base against the end of the previous file. A group that is missing there was added without a log. */
-  #checkBase(file: number, standing: GroupStanding): void {
+  #checkBase(file: number, standing: GroupLogState): void {
     const { group, hardState, last } = standing;
     const found = this.#groups.get(group);
     if (found === undefined) {
@@ -243,18 +243,18 @@ function appendTo(log: LoadedLog, entries: readonly FoundEntry[]): void {
   const lastSkipped = entries.findLast(({ index }) => index <= trimmedIndex);
   if (lastSkipped === undefined) {
     log.index.truncateFrom(first);
-    log.places.truncateFrom(first);
+    log.positions.truncateFrom(first);
   } else {
     Object.assign(log, emptyLog(lastSkipped));
   }
-  for (const { index, term, place } of entries) {
+  for (const { index, term, position: place } of entries) {
     if (index <= (lastSkipped?.index ?? 0)) continue;
     const bytes = entryBytes({ type: place.type, index, term, data: NO_BYTES }) + place.length;
     log.index.append({ index, term, bytes });
-    log.places.append(place);
+    log.positions.append(place);
   }
 }
 
-function emptyLog(origin: LogPosition): { index: LogIndex; places: EntryPositions } {
-  return { index: new LogIndex(origin), places: new EntryPositions(origin.index) };
+function emptyLog(origin: LogPosition): { index: LogIndex; positions: EntryPositions } {
+  return { index: new LogIndex(origin), positions: new EntryPositions(origin.index) };
 }

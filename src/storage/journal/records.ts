@@ -48,7 +48,7 @@ export interface GroupRecord {
 }
 
 /** Contents of the file WITNESS. */
-export interface WitnessRecord {
+export interface WatermarkRecord {
   readonly identity: NodeIdentity;
   /** Number of a flush that was durable when the file was written. */
   readonly flushNumber: number;
@@ -98,12 +98,12 @@ export function decodeNodeRecord(value: Uint8Array): NodeRecord {
 }
 
 /** Encodes the file WITNESS, without its checksum. */
-export function encodeWatermark(record: WitnessRecord): Uint8Array {
+export function encodeWatermark(record: WatermarkRecord): Uint8Array {
   return raftwork.WitnessRecord.encode(record).finish();
 }
 
 /** Decodes the file WITNESS. @throws {MalformedBytesError} when the bytes are not such a record. */
-export function decodeWatermark(value: Uint8Array): WitnessRecord {
+export function decodeWatermark(value: Uint8Array): WatermarkRecord {
   const record = decodeWith("witness", () => raftwork.WitnessRecord.decode(value));
   return {
     identity: decodeIdentity(record.identity),

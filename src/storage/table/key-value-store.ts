@@ -88,7 +88,7 @@ export interface StorageBackend {
   readonly location: string;
   readonly keyValue: KeyValueStore;
   readonly journal: JournalFiles;
-  readonly witness: WatermarkFile;
+  readonly watermark: WatermarkFile;
   /** Addresses of the members. */
   readonly peers: HintFile;
   /** Closes the store and releases the lock. Idempotent. */

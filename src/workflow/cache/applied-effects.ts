@@ -43,11 +43,11 @@ export class AppliedEffects {
   }
 
   /** Handles one effect. Effects must come in log order. */
-  take(effect: Effect): void {
+  handle(effect: Effect): void {
     // Retired runs have ended, so nothing of them is in memory.
     if (effect.type === "retired") return;
     if (effect.type === "membersChanged") {
-      this.#dispatcher.places.membersChanged();
+      this.#dispatcher.workers.membersChanged();
       this.#listener.membersChanged(effect.members);
       return;
     }
@@ -105,7 +105,7 @@ export class AppliedEffects {
     const forkedFrom = command.type === "RunStart" ? command.forkedFrom : undefined;
     if (forkedFrom !== undefined) slot.freshFrom = firstOwn(forkedFrom);
     // A fork already has a history, so it is hydrated like an existing run.
-    const executor = forkedFrom === undefined ? this.#cachedRuns.begin(slot) : null;
+    const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot) : null;
     if (executor !== null) {
       this.#dispatcher.started(slot, executor);
       executor.append(event);
@@ -122,9 +122,9 @@ export class AppliedEffects {
 
   #appended(run: ActiveRun, event: RunEvent): void {
     const { command } = event;
-    if (command.type === "Checkpoint") this.#assigned?.attemptOver(run, command.key);
+    if (command.type === "Checkpoint") this.#assigned?.attemptEnded(run, command.key);
     if (command.type === "StepAttemptFailed") {
-      this.#assigned?.attemptOver(run, command.key, command.attempt);
+      this.#assigned?.attemptEnded(run, command.key, command.attempt);
     }
     // Do not hydrate a suspended run that is paused, or that a later command of the same batch has ended.
     const slot = isParked(run) ? this.#slots.get(run) : this.#slots.wake(run);

@@ -62,7 +62,7 @@ export class CachedRuns {
     this.#hydration = new Hydration({
       state,
       group: log.group,
-      atOnceMax: hydrationsMax,
+      concurrencyMax: hydrationsMax,
       onError: onFatal,
     });
     if (options.guard.isRecovering) this.#recovery = this.#crashLoopRecovery();
@@ -82,7 +82,7 @@ export class CachedRuns {
    * Creates the executor of a run that was just started. Returns null if its definition is not registered, or if it must be hydrated like
    * an existing run: the start may be new only to the state, and the run's first turn may have crashed the node before.
    */
-  begin(slot: RunSlot): RunExecutor | null {
+  start(slot: RunSlot): RunExecutor | null {
     const registered = this.definitionOf(slot);
     const { guard } = this.#options;
     if (registered === undefined || guard.suspicionOf(slot.run) !== null) return null;
@@ -265,7 +265,7 @@ interface HydrationRequest {
 export class Hydration {
   readonly #state: StateReader;
   readonly #group: number;
-  readonly #atOnceMax: number;
+  readonly #concurrencyMax: number;
   readonly #tasks: TaskGroup;
   /** May hold a hundred thousand requests after a start. */
   #waiting = new Fifo<HydrationRequest>();
@@ -274,12 +274,12 @@ export class Hydration {
   constructor(options: {
     state: StateReader;
     group: number;
-    atOnceMax: number;
+    concurrencyMax: number;
     onError: (error: unknown) => void;
   }) {
     this.#state = options.state;
     this.#group = options.group;
-    this.#atOnceMax = options.atOnceMax;
+    this.#concurrencyMax = options.concurrencyMax;
     this.#tasks = new TaskGroup(options.onError);
   }
 
@@ -301,7 +301,7 @@ export class Hydration {
   }
 
   #next(): void {
-    while (this.#reading < this.#atOnceMax) {
+    while (this.#reading < this.#concurrencyMax) {
       const request = this.#waiting.take();
       if (request === undefined) return;
       this.#reading += 1;
@@ -496,7 +496,7 @@ export class CrashLoopRecovery {
       slot.onSettled ??= [];
       slot.onSettled.push({
         through: slot.run.lastSeq,
-        tell: () => {
+        notify: () => {
           this.#current = null;
           this.#scheduleNext();
         },

@@ -13,7 +13,7 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import { areChildrenAsked } from "../dispatch/child-cancels.ts";
+import { areChildCancelsRequested } from "../dispatch/child-cancels.ts";
 import type { ActiveRunSource } from "../dispatch/dispatcher.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
 import { timedOperation } from "../dispatch/timers.ts";
@@ -67,7 +67,7 @@ export class Eviction {
   entered(slot: RunSlot): void {
     if (this.#stopped) return;
     this.#cached.add(slot);
-    slot.residentBytes ??= 0;
+    slot.cachedBytes ??= 0;
     this.active(slot);
     this.#armSweep();
     this.#armTrim();
@@ -76,18 +76,18 @@ export class Eviction {
   /** Records activity of a run, and its history size. */
   active(slot: RunSlot): void {
     slot.activeAt = this.#sweeps;
-    const { residentBytes, run } = slot;
+    const { cachedBytes: residentBytes, run } = slot;
     if (residentBytes === null || residentBytes === run.historyBytes) return;
     this.#bytes += run.historyBytes - residentBytes;
-    slot.residentBytes = run.historyBytes;
+    slot.cachedBytes = run.historyBytes;
     if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
   }
 
   /** Records that a run has left the cache. */
   left(slot: RunSlot): void {
     this.#cached.delete(slot);
-    this.#bytes -= slot.residentBytes ?? 0;
-    slot.residentBytes = null;
+    this.#bytes -= slot.cachedBytes ?? 0;
+    slot.cachedBytes = null;
   }
 
   /** Stops evicting. Idempotent. */
@@ -148,7 +148,7 @@ export class Eviction {
     const { isAnchored, evict } = this.#options;
     for (const slot of this.#cached) {
       if (isEnough()) return;
-      if (this.#sweeps - slot.activeAt < sweeps || (slot.residentBytes ?? 0) < bytesMin) continue;
+      if (this.#sweeps - slot.activeAt < sweeps || (slot.cachedBytes ?? 0) < bytesMin) continue;
       if (!isAnchored(slot)) continue;
       this.left(slot);
       evict(slot);
@@ -171,9 +171,9 @@ export function isAnchored(
   { now, runs }: { readonly now: number; readonly runs: ActiveRunSource },
 ): boolean {
   const { executor, run } = slot;
-  if (executor === null || slot.closures > 0 || !executor.isAtRest) return false;
+  if (executor === null || slot.closures > 0 || !executor.isIdle) return false;
   // New events wait in the history, and everything else starts when the run resumes.
-  if (executor.isHeld) return [...slot.tasks.values()].every((task) => task.isAtRest);
+  if (executor.isHeld) return [...slot.tasks.values()].every((task) => task.isIdle);
   // No event follows an adoption.
   if (hasUnadopted(run)) return false;
   for (const { key, work } of executor.pending()) {
@@ -183,5 +183,5 @@ export function isAnchored(
     // A step is anchored only between two attempts, by the retry timer in the state.
     if (work.type === "step" && (timer.attempt === 0 || timer.deadline <= now)) return false;
   }
-  return areChildrenAsked(slot, executor, runs);
+  return areChildCancelsRequested(slot, executor, runs);
 }

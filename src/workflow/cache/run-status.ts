@@ -1,11 +1,11 @@
 /**
- * RunStatusReader reports the status of active runs on this node: what they wait for, and why they are blocked. `askRun` queries the
+ * RunStatusReader reports the status of active runs on this node: what they wait for, and why they are blocked. `queryRun` queries the
  * function of one.
  */
 import type { RunSummary } from "../../api/description.ts";
 import { WorkflowNotRegisteredError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { waitingPlace } from "../../machine/queues.ts";
+import { waitingQueueEntry } from "../../machine/queues.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
 import type { RunExecutor } from "../execution/executor.ts";
@@ -55,7 +55,7 @@ export class RunStatusReader {
     if (this.#cachedRuns.definitionOf({ run }) === undefined) return "definition";
     if (this.#slots.get(run)?.executor?.state === "blocked") return "blocked";
     if (run.pauseSeq !== null) return "paused";
-    return waitingPlace(run) === undefined ? "operation" : "queue";
+    return waitingQueueEntry(run) === undefined ? "operation" : "queue";
   }
 
   /** Returns why a run cannot continue here: it is blocked, or its definition is not registered. Null if it can. */
@@ -99,14 +99,14 @@ export class RunStatusReader {
 }
 
 /** Result of a query. */
-export type Asked<T> =
+export type QueryResult<T> =
   | { readonly type: "answered"; readonly answer: T }
   /** The run has ended meanwhile, or the state was replaced: look it up again. */
   | { readonly type: "moved" }
   /** This node cannot run it: its definition is missing (null), or it is blocked. */
   | { readonly type: "unable"; readonly blockedBy: Error | null };
 
-interface AskOptions<T> {
+interface RunQueryOptions<T> {
   readonly slots: RunSlots;
   readonly residents: CachedRuns;
   /** Called between two turns. */
@@ -114,7 +114,10 @@ interface AskOptions<T> {
 }
 
 /** Queries the function of an active run, once it has consumed all current events. Rejects if the query throws. */
-export async function askRun<T>(run: RunName, options: AskOptions<T>): Promise<Asked<T>> {
+export async function queryRun<T>(
+  run: RunName,
+  options: RunQueryOptions<T>,
+): Promise<QueryResult<T>> {
   const { slots, residents, question } = options;
   const active = slots.active(run);
   if (active === undefined) return { type: "moved" };
@@ -142,7 +145,7 @@ export async function askRun<T>(run: RunName, options: AskOptions<T>): Promise<A
     };
     const wait = (): void => {
       slot.onSettled ??= [];
-      slot.onSettled.push({ through, tell: ask });
+      slot.onSettled.push({ through, notify: ask });
     };
     if (slot.isSettled(through)) ask();
     else wait();

@@ -133,7 +133,7 @@ export class StateHost implements LogSink {
     this.#proposals = options.proposals;
     this.#listener = options.listener;
     this.#leaderKnown = options.leaderKnown;
-    const { appliedIndex, toldIndex, generation } = options.log.position;
+    const { appliedIndex, notifiedIndex: toldIndex, generation } = options.log.position;
     this.#appliedIndex = appliedIndex;
     this.#answeredIndex = appliedIndex;
     this.#pace = new SavePace({
@@ -341,7 +341,7 @@ export class StateHost implements LogSink {
   #maybeSave(): void {
     if (!this.#pace.isDue) return;
     const { appliedIndex } = this;
-    this.#pace.given();
+    this.#pace.submitted();
     const changes = this.overlay.take();
     this.#log.save({ appliedIndex, generation: this.#generation, changes });
   }
@@ -434,7 +434,7 @@ export class SavePace {
   }
 
   /** Records that all changes were handed to the log. */
-  given(): void {
+  submitted(): void {
     this.#submittedIndex = this.#appliedIndex;
     this.#bytes = 0;
     this.#isRequested = false;
@@ -451,7 +451,7 @@ export class SavePace {
   restart(index: number): void {
     this.#appliedIndex = index;
     this.#savedIndex = index;
-    this.given();
+    this.submitted();
   }
 
   /** Makes every change due at once, for shutdown. */

@@ -18,23 +18,23 @@ export interface CallHandler {
   /** Returns the error to reject with at the timeout. */
   timedOut(): Error;
   /** Called when the call ends, for any reason. */
-  over(): void;
+  ended(): void;
 }
 
-export interface CallDependencies<T> {
+export interface BoundedCallOptions<T> {
   readonly scheduler: Scheduler;
   /** Calls in flight. */
   readonly calls: ChurnSet<BoundedCall<never>>;
-  readonly begin: (call: BoundedCall<T>) => CallHandler;
+  readonly start: (call: BoundedCall<T>) => CallHandler;
 }
 
 /** Starts a bounded call. */
-export function callWithin<T>(bounds: WaitBounds, frame: CallDependencies<T>): Promise<T> {
+export function callWithin<T>(bounds: WaitBounds, dependencies: BoundedCallOptions<T>): Promise<T> {
   const { abortSignal } = bounds;
   if (abortSignal?.aborted === true) return Promise.reject(reasonOf(abortSignal));
   return new Promise<T>((resolve, reject) => {
-    const call = new Call<T>({ resolve, reject, bounds, frame });
-    call.begin();
+    const call = new Call<T>({ resolve, reject, bounds, dependencies });
+    call.start();
   });
 }
 
@@ -42,7 +42,7 @@ class Call<T> implements BoundedCall<T> {
   readonly #resolve: (answer: T) => void;
   readonly #reject: (error: unknown) => void;
   readonly #bounds: WaitBounds;
-  readonly #dependencies: CallDependencies<T>;
+  readonly #dependencies: BoundedCallOptions<T>;
   #handler: CallHandler | null = null;
   #timer: TimerHandle | null = null;
   #isOver = false;
@@ -51,32 +51,32 @@ class Call<T> implements BoundedCall<T> {
     resolve: (answer: T) => void;
     reject: (error: unknown) => void;
     bounds: WaitBounds;
-    frame: CallDependencies<T>;
+    dependencies: BoundedCallOptions<T>;
   }) {
     this.#resolve = options.resolve;
     this.#reject = options.reject;
     this.#bounds = options.bounds;
-    this.#dependencies = options.frame;
+    this.#dependencies = options.dependencies;
   }
 
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  begin(): void {
-    const { scheduler, calls, begin } = this.#dependencies;
+  start(): void {
+    const { scheduler, calls, start } = this.#dependencies;
     const { timeoutMs, abortSignal } = this.#bounds;
     calls.add(this);
     let handler: CallHandler;
     try {
-      handler = begin(this);
+      handler = start(this);
     } catch (error) {
       this.reject(error);
       return;
     }
     // It may have been answered synchronously.
     if (this.#isOver) {
-      handler.over();
+      handler.ended();
       return;
     }
     this.#handler = handler;
@@ -110,7 +110,7 @@ class Call<T> implements BoundedCall<T> {
     this.#dependencies.calls.delete(this);
     if (this.#timer !== null) this.#dependencies.scheduler.clearTimeout(this.#timer);
     this.#bounds.abortSignal?.removeEventListener("abort", this.#onAbort);
-    this.#handler?.over();
+    this.#handler?.ended();
   }
 }
 

@@ -69,12 +69,15 @@ export function startAnswer(
 export function foundRun(machine: Machine, target: RunTarget): RunView {
   const run = machine.targetRun(target);
   if (run === undefined) throw new WorkflowNotFoundError(target);
-  if (isMeant(run, target)) return run;
+  if (isTargetWorkflow(run, target)) return run;
   throw notTarget(target, run);
 }
 
 /** Whether a run belongs to the workflow that the caller named, if it named one. */
-export function isMeant(run: { workflowName: string }, { workflowName }: RunTarget): boolean {
+export function isTargetWorkflow(
+  run: { workflowName: string },
+  { workflowName }: RunTarget,
+): boolean {
   return workflowName === undefined || run.workflowName === workflowName;
 }
 

@@ -93,7 +93,7 @@ export class GroupCalls implements WorkflowService {
   /** Callers that wait for a run's end or next event. */
   readonly waits: RunWaits;
   /** Queries to the functions of runs. */
-  readonly asks: QueryCalls;
+  readonly queries: QueryCalls;
   /** Callers that wait for the results of updates. */
   readonly updates: UpdateCalls;
   /** Writes and reads of the streams of steps. */
@@ -107,14 +107,14 @@ export class GroupCalls implements WorkflowService {
   constructor(options: GroupCallsOptions) {
     this.#options = options;
     this.waits = new RunWaits(options);
-    this.asks = new QueryCalls(options);
+    this.queries = new QueryCalls(options);
     this.updates = new UpdateCalls(options);
     this.streams = new StreamCalls({
       ...this.#readDependencies,
       propose: (...args) => this.#propose(...args),
     });
-    const ask: UpdateGateOptions["ask"] = (...args) => this.asks.ask(...args);
-    this.#gate = new UpdateGate({ ...options, ask });
+    const query: UpdateGateOptions["query"] = (...args) => this.queries.queryRun(...args);
+    this.#gate = new UpdateGate({ ...options, query });
   }
 
   start(request: StartRequest, bounds: CallBounds): Promise<StartAnswer> {
@@ -171,7 +171,7 @@ export class GroupCalls implements WorkflowService {
       }
       return {
         timedOut: () => waitTimedOut(target, bounds.timeoutMs ?? 0, this.#options),
-        over: () => {
+        ended: () => {
           if (wait !== null) this.waits.awaitEndNoMore(wait);
         },
       };
@@ -179,7 +179,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   query(target: RunTarget, request: QueryRequest, bounds: CallBounds): Promise<Uint8Array> {
-    return this.#bounded(bounds, () => this.asks.query(target, request, bounds.timeoutMs));
+    return this.#bounded(bounds, () => this.queries.query(target, request, bounds.timeoutMs));
   }
 
   async startUpdate(
@@ -212,7 +212,7 @@ export class GroupCalls implements WorkflowService {
       }
       return {
         timedOut: () => new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0 }),
-        over: () => {
+        ended: () => {
           this.updates.awaitNoMore(awaited, call);
         },
       };
@@ -314,7 +314,7 @@ export class GroupCalls implements WorkflowService {
   close(reason: Error): void {
     this.#closed ??= reason;
     for (const call of this.#calls) call.reject(reason);
-    this.asks.close();
+    this.queries.close();
   }
 
   // ---- private
@@ -368,11 +368,11 @@ export class GroupCalls implements WorkflowService {
 
   #propose<T>(
     bounds: WaitBounds,
-    options: Omit<ProposedCallOptions<T>, "call" | "frame">,
+    options: Omit<ProposedCallOptions<T>, "call" | "dependencies">,
   ): Promise<T> {
     return this.#call<T>(bounds, (call) => {
-      const proposed = new ProposedCall<T>({ ...options, call, frame: this.#options });
-      proposed.begin();
+      const proposed = new ProposedCall<T>({ ...options, call, dependencies: this.#options });
+      proposed.start();
       return proposed;
     });
   }
@@ -380,7 +380,7 @@ export class GroupCalls implements WorkflowService {
   async #call<T>(bounds: WaitBounds, begin: (call: BoundedCall<T>) => CallHandler): Promise<T> {
     if (this.#closed !== null) throw this.#closed;
     const { scheduler } = this.#options;
-    return callWithin<T>(bounds, { scheduler, calls: this.#calls, begin });
+    return callWithin<T>(bounds, { scheduler, calls: this.#calls, start: begin });
   }
 
   /** Runs `work` within a call's bounds. */
@@ -397,7 +397,7 @@ export class GroupCalls implements WorkflowService {
       );
       // A majority may have answered while this node was still reading or applying.
       const found = "did not answer on this node within callTimeout";
-      return { timedOut: () => new NoQuorumError({ group, found }), over: () => {} };
+      return { timedOut: () => new NoQuorumError({ group, found }), ended: () => {} };
     });
   }
 
@@ -435,7 +435,7 @@ interface StartCallOptions {
   readonly scheduler: Scheduler;
   readonly propose: (
     bounds: CallBounds,
-    options: Omit<ProposedCallOptions<CommandResult>, "call" | "frame">,
+    options: Omit<ProposedCallOptions<CommandResult>, "call" | "dependencies">,
   ) => Promise<CommandResult>;
   /** Resolves when a run has ended. */
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
@@ -550,7 +550,7 @@ async function setQueue(
   change: QueueChange,
   ids: IdSource,
   propose: (
-    options: Omit<ProposedCallOptions<CommandResult>, "call" | "frame">,
+    options: Omit<ProposedCallOptions<CommandResult>, "call" | "dependencies">,
   ) => Promise<CommandResult>,
 ): Promise<void> {
   const requestId = ids.id16();

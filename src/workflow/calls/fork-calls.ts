@@ -12,17 +12,17 @@ import type { RunView } from "../../machine/machine.ts";
 import {
   type Command,
   decodeCommand,
-  type EarlierDice,
+  type EarlierSeed,
   encodeCommand,
   type Failure,
-  type Place,
+  type QueueEntry,
   type RunFork,
   type RunStart,
   type SeqRange,
   START_KEY,
 } from "../../model/command.ts";
 import { NESTED_START_LEVEL } from "../../model/command-levels.ts";
-import type { RunEvent, RunStatusWord } from "../../model/history-event.ts";
+import type { RunEvent, RunStatusName } from "../../model/history-event.ts";
 import { FORK_EVENTS_MAX, type HistoryLimits } from "../../model/limits.ts";
 import { isChildKey } from "../../model/operation-key.ts";
 import { REPLAY_RULES } from "../../model/replay-rules.ts";
@@ -49,7 +49,7 @@ export interface ForkCallOptions {
   readonly scheduler: Scheduler;
   readonly propose: (
     bounds: CallBounds,
-    options: Omit<ProposedCallOptions<CommandResult>, "call" | "frame">,
+    options: Omit<ProposedCallOptions<CommandResult>, "call" | "dependencies">,
   ) => Promise<CommandResult>;
 }
 
@@ -140,7 +140,7 @@ function queueEntryOf(
   start: RunStart,
   { workflowVersion }: ForkRequest,
   { registry }: ForkCallOptions,
-): Place | undefined {
+): QueueEntry | undefined {
   const former = start.place ?? start.formerPlace;
   const definition = registry.get(start.workflowName, workflowVersion ?? start.workflowVersion);
   const queue = definition?.queue?.name;
@@ -259,7 +259,7 @@ function delayIn(copied: readonly EventSummary[], start: RunStart): number | und
 }
 
 /** Returns the runs that seeded the function's random numbers for the events through `copiedThrough`. */
-function randomBefore(copiedThrough: number, { runId, forkedFrom }: RunStart): EarlierDice[] {
+function randomBefore(copiedThrough: number, { runId, forkedFrom }: RunStart): EarlierSeed[] {
   if (copiedThrough === 0) return [];
   const earlier = (forkedFrom?.dice ?? []).filter(({ before }) => before < copiedThrough);
   const next = forkedFrom?.dice[earlier.length] ?? { runId };
@@ -297,7 +297,7 @@ interface EventSummary {
   /** Machine time in ms. */
   readonly time: number;
   /** Start time of the attempt that this event ends; equal to `time` if unknown. */
-  readonly beganAt: number;
+  readonly startedAt: number;
   /** The error of the operation, or the one that ended the run. */
   readonly failure: Failure | null;
   /** Status of an ended child, or outcome of a call to another run; null for other events. */
@@ -307,7 +307,7 @@ interface EventSummary {
 /** The run that is forked. */
 interface ForkedSource {
   readonly workflowId: string;
-  readonly status: RunStatusWord;
+  readonly status: RunStatusName;
 }
 
 /** Maximum number of keys that an error lists. */
@@ -322,7 +322,7 @@ function summarize({ seq, machineTime: time, command }: RunEvent): EventSummary 
     type: command.type,
     key: "key" in command ? command.key : null,
     time,
-    beganAt: time - tookMs,
+    startedAt: time - tookMs,
     failure: failureIn(command),
     outcome: !isLink ? null : command.type === "Sent" ? command.outcome : command.status,
   };
@@ -397,7 +397,7 @@ function defaultPosition(
 }
 
 /** Returns the seq of the event whose error ended the run; null if the function itself threw, or did not fail. */
-function failurePosition(events: readonly EventSummary[], status: RunStatusWord): number | null {
+function failurePosition(events: readonly EventSummary[], status: RunStatusName): number | null {
   const end = events.at(-1);
   if (status !== "failed" || end === undefined || end.failure === null) return null;
   const causes = chainOf(end.failure);
@@ -411,7 +411,7 @@ function failurePosition(events: readonly EventSummary[], status: RunStatusWord)
   // Several operations may have failed with the same error, and the first may have ended the function.
   for (const earlier of before.slice(0, place.seq).filter(isCause).toReversed()) {
     const between = before.slice(earlier.seq + 1, place.seq);
-    if (!between.every((event) => isCause(event) || event.beganAt < earlier.time)) break;
+    if (!between.every((event) => isCause(event) || event.startedAt < earlier.time)) break;
     place = earlier;
   }
   // A failed child runs again, so fork at its start, not at its end.

@@ -35,5 +35,5 @@ export interface LeaderLink {
     abortSignal: AbortSignal,
   ): Promise<Forwarded>;
   /** Sends an encoded query to a node; see query-calls.ts. Rejects when there is no answer. */
-  ask(nodeId: string, question: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+  query(nodeId: string, question: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
 }

@@ -48,7 +48,7 @@ export interface CallDependencies {
 
 export interface ProposedCallOptions<T> {
   readonly call: BoundedCall<T>;
-  readonly frame: CallDependencies;
+  readonly dependencies: CallDependencies;
   /** Encodes the call for the command level that all members support. Newer fields are left out where the call works without them. */
   readonly encode: (knownLevel: number) => Uint8Array;
   /** Used in error messages, such as `start of "order-1"`. */
@@ -84,24 +84,24 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   constructor(options: ProposedCallOptions<T>) {
     this.#options = options;
-    this.#encodedFor = options.frame.proposals.knownLevel;
+    this.#encodedFor = options.dependencies.proposals.knownLevel;
     this.#command = options.encode(this.#encodedFor);
   }
 
   /** Proposes or forwards the call, as soon as there is a leader. */
-  begin(): void {
-    const { call, frame, accept } = this.#options;
+  start(): void {
+    const { call, dependencies, accept } = this.#options;
     const command = this.#command;
     if (call.isOver) return;
-    const { term, leaderReplicaId } = frame.host;
+    const { term, leaderReplicaId } = dependencies.host;
     if (term !== null && accept !== undefined) {
       this.#forward({ forward: (_to, given) => accept(given) }, leaderReplicaId);
     } else if (term !== null) {
       this.#isInFlight = true;
-      frame.proposals.propose({ command, term, source: "outside", owner: this });
-    } else if (leaderReplicaId !== 0 && frame.link !== null) {
+      dependencies.proposals.propose({ command, term, source: "outside", owner: this });
+    } else if (leaderReplicaId !== 0 && dependencies.link !== null) {
       if (this.#mayBeTooNew()) this.#checkLevel();
-      else this.#forward(frame.link, leaderReplicaId);
+      else this.#forward(dependencies.link, leaderReplicaId);
     } else {
       this.#awaitLeader();
     }
@@ -122,7 +122,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         return;
       case "lost":
         this.#isLost = true;
-        this.begin();
+        this.start();
         return;
       default:
         unreachable(outcome);
@@ -130,14 +130,14 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   timedOut(): Error {
-    const { frame, name, request } = this.#options;
+    const { dependencies, name, request } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     return this.#isLost || this.#isInFlight
       ? new OutcomeUnknownError({ call: name, requestId })
-      : new NoQuorumError({ group: frame.log.group });
+      : new NoQuorumError({ group: dependencies.log.group });
   }
 
-  over(): void {
+  ended(): void {
     this.#stopWaiting?.();
     this.#forwarding?.abort();
     this.#clearTimer();
@@ -145,21 +145,21 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** An older leader cannot see that a field is too new: it would propose the command, and ignore the field when it applies it. */
   #mayBeTooNew(): boolean {
-    const { proposals } = this.#options.frame;
+    const { proposals } = this.#options.dependencies;
     if (this.#isLevelChecked || proposals.knownLevel >= COMMAND_LEVEL) return false;
     return proposals.levelOf(this.#command) > proposals.knownLevel;
   }
 
   /** Refuses the call unless all members know its level. This node catches up first: it may have missed the end of the upgrade. */
   #checkLevel(): void {
-    const { call, frame } = this.#options;
-    frame.host.caughtUp().then(
+    const { call, dependencies } = this.#options;
+    dependencies.host.caughtUp().then(
       () => {
         if (call.isOver) return;
-        const { members } = frame.host.machine.members();
+        const { members } = dependencies.host.machine.members();
         const knownLevel = members.length > 0 ? levelOfAll(members) : Infinity;
-        this.#isLevelChecked = frame.proposals.levelOf(this.#command) <= knownLevel;
-        if (this.#isLevelChecked) this.begin();
+        this.#isLevelChecked = dependencies.proposals.levelOf(this.#command) <= knownLevel;
+        if (this.#isLevelChecked) this.start();
         else this.#tooNew({ type: "tooNew", knownLevel });
       },
       (error: unknown) => {
@@ -169,9 +169,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #awaitLeader(): void {
-    const stop = this.#options.frame.host.onLeader(() => {
+    const stop = this.#options.dependencies.host.onLeader(() => {
       stopWaiting();
-      this.begin();
+      this.start();
     });
     const stopWaiting = (): void => {
       stop();
@@ -184,12 +184,12 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** A read index fails when there is no quorum. If it succeeds there was a leader, which may be gone again, so keep checking. */
   #checkQuorum(waiting: () => void): void {
-    const { call, frame } = this.#options;
+    const { call, dependencies } = this.#options;
     const isWaiting = (): boolean => this.#stopWaiting === waiting;
-    frame.log.readIndex().then(
+    dependencies.log.readIndex().then(
       () => {
         if (!isWaiting()) return;
-        this.#timer = frame.scheduler.setTimeout(() => {
+        this.#timer = dependencies.scheduler.setTimeout(() => {
           this.#checkQuorum(waiting);
         }, RETRY_DELAY_MS);
       },
@@ -216,7 +216,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** Retries at the next leader. A connection to a frozen leader does not break by itself. */
   #awaitOtherLeader(askedReplicaId: number): void {
-    const { host, scheduler } = this.#options.frame;
+    const { host, scheduler } = this.#options.dependencies;
     const isOther = (): boolean =>
       host.term !== null || ![0, askedReplicaId].includes(host.leaderReplicaId);
     const stop = host.onLeader(() => {
@@ -227,7 +227,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
         this.#isLost = true;
         this.#forwarding?.abort();
         this.#forwardingEnded();
-        this.begin();
+        this.start();
       }, FORMER_LEADER_MS);
     });
     this.#stopWaiting = () => {
@@ -244,13 +244,13 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #forwarded(outcome: Forwarded): void {
-    const { call, frame } = this.#options;
+    const { call, dependencies } = this.#options;
     switch (outcome.type) {
       case "applied":
         // The call is applied, but its result is unknown until this node has applied it too.
         this.#isLost = true;
         // Read the result from the local state, so that the caller can read its own write at once.
-        void frame.host.appliedThrough(outcome.index).then(() => {
+        void dependencies.host.appliedThrough(outcome.index).then(() => {
           if (!call.isOver) this.#applied();
         });
         return;
@@ -280,22 +280,22 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #applied(): void {
-    const { call, frame, request } = this.#options;
-    const result = request === null ? APPLIED : frame.host.machine.requestResult(request);
+    const { call, dependencies, request } = this.#options;
+    const result = request === null ? APPLIED : dependencies.host.machine.requestResult(request);
     if (result !== undefined) this.#committed(result);
     // A clock jump expired the result before this node caught up. Proposing again could apply the call twice.
     else call.reject(this.timedOut());
   }
 
   #retry(): void {
-    this.#timer = this.#options.frame.scheduler.setTimeout(() => {
+    this.#timer = this.#options.dependencies.scheduler.setTimeout(() => {
       this.#timer = null;
-      this.begin();
+      this.start();
     }, RETRY_DELAY_MS);
   }
 
   #clearTimer(): void {
-    if (this.#timer !== null) this.#options.frame.scheduler.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.#options.dependencies.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
 
@@ -309,17 +309,17 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #tooNew({ knownLevel }: TooNew): void {
-    const { name, frame, encode } = this.#options;
+    const { name, dependencies, encode } = this.#options;
     if (knownLevel < this.#encodedFor) {
       // This node assumed a higher level than the members support.
       this.#encodedFor = knownLevel;
       this.#command = encode(knownLevel);
-      if (frame.proposals.levelOf(this.#command) <= knownLevel) {
-        this.begin();
+      if (dependencies.proposals.levelOf(this.#command) <= knownLevel) {
+        this.start();
         return;
       }
     }
-    const commandLevel = frame.proposals.levelOf(this.#command);
+    const commandLevel = dependencies.proposals.levelOf(this.#command);
     this.#refused(new UpgradeInProgressError({ call: name, commandLevel, knownLevel }));
   }
 
@@ -336,10 +336,12 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #dropped(reason: DropReason): void {
-    const { frame } = this.#options;
+    const { dependencies } = this.#options;
     if (reason === "overloaded") {
-      const { inFlightBytes } = frame.log;
-      this.#refused(new OverloadedError({ limitBytes: frame.inFlightBytesMax, inFlightBytes }));
+      const { inFlightBytes } = dependencies.log;
+      this.#refused(
+        new OverloadedError({ limitBytes: dependencies.inFlightBytesMax, inFlightBytes }),
+      );
     } else if (reason !== "closed") {
       // After "closed" the node rejects all its calls with the actual reason.
       this.#retry();
@@ -359,10 +361,10 @@ interface AcceptDependencies extends CallDependencies {
  */
 export async function acceptCall(
   encoded: Uint8Array,
-  frame: AcceptDependencies,
+  dependencies: AcceptDependencies,
   gate: UpdateGate,
 ): Promise<Forwarded> {
-  const { log, host, payloadBytesMax } = frame;
+  const { log, host, payloadBytesMax } = dependencies;
   // The forwarding node checked only its own limits. Entries of this log must fit the leader's, on every node.
   if (encoded.length > payloadBytesMax + COMMAND_EXTRA_BYTES) {
     return { type: "tooLarge", limitBytes: payloadBytesMax };
@@ -377,12 +379,12 @@ export async function acceptCall(
   }
   const { term } = host;
   if (term === null) return { type: "refused" };
-  if (command.type === "StreamWrite" && isObsolete(command, frame)) {
+  if (command.type === "StreamWrite" && isObsolete(command, dependencies)) {
     const error = new CancelledError({ what: "The attempt", reason: "its step has ended" });
     return { type: "failed", failure: failureOf(error) };
   }
   // Propose in the term in which validation started, however long it takes.
-  const propose = (): Promise<Forwarded> => proposeIn(term, encoded, frame);
+  const propose = (): Promise<Forwarded> => proposeIn(term, encoded, dependencies);
   return command.type === "Update" ? gate.pass(command, propose) : propose();
 }
 
@@ -398,15 +400,19 @@ function isObsolete(
   return run !== undefined && !engine.awaitsStep(run, key);
 }
 
-function proposeIn(term: number, encoded: Uint8Array, frame: CallDependencies): Promise<Forwarded> {
+function proposeIn(
+  term: number,
+  encoded: Uint8Array,
+  dependencies: CallDependencies,
+): Promise<Forwarded> {
   return new Promise((resolve) => {
-    frame.proposals.propose({
+    dependencies.proposals.propose({
       command: encoded,
       term,
       source: "outside",
       owner: {
         proposalSettled: (outcome) => {
-          resolve(forwardedOf(outcome, frame));
+          resolve(forwardedOf(outcome, dependencies));
         },
       },
     });
@@ -422,11 +428,12 @@ function commandOf(encoded: Uint8Array, group: number): Command | null {
   }
 }
 
-function forwardedOf(outcome: ProposalOutcome, frame: CallDependencies): Forwarded {
-  if (outcome.type === "committed") return { type: "applied", index: frame.host.appliedIndex };
+function forwardedOf(outcome: ProposalOutcome, dependencies: CallDependencies): Forwarded {
+  if (outcome.type === "committed")
+    return { type: "applied", index: dependencies.host.appliedIndex };
   if (outcome.type === "lost") return { type: "unknown" };
   if (outcome.type === "tooNew") return outcome;
   if (outcome.reason !== "overloaded") return { type: "refused" };
-  const { inFlightBytes } = frame.log;
-  return { type: "overloaded", limitBytes: frame.inFlightBytesMax, inFlightBytes };
+  const { inFlightBytes } = dependencies.log;
+  return { type: "overloaded", limitBytes: dependencies.inFlightBytesMax, inFlightBytes };
 }

@@ -21,11 +21,11 @@ import { isPublished } from "../../model/published.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { Asked } from "../cache/run-status.ts";
+import type { QueryResult } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { asActive, EndedRuns } from "../execution/ended-runs.ts";
 import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
-import { ASK_NEXT_RUN, answerQuery, type Question } from "../execution/queries.ts";
+import { answerQuery, QUERY_NEXT_RUN, type Question } from "../execution/queries.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
 import { validateUpdate } from "../execution/updates.ts";
@@ -45,7 +45,7 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
   readonly reader: RunReader;
   readonly registry: Registry;
   readonly engine: {
-    ask<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<Asked<T>>;
+    query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>>;
   };
   readonly settings: ExecutorSettings;
   readonly guard: RunGuard;
@@ -56,7 +56,7 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
 }
 
 /** Result of a query on this node. */
-type OwnAnswer = Exclude<Asked<Uint8Array>, { readonly type: "moved" }>;
+type OwnAnswer = Exclude<QueryResult<Uint8Array>, { readonly type: "moved" }>;
 
 /** Retry delay in ms for a run that is about to continue as new, which usually takes less. */
 const NEXT_RUN_MS = 2;
@@ -92,7 +92,7 @@ export class QueryCalls {
     for (;;) {
       const run = foundRun(host.machine, target);
       const leftMs = until - scheduler.now();
-      const answer = await this.ask(run, { type: "query", ...request, follow }, leftMs);
+      const answer = await this.queryRun(run, { type: "query", ...request, follow }, leftMs);
       if (answer.length > 0 || leftMs <= 0 || this.#isClosed) return answer;
       await new Promise<void>((resolve) => {
         scheduler.setTimeout(resolve, NEXT_RUN_MS);
@@ -101,10 +101,10 @@ export class QueryCalls {
   }
 
   /** Queries a run that is known here, on any node that can answer. */
-  async ask(run: RunView, question: Question, timeoutMs: number): Promise<Uint8Array> {
-    const own = await this.#ask(run, question);
+  async queryRun(run: RunView, question: Question, timeoutMs: number): Promise<Uint8Array> {
+    const own = await this.#query(run, question);
     if (own.type === "answered") return own.answer;
-    const others = await this.#others.ask(run, question, timeoutMs);
+    const others = await this.#others.query(run, question, timeoutMs);
     if (others.type === "answered") return others.answer;
     const { workflowId, workflowName, workflowVersion } = run;
     const cause = own.blockedBy ?? others.failure;
@@ -127,10 +127,10 @@ export class QueryCalls {
       const answer = encodeStats(await this.#ownStats());
       return encodeAskAnswer({ type: "answered", answer });
     }
-    const request = decodeAsk(encoded);
+    const request = decodeQuery(encoded);
     try {
       await host.caughtUp();
-      const own = await this.#ask(foundRun(host.machine, request), request);
+      const own = await this.#query(foundRun(host.machine, request), request);
       return encodeAskAnswer(own.type === "answered" ? own : { type: "unable" });
     } catch (error) {
       return encodeAskAnswer({ type: "failed", failure: failureOf(error) });
@@ -142,7 +142,7 @@ export class QueryCalls {
     const { link, nodeId: own } = this.#options;
     if (nodeId === own) return this.#ownStats();
     try {
-      const response = await link?.ask(nodeId, encodeStatsQuestion(), timeoutMs);
+      const response = await link?.query(nodeId, encodeStatsQuestion(), timeoutMs);
       const answer = response === undefined ? null : decodeAskAnswer(response);
       return answer?.type === "answered" ? decodeStats(answer.answer) : null;
     } catch {
@@ -169,7 +169,7 @@ export class QueryCalls {
     this.#endedRuns.close();
   }
 
-  async #ask(run: RunName, question: Question): Promise<OwnAnswer> {
+  async #query(run: RunName, question: Question): Promise<OwnAnswer> {
     const { host, engine, scheduler } = this.#options;
     const answer = question.type === "query" ? answerQuery : validateUpdate;
     const ask = (executor: RunExecutor): Uint8Array => answer(executor, question);
@@ -177,10 +177,10 @@ export class QueryCalls {
       await host.loaded();
       const found = foundRun(host.machine, run);
       if (question.follow === true && found.status === "continuedAsNew") {
-        return { type: "answered", answer: ASK_NEXT_RUN };
+        return { type: "answered", answer: QUERY_NEXT_RUN };
       }
       if (found.status !== "running") return this.#askEnded(found, ask);
-      const asked = await engine.ask(found, ask);
+      const asked = await engine.query(found, ask);
       if (asked.type !== "moved") return asked;
       // The change that moved the run may still be in progress in this macrotask.
       await new Promise<void>((resolve) => {
@@ -194,7 +194,7 @@ export class QueryCalls {
     const definition = registry.get(run.workflowName, run.workflowVersion);
     if (definition === undefined) return { type: "unable", blockedBy: null };
     const events = (): Promise<readonly RunEvent[]> => this.#eventsBeforeEnd(run);
-    return this.#endedRuns.ask({ run: asActive(run), definition, events }, ask);
+    return this.#endedRuns.query({ run: asActive(run), definition, events }, ask);
   }
 
   /** @throws {WorkflowNotFoundError} when the run is being deleted. */
@@ -240,7 +240,7 @@ class RemoteQueries {
   }
 
   /** Queries one node after the other. Rejects with the error of the run's handler, if it throws. */
-  async ask(run: RunView, question: Question, timeoutMs: number): Promise<OthersAnswer> {
+  async query(run: RunView, question: Question, timeoutMs: number): Promise<OthersAnswer> {
     const { link, scheduler } = this.#options;
     const others = link === null ? [] : this.#nodesWithDefinition(run);
     const deadline = scheduler.now() + timeoutMs;
@@ -286,7 +286,7 @@ class RemoteQueries {
       const { link } = this.#options;
       return link === null
         ? new Error("there are no other nodes")
-        : await link.ask(nodeId, encoded, Math.max(1, leftMs()));
+        : await link.query(nodeId, encoded, Math.max(1, leftMs()));
     } catch (error) {
       return error instanceof Error ? error : new Error(String(error));
     } finally {
@@ -316,27 +316,27 @@ class RemoteQueries {
 // ---- wire format
 
 /** A query to one run. */
-interface AskRequest extends RunName, Question {}
+interface QueryMessage extends RunName, Question {}
 
 /** A node's response. */
-type AskAnswer =
-  /** An encoded payload, or ASK_NEXT_RUN. */
+type QueryResponse =
+  /** An encoded payload, or QUERY_NEXT_RUN. */
   | { readonly type: "answered"; readonly answer: Uint8Array }
   | { readonly type: "failed"; readonly failure: Failure }
   /** The node cannot run the function. */
   | { readonly type: "unable" };
 
-const OUTCOMES: readonly AskAnswer["type"][] = ["answered", "failed", "unable"];
+const OUTCOMES: readonly QueryResponse["type"][] = ["answered", "failed", "unable"];
 
 /** Encodes a query. */
-function encodeAsk(request: AskRequest): Uint8Array {
+function encodeAsk(request: QueryMessage): Uint8Array {
   const validates = request.type === "validation" ? true : null;
   const follow = request.follow === true ? true : null;
   return raftwork.AskRequest.encode({ ...request, validates, follow }).finish();
 }
 
 /** Decodes a query; `input` is a view. @throws {MalformedBytesError} */
-export function decodeAsk(encoded: Uint8Array): AskRequest {
+export function decodeQuery(encoded: Uint8Array): QueryMessage {
   const wire = decodeWith("AskRequest", () => raftwork.AskRequest.decode(encoded));
   return {
     type: flag(wire.validates, "AskRequest.validates") ? "validation" : "query",
@@ -349,7 +349,7 @@ export function decodeAsk(encoded: Uint8Array): AskRequest {
 }
 
 /** Encodes a response. */
-function encodeAskAnswer(answer: AskAnswer): Uint8Array {
+function encodeAskAnswer(answer: QueryResponse): Uint8Array {
   return raftwork.AskAnswer.encode({
     outcome: OUTCOMES.indexOf(answer.type),
     answer: answer.type === "answered" ? answer.answer : null,
@@ -358,7 +358,7 @@ function encodeAskAnswer(answer: AskAnswer): Uint8Array {
 }
 
 /** Decodes a response. @throws {MalformedBytesError} */
-function decodeAskAnswer(encoded: Uint8Array): AskAnswer {
+function decodeAskAnswer(encoded: Uint8Array): QueryResponse {
   const wire = decodeWith("AskAnswer", () => raftwork.AskAnswer.decode(encoded));
   const type = choice(OUTCOMES, wire.outcome, "AskAnswer.outcome");
   if (type === "answered") return { type, answer: bytes(wire.answer, "AskAnswer.answer") };

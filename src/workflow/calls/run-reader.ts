@@ -9,13 +9,13 @@ import { WorkflowNotFoundError } from "../../errors/index.ts";
 import { attributesOf } from "../../machine/attributes.ts";
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
-import { waitingPlace } from "../../machine/queues.ts";
+import { waitingQueueEntry } from "../../machine/queues.ts";
 import { waitMsOf } from "../../machine/wait-time.ts";
 import {
   type Command,
   INHERITED_CHILD_PREFIX,
-  PLACE_KEY,
-  type Place,
+  QUEUE_SLOT_KEY,
+  type QueueEntry,
   START_KEY,
 } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
@@ -186,7 +186,7 @@ export class RunReader {
     const needed = request.needsLook === true ? look : null;
     const listing = listRuns(request, this.#listingSource(needed));
     const { runs, nextCursor } = await this.#runSearch(listing, {
-      look: needed,
+      needsAttention: needed,
       isOver: () => false,
     });
     const { machineTime } = this.#options.host.machine;
@@ -195,7 +195,7 @@ export class RunReader {
 
   /** Counts runs, grouped as requested. Stops early once `isOver` returns true. */
   async count(
-    { wanted, by }: CountRequest,
+    { conditions, by }: CountRequest,
     isOver: () => boolean,
   ): Promise<ReadonlyMap<string, number>> {
     const counts = new Map<string, number>();
@@ -203,16 +203,16 @@ export class RunReader {
       counts.set(group, (counts.get(group) ?? 0) + 1);
     };
     const { overlay } = this.#options.host;
-    const tallies = talliesOf(wanted, by);
+    const tallies = talliesOf(conditions, by);
     if (tallies === null) {
-      const look = wanted.needsLook === true ? this.#needsAttention() : null;
+      const look = conditions.needsLook === true ? this.#needsAttention() : null;
       const source = this.#listingSource(look);
-      const take = (run: RunView): boolean => {
+      const visit = (run: RunView): boolean => {
         for (const group of groupsOf(run, by, () => source.attributesOf(run))) add(group);
         return false;
       };
-      const search = { wanted, source, take, rowsMax: COUNTED_ROWS, examinedMax: Infinity };
-      await this.#runSearch(searchRuns(null, search), { look, isOver });
+      const search = { conditions, source, visit, rowsMax: COUNTED_ROWS, examinedMax: Infinity };
+      await this.#runSearch(searchRuns(null, search), { needsAttention: look, isOver });
       return counts;
     }
     for (const { range, groupOf } of tallies) {
@@ -243,7 +243,10 @@ export class RunReader {
   /** Performs the scans of a search. Once `isOver` returns true, the scans find nothing. */
   async #runSearch<T>(
     search: Search<T>,
-    { look, isOver }: { readonly look: NeedsAttention | null; readonly isOver: () => boolean },
+    {
+      needsAttention: look,
+      isOver,
+    }: { readonly needsAttention: NeedsAttention | null; readonly isOver: () => boolean },
   ): Promise<T> {
     const { machine, overlay } = this.#options.host;
     let next = search.next();
@@ -256,7 +259,7 @@ export class RunReader {
       else {
         for await (const page of overlay.scan(range, { limit, reverse: true })) rows.push(...page);
       }
-      next = search.next(rows.map((row) => readRow(overlay, row, scan.placeOf)));
+      next = search.next(rows.map((row) => readRow(overlay, row, scan.positionOf)));
     }
     return next.value;
   }
@@ -369,7 +372,7 @@ export class RunReader {
     const known = new Set(keys);
     for (const { key } of machine.pendingOperations(run)) {
       // The queue entry of an admitted run is not something that it waits for.
-      if (key === PLACE_KEY) continue;
+      if (key === QUEUE_SLOT_KEY) continue;
       if (machine.operation(run, key)?.isSettled !== true) known.add(key);
     }
     return [...known].map((key) => {
@@ -386,9 +389,9 @@ export class RunReader {
 }
 
 /** Returns the queue entry of an active run, whether it is waiting or admitted. */
-function placeOf(run: ActiveRun | undefined, runNumber: number): Place | undefined {
+function placeOf(run: ActiveRun | undefined, runNumber: number): QueueEntry | undefined {
   if (run?.runNumber !== runNumber) return undefined;
-  return waitingPlace(run) ?? run.pending(PLACE_KEY)?.place;
+  return waitingQueueEntry(run) ?? run.pending(QUEUE_SLOT_KEY)?.place;
 }
 
 /** `$timeout` and `$start` are timers of the run itself. */

@@ -22,7 +22,7 @@ import type { EngineListener } from "../cache/engine-options.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { endingOf } from "../execution/run-ending.ts";
 import type { BoundedCall, CallHandler } from "./bounded-call.ts";
-import { foundRun, isMeant, notTarget } from "./call-answers.ts";
+import { foundRun, isTargetWorkflow, notTarget } from "./call-answers.ts";
 import type { RunReader } from "./run-reader.ts";
 
 /** A call that waits for the end of a run. */
@@ -64,7 +64,7 @@ export class RunWaits {
     const run = isActive ? active : machine.targetRun(target);
     if (run === undefined) return null;
     const wait = { call, follow, run: { workflowId, runNumber: run.runNumber } };
-    if (!isMeant(run, target)) call.reject(notTarget(target, run));
+    if (!isTargetWorkflow(run, target)) call.reject(notTarget(target, run));
     else if (!this.#await(wait)) return null;
     return wait;
   }
@@ -199,9 +199,9 @@ export interface FollowingDependencies {
 export async function readEvents(
   target: RunTarget,
   request: EventsRequest & { readonly bounds: CallBounds },
-  frame: FollowingDependencies & { readonly reader: RunReader; readonly waits: RunWaits },
+  dependencies: FollowingDependencies & { readonly reader: RunReader; readonly waits: RunWaits },
 ): Promise<EventsAnswer> {
-  const { host, reader, scheduler, bounded } = frame;
+  const { host, reader, scheduler, bounded } = dependencies;
   const { bounds } = request;
   const from = scheduler.now();
   await bounded(bounds, () => host.caughtUp());
@@ -209,7 +209,7 @@ export async function readEvents(
   let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
   if (request.wait && run.status === "running" && run.historyLength <= request.from) {
     // Waits as long as the run lives, unless the caller aborts.
-    await nextEvent(run, bounds.abortSignal, frame);
+    await nextEvent(run, bounds.abortSignal, dependencies);
     ({ timeoutMs } = bounds);
   }
   const { workflowId, runNumber } = run;
@@ -226,7 +226,7 @@ function nextEvent(
     waits.awaitEvent(run, waiting);
     return {
       timedOut: () => new RuntimeClosedError(),
-      over: () => {
+      ended: () => {
         waits.awaitEventNoMore(run, waiting);
       },
     };

@@ -47,7 +47,7 @@ export interface StreamCallsOptions extends FollowingDependencies {
   readonly payloadBytesMax: number;
   readonly propose: <T>(
     bounds: WaitBounds,
-    options: Omit<ProposedCallOptions<T>, "call" | "frame">,
+    options: Omit<ProposedCallOptions<T>, "call" | "dependencies">,
   ) => Promise<T>;
 }
 
@@ -147,7 +147,7 @@ export class StreamCalls implements StreamSink {
         const left = this.#readers.get(key);
         if (left?.delete(reader) === true && left.size === 0) this.#readers.delete(key);
       };
-      return { timedOut: () => new RuntimeClosedError(), over };
+      return { timedOut: () => new RuntimeClosedError(), ended: over };
     });
   }
 
@@ -183,7 +183,7 @@ export class StreamCalls implements StreamSink {
       const over = (): void => {
         scheduler.clearTimeout(timer);
       };
-      return { timedOut: () => new RuntimeClosedError(), over };
+      return { timedOut: () => new RuntimeClosedError(), ended: over };
     });
   }
 }

@@ -137,7 +137,7 @@ export interface UpdateGateOptions {
   readonly host: StateHost;
   readonly scheduler: Scheduler;
   /** Queries the function of a run, on any node that can answer. */
-  readonly ask: (run: RunView, question: Question, timeoutMs: number) => Promise<Uint8Array>;
+  readonly query: (run: RunView, question: Question, timeoutMs: number) => Promise<Uint8Array>;
 }
 
 /** The leader's queues of updates, by workflow id. */
@@ -185,7 +185,7 @@ export class UpdateGate {
    * is about to continue as new.
    */
   async #validated(update: Update): Promise<"free" | "checked" | "late"> {
-    const { host, ask } = this.#options;
+    const { host, query: ask } = this.#options;
     try {
       await host.caughtUp();
     } catch {

@@ -48,7 +48,7 @@ export class BackgroundJobs {
   /** Called when this node leads in `term` and has applied all earlier entries. */
   leads(term: number): void {
     this.checkOutbox();
-    this.starts.begin(term);
+    this.starts.startTerm(term);
     this.schedules.check();
   }
 

@@ -35,7 +35,7 @@ export function* childCancels(
 }
 
 /** Returns true if every such child has ended or has a cancel request in the state. */
-export function areChildrenAsked(
+export function areChildCancelsRequested(
   { run }: RunSlot,
   { operations }: RunExecutor,
   runs: Runs,

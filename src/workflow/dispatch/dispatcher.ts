@@ -16,7 +16,7 @@ import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
 import { type Command, encodeCommand } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
-import { type HistoryLimits, historyStanding } from "../../model/limits.ts";
+import { type HistoryLimits, historyLimitStatus } from "../../model/limits.ts";
 import { isPromiseKey } from "../../model/operation-key.ts";
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import { decodeOperationRecord, type OperationRecord } from "../../model/run-record.ts";
@@ -58,7 +58,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly payloadBytesMax: number;
   readonly failures: FailureLog;
   readonly nodeId: string;
-  readonly places: Workers;
+  readonly workers: Workers;
   readonly sends: SendHost;
   readonly calls: StepCalls;
   readonly #log: ReplicatedLog;
@@ -94,7 +94,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#ends = new RunEnds(this, options);
     this.#adoptions = new ChildAdoptions(this, options.runs, (slot) => {
       this.#inTurn(slot, () => {
-        if (slot.executor !== null) this.maybeGoLive(slot, slot.executor);
+        if (slot.executor !== null) this.maybeDispatch(slot, slot.executor);
       });
     });
     this.#slotOf = options.slotOf;
@@ -115,7 +115,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.failures = new FailureLog(logging);
     this.#held = new HeldTasks(options);
     this.nodeId = options.self.nodeId;
-    this.places = new Workers(options);
+    this.workers = new Workers(options);
     this.sends = options;
     this.calls = options;
   }
@@ -131,10 +131,10 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   /** Called when this node leads and has applied all entries before its term. */
-  begin(term: number): void {
+  startTerm(term: number): void {
     invariant(this.term === null, () => `term ${term} starts before term ${this.term} has ended`);
-    this.#own.begin(term);
-    this.places.begin(term, this.#runs.activeRuns());
+    this.#own.startTerm(term);
+    this.workers.startTerm(term, this.#runs.activeRuns());
     this.#timers.arm(timersOf(this.#runs.activeRuns()));
   }
 
@@ -148,7 +148,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#held.clear();
     const reason = new NotLeaderError({ group: this.group, term });
     for (const slot of slots) this.#abandonAll(slot, reason);
-    this.places.end();
+    this.workers.end();
   }
 
   // ---- executor events
@@ -165,7 +165,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   turned(slot: RunSlot, executor: RunExecutor, work: TurnWork): void {
     if (this.term === null) return;
     if (!executor.lead.isLive) {
-      this.maybeGoLive(slot, executor);
+      this.maybeDispatch(slot, executor);
       return;
     }
     for (const operation of work.released) this.#release(slot, operation);
@@ -185,8 +185,8 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   /** Dispatches the pending operations once the run has consumed all events that existed when the term started. */
-  maybeGoLive(slot: RunSlot, executor: RunExecutor): void {
-    if (this.term === null || !executor.mayGoLive) return;
+  maybeDispatch(slot: RunSlot, executor: RunExecutor): void {
+    if (this.term === null || !executor.mayDispatch) return;
     if (this.#adoptions.maybeAdopt(slot, executor)) return;
     executor.lead.isLive = true;
     this.#cleanUp(slot, executor);
@@ -232,7 +232,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
    */
   drain(slots: Iterable<RunSlot>, onDrained: () => void): void {
     this.#held.drain();
-    this.places.noteNotStarted();
+    this.workers.markNotStarted();
     this.#drains.wait(this.term === null ? [] : slots, onDrained);
   }
 
@@ -249,7 +249,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#attempts.stop();
     this.failures.stop();
     this.#held.clear();
-    this.places.end();
+    this.workers.end();
     this.#proposals.stop();
   }
 
@@ -324,7 +324,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     if (type === "timer" && timedOperation(slot.run, operation.key) !== undefined) return;
     const task = createTask({ slot, operation, term: this.term, host: this });
     slot.tasks.set(operation.key, task);
-    task.begin();
+    task.start();
   }
 
   /** Releases an operation that was settled by something other than its own event. */
@@ -421,7 +421,7 @@ export interface DispatcherOptions extends StepCalls {
   /** Number of attempts that this node runs as a worker, for any leader. */
   readonly assignedHere: () => number;
   /** Hands an attempt that this node started as the leader to its worker side, so that it outlives the term. */
-  readonly carryOn: (own: OwnAttempt) => void;
+  readonly detachAttempt: (own: OwnAttempt) => void;
   readonly log: ReplicatedLog;
   /** The applied state. */
   readonly state: StateReader;
@@ -541,9 +541,9 @@ class OwnProposals {
   }
 
   /** Called when this node starts to lead in `term`. */
-  begin(term: number): void {
+  startTerm(term: number): void {
     this.#term = term;
-    this.#historyCapacity.begin();
+    this.#historyCapacity.startTerm();
   }
 
   /** Called when the term ends; nothing is proposed afterwards. */
@@ -610,7 +610,7 @@ class HistoryCapacity {
   }
 
   /** Starts a term: each large run gets a new warning. */
-  begin(): void {
+  startTerm(): void {
     this.#large = new WeakSet();
   }
 
@@ -619,7 +619,7 @@ class HistoryCapacity {
     if (!GROWS.has(type)) return null;
     const { workflowId, runNumber, historyLength, historyBytes } = slot.run;
     const size = { historyLength, historyBytes };
-    const standing = historyStanding(size, this.#limits, addedBytes);
+    const standing = historyLimitStatus(size, this.#limits, addedBytes);
     if (standing === "fine") return null;
     const found = { workflowId, ...this.#limits, ...size };
     if (standing === "full") return found;

@@ -30,7 +30,7 @@ export class Heartbeats {
    * Records a heartbeat. Returns its details if they must be written now, which is at most twice per heartbeat timeout.
    * @throws {UnserializableValueError} or {PayloadTooLargeError} for details that cannot be stored.
    */
-  take({ details, field, limitBytes, now, timeoutMs }: Heartbeat): Uint8Array | null {
+  record({ details, field, limitBytes, now, timeoutMs }: Heartbeat): Uint8Array | null {
     this.#last = ownCopy(encodePayload(details, { field, limitBytes }));
     this.#isUnwritten = true;
     if (timeoutMs === null || now - this.#writtenAt < timeoutMs / 2) return null;
@@ -40,7 +40,7 @@ export class Heartbeats {
   }
 
   /** Records a payload that another node has sent. */
-  heard(payload: Uint8Array, isWritten: boolean): void {
+  recordRemote(payload: Uint8Array, isWritten: boolean): void {
     this.#last = payload;
     this.#isUnwritten = !isWritten;
   }

@@ -16,7 +16,7 @@ import type { Task } from "./task.ts";
 const LEASE_RECHECK_MS = 5;
 
 /** The part of a task that is used while it is held. */
-export type HeldTask = Pick<Task, "slot" | "begin" | "isStartRecorded" | "noteNotStarted">;
+export type HeldTask = Pick<Task, "slot" | "start" | "isStartRecorded" | "markNotStarted">;
 
 /** Tasks that have requested their turns. */
 interface Round {
@@ -55,14 +55,14 @@ export class HeldTasks {
     // The next leader would count an attempt whose start is committed, so it must start here.
     if (this.#drains > 0 && task.isStartRecorded && this.#canRunSteps()) return true;
     const mayStart = this.#mayStart(task);
-    if (!mayStart && this.#drains > 0) task.noteNotStarted();
+    if (!mayStart && this.#drains > 0) task.markNotStarted();
     return mayStart;
   }
 
   /** Stops starting steps until `endDrain` has been called as many times. */
   drain(): void {
     this.#drains += 1;
-    for (const task of [...this.#held, ...(this.#round?.kept ?? [])]) task.noteNotStarted();
+    for (const task of [...this.#held, ...(this.#round?.kept ?? [])]) task.markNotStarted();
   }
 
   /** Undoes one `drain`. After the last one steps start again, the held ones first. */
@@ -137,7 +137,7 @@ export class HeldTasks {
     if (round !== this.#round) return;
     this.#current = task;
     // A task that was abandoned or has timed out does not call `mayStart`.
-    task.begin();
+    task.start();
     if (round !== this.#round) return;
     this.#current = null;
     round.turnsLeft -= 1;

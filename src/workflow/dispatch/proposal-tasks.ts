@@ -38,17 +38,17 @@ abstract class SimpleTask implements Task {
   }
 
   /** False, because the proposal is still in flight. */
-  get isAtRest(): boolean {
+  get isIdle(): boolean {
     return false;
   }
 
-  abstract begin(): void;
+  abstract start(): void;
 
   retryDue(): void {}
 
   resumed(): void {}
 
-  noteNotStarted(): void {}
+  markNotStarted(): void {}
 
   adopt(operation: Operation): void {
     this.#operation = operation;
@@ -77,7 +77,7 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
     super(options, options.operation.work.type === "timer");
   }
 
-  begin(): void {
+  start(): void {
     const { work, key } = this.operation;
     if (this.isOver) return;
     const ref = refOf(this.slot);
@@ -98,7 +98,7 @@ export class ProposalTask extends SimpleTask implements ProposalOwner {
     }
   }
 
-  override get isAtRest(): boolean {
+  override get isIdle(): boolean {
     return this.slot.run.pending(this.operation.key) !== undefined;
   }
 
@@ -124,7 +124,7 @@ export class AttributesTask extends SimpleTask implements ProposalOwner {
     this.#work = work;
   }
 
-  begin(): void {
+  start(): void {
     // Drop the tasks of earlier terms.
     const queue = (pendingChanges.get(this.slot) ?? []).filter(({ term }) => term === this.term);
     pendingChanges.set(this.slot, queue);
@@ -184,7 +184,7 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     this.#work = work;
   }
 
-  begin(): void {
+  start(): void {
     const queue = pendingSends.get(this.slot) ?? [];
     pendingSends.set(this.slot, queue);
     queue.push(this);

@@ -51,7 +51,7 @@ export interface RemoteWorkerOptions {
   readonly logger: Logger;
   readonly appliedIndex: () => number;
   /** Returns the time left of the leader lease, in ms. */
-  readonly contactLeftMs: () => number;
+  readonly leaseLeftMs: () => number;
   /** Called when the worker's availability has changed or become known. */
   readonly onNews: () => void;
 }
@@ -144,14 +144,14 @@ export class RemoteWorker implements StepWorker {
   }
 
   /** Polls the worker if that is due. Returns true if it needs further polling. */
-  look(): boolean {
+  poll(): boolean {
     const isBusy = this.isOpen && this.attempts.size > 0;
     if (this.isOpen && !isBusy) return false;
     const now = this.#options.scheduler.now();
     if (now >= this.#pollAt) {
       this.#pollMs = isBusy ? POLL_MIN_MS : Math.min(2 * this.#pollMs, POLL_MAX_MS);
       this.#pollAt = now + (isBusy ? LIVENESS_CHECK_MS : this.#pollMs);
-      this.talk();
+      this.sendAssignments();
     }
     return true;
   }
@@ -163,13 +163,13 @@ export class RemoteWorker implements StepWorker {
   }
 
   /** Assigns an attempt to the worker. */
-  give(attempt: Assignment): void {
+  assign(attempt: Assignment): void {
     this.#waiting.push(attempt);
-    this.talk();
+    this.sendAssignments();
   }
 
   /** Sends the waiting assignments, or requests a lease token. */
-  talk(): void {
+  sendAssignments(): void {
     if (this.#isSending || this.#isOver) return;
     this.#isSending = true;
     void this.#sendLoop();
@@ -205,20 +205,20 @@ export class RemoteWorker implements StepWorker {
     const { link, scheduler, replicaId } = this.#options;
     // Read the clock before the lease: the process may be paused in between.
     const sentAt = scheduler.now();
-    const contactLeftMs = Math.min(this.#options.contactLeftMs(), LEASE_MS_MAX);
+    const leaseLeftMs = Math.min(this.#options.leaseLeftMs(), LEASE_MS_MAX);
     const heldMs = sentAt - this.#leaseToken.cameAt;
     const isFresh = heldMs <= LEASE_TOKEN_MS;
     // No step may start without a lease. The request is retried shortly.
-    if (isFresh && contactLeftMs <= 0) return false;
+    if (isFresh && leaseLeftMs <= 0) return false;
     const attempts = isFresh ? this.#take() : [];
-    const payload = this.#encode(attempts, isFresh ? heldMs + contactLeftMs : 0);
+    const payload = this.#encode(attempts, isFresh ? heldMs + leaseLeftMs : 0);
     const isNew = attempts.filter(({ isMaybeThere }) => !isMaybeThere);
-    const mayStartUntil = sentAt + contactLeftMs;
+    const mayStartUntil = sentAt + leaseLeftMs;
     for (const attempt of attempts) {
       attempt.isMaybeThere = true;
       attempt.mayStartUntil = mayStartUntil;
     }
-    const answer = await link.ask(replicaId, "steps", payload);
+    const answer = await link.request(replicaId, "steps", payload);
     if (this.#isOver) return false;
     if (answer.type === "answered") return this.#answered(answer.payload, sentAt);
     if (answer.type !== "unclear") {
@@ -233,7 +233,7 @@ export class RemoteWorker implements StepWorker {
     return false;
   }
 
-  #encode(attempts: readonly Assignment[], contactLeftMs: number): Uint8Array {
+  #encode(attempts: readonly Assignment[], leaseLeftMs: number): Uint8Array {
     const { group, term, leaderId, replicaId, appliedIndex } = this.#options;
     return encodeStepAssignments({
       group,
@@ -242,7 +242,7 @@ export class RemoteWorker implements StepWorker {
       leaderId: leaderId(),
       appliedIndex: appliedIndex(),
       quote: this.#leaseToken.bytes,
-      contactLeftMs: Math.max(0, contactLeftMs),
+      contactLeftMs: Math.max(0, leaseLeftMs),
       steps: attempts.map(({ assignment }) => assignment()),
     });
   }
@@ -299,7 +299,7 @@ export class RemoteWorker implements StepWorker {
     const againMs = this.#state === "away" ? UNREACHABLE_RETRY_MS : RETRY_MS;
     this.#timer = this.#options.scheduler.setTimeout(() => {
       this.#timer = null;
-      this.talk();
+      this.sendAssignments();
     }, againMs);
   }
 }
@@ -366,8 +366,8 @@ interface RemoteAttemptOptions extends RunRef {
   /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
   /** True if the log records that it runs on `place`, possibly assigned by an earlier leader. */
-  readonly isPlaced: boolean;
-  readonly place: RemoteWorker;
+  readonly isWorkerRecorded: boolean;
+  readonly worker: RemoteWorker;
   readonly operation: Pick<Operation, "key" | "name">;
   readonly work: StepWork;
   /** Returns the time since the step was called, in ms. */
@@ -390,7 +390,7 @@ const GRACE_MS = 2000;
 export class RemoteAttempt implements Assignment {
   readonly number: number;
   readonly isStartRecorded: boolean;
-  readonly isPlaced: boolean;
+  readonly isWorkerRecorded: boolean;
   isMaybeThere: boolean;
   mayStartUntil: number = -Infinity;
   readonly #options: RemoteAttemptOptions;
@@ -405,17 +405,17 @@ export class RemoteAttempt implements Assignment {
     this.#options = options;
     this.number = options.number;
     this.isStartRecorded = options.isStartRecorded;
-    this.isPlaced = options.isPlaced;
-    this.isMaybeThere = options.isPlaced;
+    this.isWorkerRecorded = options.isWorkerRecorded;
+    this.isMaybeThere = options.isWorkerRecorded;
     this.#clock = this.#createClock();
-    this.#offer = options.place.nextOffer();
-    options.place.attempts.set(this.#id, this);
-    options.place.give(this);
+    this.#offer = options.worker.nextOffer();
+    options.worker.attempts.set(this.#id, this);
+    options.worker.assign(this);
   }
 
   /** The worker's replica id. */
   get replicaId(): number {
-    return this.#options.place.replicaId;
+    return this.#options.worker.replicaId;
   }
 
   /** Returns the assignment to send to the worker. */
@@ -423,7 +423,13 @@ export class RemoteAttempt implements Assignment {
     const { workflowId, runId, operation, lastHeartbeat } = this.#options;
     const elapsedMs = Math.floor(this.#options.elapsedMs());
     const name = { workflowId, runId, key: operation.key, attempt: this.number };
-    return { ...name, offer: this.#offer, elapsedMs, lastHeartbeat, isPlaced: this.isPlaced };
+    return {
+      ...name,
+      offer: this.#offer,
+      elapsedMs,
+      lastHeartbeat,
+      isPlaced: this.isWorkerRecorded,
+    };
   };
 
   /**
@@ -448,9 +454,9 @@ export class RemoteAttempt implements Assignment {
   /** Handles the worker's report on this step. Ignores reports on earlier attempts or offers. */
   reported({ attempt, offer, what, tookMs }: StepReport): void {
     if (this.#hasEnded || attempt !== this.number || offer !== this.#offer) return;
-    const { place, scheduler } = this.#options;
-    if (what.type !== "notBegun") place.window.served();
-    else if (what.why === "late") place.window.late(place.count, scheduler.now());
+    const { worker, scheduler } = this.#options;
+    if (what.type !== "notBegun") worker.window.served();
+    else if (what.why === "late") worker.window.late(worker.count, scheduler.now());
     if (what.type === "lasts") this.#options.owner.remoteLongRunning(this);
     else if (what.type !== "heartbeat") this.#end(what, tookMs);
     else {
@@ -509,10 +515,10 @@ export class RemoteAttempt implements Assignment {
   #cleanUp(): void {
     this.#hasEnded = true;
     this.#clock?.stop();
-    const { place, scheduler } = this.#options;
+    const { worker, scheduler } = this.#options;
     if (this.#lostTimer !== null) scheduler.clearTimeout(this.#lostTimer);
     this.#lostTimer = null;
-    if (place.attempts.get(this.#id) === this) place.attempts.delete(this.#id);
+    if (worker.attempts.get(this.#id) === this) worker.attempts.delete(this.#id);
   }
 }
 

@@ -130,7 +130,7 @@ export class RetentionScan {
     for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
       const rows: StateRow[] = [];
       for await (const page of state.scan(scan.range, { limit: scan.limit })) rows.push(...page);
-      plan.take(rows);
+      plan.addRows(rows);
     }
     const retire = plan.command();
     // The plan is valid for one term only: the next leader makes its own.

@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { withValidated } from "../../api/standard-schema.ts";
 import { PayloadTooLargeError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
-import { type Command, ID_BYTES, PLACE_KEY, type RunStart } from "../../model/command.ts";
+import { type Command, ID_BYTES, QUEUE_SLOT_KEY, type RunStart } from "../../model/command.ts";
 import { NESTED_START_LEVEL } from "../../model/command-levels.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
@@ -24,7 +24,7 @@ import { readValue } from "../../model/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import { isAwaited, isHeard } from "../execution/hearing.ts";
+import { hasListener, isAwaited } from "../execution/hearing.ts";
 import type { Registry } from "../execution/registry.ts";
 import type {
   ContinuedEnding,
@@ -99,7 +99,7 @@ export class RunEnds {
       // Validation may have taken a long time.
       if (this.#host.term !== term || slot.executor !== executor) return;
       const { consumedThrough, continuation } = executor;
-      const seen = { consumedThrough, kept: continuation.kept() };
+      const seen = { consumedThrough, kept: continuation.deferredEvents() };
       const command = { type: "RunContinueAsNew", workflowId, runId, ...seen, start } as const;
       const leftovers = { ...leftoversOf(executor), signals: [] };
       this.#host.proposeOwn(slot, command, {
@@ -162,7 +162,7 @@ function waitsForSignalsOnly({ state, signals, operations }: RunExecutor): boole
   if (state !== "idle" || signals.running === 0 || operations.awaitable === 0) return false;
   for (const { key, work, promise } of operations.pending()) {
     // An operation that lost a race is not awaited.
-    if (work.type !== "wait" && isHeard(promise)) return false;
+    if (work.type !== "wait" && hasListener(promise)) return false;
     // A durable promise can be settled until the run ends.
     if (isPromiseKey(key) && isAwaited(promise)) return false;
   }
@@ -209,7 +209,7 @@ class NextStarts {
     const { workflowVersion, input: given } = ending;
     const { runTimeoutMs, attributes, memo, retentionMs, parent, scheduledTime, formerPlace } =
       this.#startOf(run);
-    const place = run.pending(PLACE_KEY)?.place ?? formerPlace;
+    const place = run.pending(QUEUE_SLOT_KEY)?.place ?? formerPlace;
     const nextId = idAfter(runId);
     const start = (input: Uint8Array): RunStart => {
       const actualBytes = input.length + (attributes?.length ?? 0) + (memo?.length ?? 0);

@@ -13,7 +13,7 @@ import type { Task } from "./task.ts";
 export interface SettledWaiter {
   /** Seq through which events must be consumed. A fixed bound, because a busy run may never consume all of them. */
   readonly through: number;
-  readonly tell: () => void;
+  readonly notify: () => void;
 }
 
 /** One active run on this node. */
@@ -30,7 +30,7 @@ export class RunSlot {
   /** The eviction sweep in which the run was last active. */
   activeAt = 0;
   /** Size that the cache accounts for the run; null while it is out of memory. */
-  residentBytes: number | null = null;
+  cachedBytes: number | null = null;
   /** With `replay: "always"`: seq through which its function has been replayed. */
   replayedThrough = -1;
   /** Last term in which this node dispatched its operations; null if it never has. */
@@ -90,9 +90,9 @@ export class RunSlot {
   }
 
   /** Calls back when the function has consumed all events that exist now, or cannot; at once if it already has. */
-  whenSettled(tell: () => void): void {
-    if (this.isSettled()) tell();
-    else (this.onSettled ??= []).push({ through: this.run.lastSeq, tell });
+  whenSettled(notify: () => void): void {
+    if (this.isSettled()) notify();
+    else (this.onSettled ??= []).push({ through: this.run.lastSeq, notify });
   }
 
   /** Notifies and removes the waiters that are due. */
@@ -101,7 +101,7 @@ export class RunSlot {
     const due = waiters.filter(isDue);
     const others = waiters.filter((waiter) => !due.includes(waiter));
     this.onSettled = others.length === 0 ? null : others;
-    for (const { tell } of due) tell();
+    for (const { notify } of due) notify();
   }
 
   /** True if the slot holds nothing that cannot be rebuilt from the state. */

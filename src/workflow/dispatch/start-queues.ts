@@ -6,8 +6,13 @@
  */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
 import type { Machine } from "../../machine/machine.ts";
-import { mayStart, type PlaceCounts, type QueueView, waitingPlace } from "../../machine/queues.ts";
-import { encodeCommand, PLACE_KEY, START_KEY } from "../../model/command.ts";
+import {
+  mayStart,
+  type QueueCounts,
+  type QueueView,
+  waitingQueueEntry,
+} from "../../machine/queues.ts";
+import { encodeCommand, QUEUE_SLOT_KEY, START_KEY } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { ADMIT_RUNS_MAX } from "../../model/limits.ts";
 import type { QueueLimits, QueueRate } from "../../model/queue-commands.ts";
@@ -34,7 +39,7 @@ const OLDEST_EVERY = 10;
 /** The leader's in-memory data for a queue. */
 interface LeaderQueue {
   readonly name: string;
-  readonly line: WaitingRuns;
+  readonly waiting: WaitingRuns;
   /** Rate-limited keys, by the machine time at which they have capacity again. */
   readonly dueKeys: MinHeap<string>;
   /** Runs whose definition this node does not have. */
@@ -68,13 +73,13 @@ export class StartQueues {
   }
 
   /** Called when this node leads in `term` and has applied all earlier entries. */
-  begin(term: number): void {
+  startTerm(term: number): void {
     // A closing node can still become the leader while it finishes its writes.
     if (this.#isClosed) return;
     this.#term = term;
     // Oldest first, so that each run keeps its position.
     for (const run of this.#options.machine().activeRuns()) this.#enqueue(run);
-    this.look();
+    this.admitChanged();
   }
 
   /** Called when this node stops leading. Idempotent. */
@@ -108,16 +113,16 @@ export class StartQueues {
   }
 
   runEnded({ run }: RunEndedEffect): void {
-    const place = this.#term === null ? undefined : run.pending(PLACE_KEY)?.place;
+    const place = this.#term === null ? undefined : run.pending(QUEUE_SLOT_KEY)?.place;
     if (place === undefined) return;
-    this.#queues.get(place.queue)?.line.release(place.key);
+    this.#queues.get(place.queue)?.waiting.release(place.key);
     this.#changed.add(place.queue);
   }
 
   /** Called when a queue was paused or resumed, or its limits changed. */
   queueChanged(name: string): void {
     if (this.#term === null) return;
-    this.#queues.get(name)?.line.releaseAll();
+    this.#queues.get(name)?.waiting.releaseAll();
     this.#changed.add(name);
   }
 
@@ -129,11 +134,11 @@ export class StartQueues {
       for (const run of homeless) this.#enqueue(run);
       this.queueChanged(queue.name);
     }
-    this.look();
+    this.admitChanged();
   }
 
   /** Admits runs of the queues that have changed. Called after each applied batch. */
-  look(): void {
+  admitChanged(): void {
     if (this.#changed.size === 0) return;
     const names = [...this.#changed];
     this.#changed.clear();
@@ -145,7 +150,7 @@ export class StartQueues {
 
   /** Enqueues a run that waits for admission, or delays it until its start time. */
   #enqueue(run: ActiveRun, isMoved = false): void {
-    const place = waitingPlace(run);
+    const place = waitingQueueEntry(run);
     if (place === undefined) return;
     const deadline = run.pending(START_KEY)?.deadline ?? 0;
     if (deadline > this.#options.machineTimeNow()) {
@@ -157,7 +162,7 @@ export class StartQueues {
       this.#arm();
       return;
     }
-    this.#queue(place.queue).line.add(run, place);
+    this.#queue(place.queue).waiting.add(run, place);
     this.#changed.add(place.queue);
   }
 
@@ -174,7 +179,7 @@ export class StartQueues {
     if (known !== undefined) return known;
     const queue: LeaderQueue = {
       name,
-      line: new WaitingRuns((run) => this.#mayStart(run)),
+      waiting: new WaitingRuns((run) => this.#mayStart(run)),
       dueKeys: new MinHeap(),
       homeless: [],
       starts: 0,
@@ -211,9 +216,9 @@ export class StartQueues {
     view: QueueView,
     limits: QueueLimits,
   ): { readonly runs: ActiveRun[]; readonly usedUp: string[] } {
-    const { line } = queue;
+    const { waiting: line } = queue;
     const now = this.#options.machineTimeNow();
-    const { room, dueAt } = queueCapacity(view, limits, now);
+    const { available: room, dueAt } = queueCapacity(view, limits, now);
     queue.dueAt = dueAt;
     // A run that was paused may be queued twice.
     const runs = new Set<ActiveRun>();
@@ -226,7 +231,7 @@ export class StartQueues {
       const { run, key } = next;
       const chosen = ofKeys.get(key) ?? 0;
       const ofKey = keyCapacity(view.countsOf(key), { limits, now, starts: view.startsOf(key) });
-      if (ofKey.room <= chosen) {
+      if (ofKey.available <= chosen) {
         line.hold(key);
         if (chosen > 0) usedUp.push(key);
         else if (ofKey.dueAt < Infinity) queue.dueKeys.add(ofKey.dueAt, key);
@@ -263,11 +268,11 @@ export class StartQueues {
       if (this.#queues.get(queue.name) !== queue) return;
       queue.isInProgress = false;
       // The state's counts for these keys are up to date again.
-      for (const key of usedUp) queue.line.release(key);
+      for (const key of usedUp) queue.waiting.release(key);
       if (type !== "committed") for (const run of runs) this.#enqueue(run);
       this.#changed.add(queue.name);
       // After a failure, wait for the next event: a log that refuses proposals would be retried in a loop.
-      if (type === "committed") this.look();
+      if (type === "committed") this.admitChanged();
     };
     const owner = { proposalSettled };
     this.#options.proposals.propose({ command, term, source: "engine", owner });
@@ -309,7 +314,7 @@ export class StartQueues {
       at = this.#delayed.lowest ?? Infinity;
     }
     for (const queue of this.#queues.values()) {
-      const { name, line, dueKeys } = queue;
+      const { name, waiting: line, dueKeys } = queue;
       if (queue.dueAt <= now) this.#changed.add(name);
       while ((dueKeys.lowest ?? Infinity) <= now) {
         const key = dueKeys.take();
@@ -317,7 +322,7 @@ export class StartQueues {
         this.#changed.add(name);
       }
     }
-    this.look();
+    this.admitChanged();
     this.#arm();
   }
 }
@@ -327,7 +332,7 @@ export class StartQueues {
 /** How many runs may start now, and when a rate limit allows more. */
 interface StartCapacity {
   /** Number of runs that may start; 0 or less for none. */
-  readonly room: number;
+  readonly available: number;
   /** Machine time at which the rate limit allows a start again; Infinity if there is no need to wait for that. */
   readonly dueAt: number;
 }
@@ -340,7 +345,7 @@ function queueCapacity(view: QueueView, limits: QueueLimits, now: number): Start
 
 /** Returns the capacity for one key. */
 function keyCapacity(
-  { running }: PlaceCounts,
+  { running }: QueueCounts,
   given: {
     readonly limits: QueueLimits;
     readonly now: number;
@@ -362,9 +367,9 @@ function capacityFor(
 ): StartCapacity {
   const { rate, now, starts } = given;
   // No timer is needed: the end of a run triggers a check.
-  if (rate === undefined || places <= 0) return { room: places, dueAt: Infinity };
+  if (rate === undefined || places <= 0) return { available: places, dueAt: Infinity };
   const room = Math.min(places, starts.capacityAt(now, rate));
-  return { room, dueAt: room > 0 ? Infinity : starts.nextAt(rate) };
+  return { available: room, dueAt: room > 0 ? Infinity : starts.nextAt(rate) };
 }
 
 /** Returns how long start times must be retained, in ms; 0 if not at all. */

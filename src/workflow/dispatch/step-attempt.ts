@@ -48,7 +48,7 @@ export class StepAttempt {
   }
 
   /** Calls the function. */
-  begin(): void {
+  start(): void {
     const { work, closures, scheduler } = this.#options;
     this.#startedAt = scheduler.now();
     this.#startClock();
@@ -84,7 +84,7 @@ export class StepAttempt {
   }
 
   /** Transfers the attempt to another host, which is notified when it ends. */
-  handTo({ host, ended }: Pick<StepAttemptOptions, "host" | "ended">): void {
+  transferTo({ host, ended }: Pick<StepAttemptOptions, "host" | "ended">): void {
     this.#options.host = host;
     this.#options.ended = ended;
   }

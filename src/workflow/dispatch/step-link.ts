@@ -17,7 +17,7 @@ export type StepLinkAnswer =
 /** Carries messages about steps. */
 export interface StepLink {
   /** Sends a request to a replica's node and resolves with the outcome within 2 s. Never rejects. */
-  ask(replicaId: number, method: StepMethod, payload: Uint8Array): Promise<StepLinkAnswer>;
+  request(replicaId: number, method: StepMethod, payload: Uint8Array): Promise<StepLinkAnswer>;
 }
 
 /** Handles step requests from other nodes. */
@@ -34,7 +34,7 @@ export interface StepEndpoint {
 export interface StepDependencies {
   readonly link: StepLink;
   /** The boot id: random bytes that identify this process. */
-  readonly life: Uint8Array;
+  readonly bootId: Uint8Array;
   readonly members: () => Members;
   /** This node's replica id, while it leads. */
   readonly replicaId: () => number;
@@ -53,8 +53,8 @@ export function linkWithItself(
   door: () => Pick<StepEndpoint, "assigned" | "reported">,
 ): StepLink {
   return {
-    ask: async (replicaId, method, payload) => {
-      if (!isItself(replicaId)) return link.ask(replicaId, method, payload);
+    request: async (replicaId, method, payload) => {
+      if (!isItself(replicaId)) return link.request(replicaId, method, payload);
       const own = door();
       const answer = method === "steps" ? own.assigned(payload) : own.reported(payload);
       return { type: "answered", payload: await answer };

@@ -50,7 +50,7 @@ interface BufferedChunk {
 
 /** A writer that waits for capacity. */
 interface Writer {
-  readonly told: ObservedPromise<void>;
+  readonly promise: ObservedPromise<void>;
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
 }
@@ -74,7 +74,7 @@ export class StepStreams {
   #hasEnded = false;
   /** True if the attempt is obsolete; its chunks are discarded. */
   #isObsolete = false;
-  readonly #refused: { readonly error: Error; readonly told: ObservedPromise<void> }[] = [];
+  readonly #refused: { readonly error: Error; readonly promise: ObservedPromise<void> }[] = [];
 
   constructor(options: StepStreamsOptions) {
     this.#options = options;
@@ -96,7 +96,7 @@ export class StepStreams {
       this.#commitSoon();
       await idle;
     }
-    const unhandled = this.#refused.find(({ told }) => !told.isHeard);
+    const unhandled = this.#refused.find(({ promise }) => !promise.isObserved);
     return unhandled?.error ?? (this.#refused.length === 0 ? this.#closed : null);
   }
 
@@ -130,25 +130,25 @@ export class StepStreams {
   }
 
   #waitForCapacity(): Promise<void> {
-    let settle: Omit<Writer, "told"> | null = null;
-    const told = new ObservedPromise<void>((resolve, reject) => {
+    let settle: Omit<Writer, "promise"> | null = null;
+    const promise = new ObservedPromise<void>((resolve, reject) => {
       settle = { resolve, reject };
     });
     invariant(settle !== null, "the executor of a promise is called at once");
-    this.#writers.push({ told, ...(settle as Omit<Writer, "told">) });
-    return told;
+    this.#writers.push({ promise, ...(settle as Omit<Writer, "promise">) });
+    return promise;
   }
 
   #refuse(error: Error): Promise<void> {
-    const told = new ObservedPromise<void>((_resolve, reject) => {
+    const promise = new ObservedPromise<void>((_resolve, reject) => {
       reject(error);
     });
-    this.#noteRefused(error, told);
-    return told;
+    this.#noteRefused(error, promise);
+    return promise;
   }
 
-  #noteRefused(error: Error, told: ObservedPromise<void>): void {
-    if (this.#refused.length < REFUSED_MAX) this.#refused.push({ error, told });
+  #noteRefused(error: Error, promise: ObservedPromise<void>): void {
+    if (this.#refused.length < REFUSED_MAX) this.#refused.push({ error, promise });
   }
 
   /** Starts the next commit, or schedules it. */
@@ -227,8 +227,8 @@ export class StepStreams {
     this.#drop();
     const writers = this.#writers;
     this.#writers = [];
-    for (const { told, reject } of writers) {
-      this.#noteRefused(reason, told);
+    for (const { promise, reject } of writers) {
+      this.#noteRefused(reason, promise);
       reject(reason);
     }
     this.#idle();

@@ -15,7 +15,7 @@
 import { createHash } from "node:crypto";
 import { type Failure, ID_BYTES, type Outcome } from "../../model/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
-import type { NotBegun, StepAssignment } from "../../model/step-messages.ts";
+import type { NotStartedReason, StepAssignment } from "../../model/step-messages.ts";
 import { isEngineFailure, type Operation, type StepWork } from "../execution/operation.ts";
 import { Heartbeats } from "./heartbeats.ts";
 import { NO_OWNER, type ProposalOutcome, type ProposalOwner } from "./proposals.ts";
@@ -93,7 +93,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     this.#host = host;
     this.#operation = operation;
     this.#work = work;
-    this.#placement = host.places.placementOf(this, work);
+    this.#placement = host.workers.placementOf(this, work);
   }
 
   get operation(): Operation {
@@ -116,14 +116,14 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     return this.#state === "proposed" || this.#state === "over";
   }
 
-  get isAtRest(): boolean {
+  get isIdle(): boolean {
     const known = this.slot.run.pending(this.#operation.key);
     if (this.#state === "retryDelay") return (known?.attempt ?? 0) >= this.attempts;
     const isNoted = !this.#isNotedNotStarted || known !== undefined;
     return this.#state === "ready" && this.#isHeldByPause && isNoted;
   }
 
-  begin(): void {
+  start(): void {
     if (this.#state !== "ready") return;
     this.#mayHaveStarted ??= this.#host.mayHaveStarted(this);
     const longRunning = this.#newest === null ? reattach(this, this.#host, this.#placement) : null;
@@ -148,7 +148,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
       return;
     }
     if (!this.#host.mayStart(this)) return;
-    if (this.#placement !== null && !this.#host.places.take(this.#placement, leftMs)) return;
+    if (this.#placement !== null && !this.#host.workers.acquire(this.#placement, leftMs)) return;
     if (this.#recordedAttempt !== null) this.#run(this.#recordedAttempt);
     else if (this.#newest !== null) this.#recordStart(this.#newest + 1, false);
     else this.#follow(firstAttempt(this.#before()));
@@ -157,17 +157,17 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   retryDue(): void {
     if (this.#state !== "retryDelay") return;
     this.#state = "ready";
-    this.begin();
+    this.start();
   }
 
   resumed(): void {
     this.#retries = null;
     if (!this.#isHeldByPause) return;
     this.#isHeldByPause = false;
-    this.begin();
+    this.start();
   }
 
-  noteNotStarted(): void {
+  markNotStarted(): void {
     const { slot, operation } = this;
     if (this.#state !== "ready" || this.#newest !== null || this.#mayHaveStarted !== false) return;
     if (this.#work.isAtMostOnce || this.#isNotedNotStarted) return;
@@ -198,7 +198,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     this.#state = "over";
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#host.places.leave(this.#placement);
+    this.#host.workers.leave(this.#placement);
     this.#host.attemptSettled(this);
     attempt?.abandon(reason);
   }
@@ -215,7 +215,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     // Ignore heartbeats of an aborted attempt.
     const current = this.#attempt;
     if (!(current instanceof StepAttempt) || current.step !== step) return;
-    if (this.#beatsOf().take(step.attempt, details, this.#operation)) this.#hasRows = true;
+    if (this.#beatsOf().record(step.attempt, details, this.#operation)) this.#hasRows = true;
     current.beat();
   }
 
@@ -226,11 +226,12 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   remoteHeartbeat(attempt: RemoteAttempt, details: Uint8Array): void {
     if (this.#attempt !== attempt) return;
     this.#hasRows = true;
-    this.#beatsOf().takeSent(attempt.number, details);
+    this.#beatsOf().recordRemote(attempt.number, details);
   }
 
   remoteLongRunning(attempt: RemoteAttempt): void {
-    if (this.#attempt !== attempt || attempt.isPlaced || !this.#host.hasMoreToReport) return;
+    if (this.#attempt !== attempt || attempt.isWorkerRecorded || !this.#host.hasMoreToReport)
+      return;
     this.#hasRows = true;
     recordWorker(this, this.#host, attempt);
   }
@@ -238,13 +239,13 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   remoteEnded(attempt: RemoteAttempt, end: RemoteAttemptEnd, tookMs: number): void {
     if (this.#attempt !== attempt) return;
     this.#tookMs = tookMs;
-    const { number, isPlaced } = attempt;
+    const { number, isWorkerRecorded } = attempt;
     this.#attempt = null;
-    if (end.type === "notBegun" && !isPlaced) {
+    if (end.type === "notBegun" && !isWorkerRecorded) {
       this.#notStarted(attempt, end.why);
       return;
     }
-    this.#host.places.leave(this.#placement);
+    this.#host.workers.leave(this.#placement);
     if (end.type === "outcome") this.#propose(checkedOutcome(this.#operation, end.outcome));
     else if (end.type === "retry") this.#remoteRetry(number, end);
     else if (end.type === "outOfTime" && end.isTotal) this.#fail(end.error, number);
@@ -261,20 +262,20 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   #hold(): void {
     this.#state = "ready";
     this.#isHeldByPause = true;
-    this.#host.places.leave(this.#placement);
-    this.noteNotStarted();
+    this.#host.workers.leave(this.#placement);
+    this.markNotStarted();
   }
 
   /** The worker did not start the attempt: offer the same attempt again. */
-  #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotBegun): void {
-    const { places } = this.#host;
+  #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotStartedReason): void {
+    const { workers: places } = this.#host;
     if (this.#placement !== null) places.refused(this.#placement, why);
     this.#state = "ready";
     this.#newest = isStartRecorded ? number : null;
     this.#recordedAttempt = isStartRecorded ? number : null;
     this.#host.attemptSettled(this);
     this.#host.inTurn(this, () => {
-      this.begin();
+      this.start();
     });
   }
 
@@ -325,13 +326,13 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
       this.#host.inTurn(this, () => {
         if (this.#state !== "announcing") return;
         this.#state = "ready";
-        this.begin();
+        this.start();
       });
     };
     recordAttemptStart(this, this.#host, { attempt, interrupted, settled });
   }
 
-  #run(number: number, isPlaced = false): void {
+  #run(number: number, isWorkerRecorded = false): void {
     const isStartRecorded = this.#recordedAttempt !== null;
     this.#state = "running";
     this.#newest = number;
@@ -343,24 +344,24 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
       work: this.#work,
       number,
       isStartRecorded,
-      isPlaced,
+      isWorkerRecorded,
       elapsedMs,
     };
     this.#host.attemptStarted(this);
-    const place = this.#placement?.elsewhere ?? null;
-    if (place !== null) {
-      this.#attempt = remoteAttempt(this, options, place);
+    const worker = this.#placement?.remoteWorker ?? null;
+    if (worker !== null) {
+      this.#attempt = remoteAttempt(this, options, worker);
       return;
     }
     const attempt = localAttempt(this, options, this.#ended);
     this.#attempt = attempt;
-    attempt.begin();
+    attempt.start();
   }
 
   readonly #ended = ({ number, tookMs }: StepAttempt, end: AttemptEnd): void => {
     this.#tookMs = tookMs;
     this.#attempt = null;
-    this.#host.places.leave(this.#placement);
+    this.#host.workers.leave(this.#placement);
     if (end.type === "returned") {
       this.#propose(stepOutcome(this.#operation, end.value, this.#host.payloadBytesMax));
     } else if (end.type === "threw") this.#failed(number, end.error);
@@ -410,7 +411,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   #propose(outcome: Outcome): void {
     if (this.#state === "over") return;
     this.#state = "proposed";
-    this.#host.places.leave(this.#placement);
+    this.#host.workers.leave(this.#placement);
     if (outcome.type === "failure") reportFailure(this, this.#host, outcome);
     const { key } = this.#operation;
     const command = { key, outcome, ...refOf(this.slot), ...tookOf(this.#tookMs, this.#host) };
@@ -496,12 +497,12 @@ class StepBeats {
   }
 
   /** Records a heartbeat of a local attempt. Returns true if it is written to the log. */
-  take(attempt: number, details: unknown, { name, work }: Operation): boolean {
+  record(attempt: number, details: unknown, { name, work }: Operation): boolean {
     const { payloadBytesMax: limitBytes, scheduler } = this.#host;
     const timeoutMs = work.type === "step" ? work.heartbeatTimeoutMs : null;
     const field = `the heartbeat of step ${JSON.stringify(name)}`;
     this.#heartbeats ??= new Heartbeats();
-    const written = this.#heartbeats.take({
+    const written = this.#heartbeats.record({
       details,
       field,
       limitBytes,
@@ -513,16 +514,16 @@ class StepBeats {
   }
 
   /** Records a heartbeat that a worker has sent, and writes it to the log. */
-  takeSent(attempt: number, details: Uint8Array): void {
+  recordRemote(attempt: number, details: Uint8Array): void {
     this.#heartbeats ??= new Heartbeats();
-    this.#heartbeats.heard(details, true);
+    this.#heartbeats.recordRemote(details, true);
     this.#write(attempt, details);
   }
 
   /** Records the last heartbeat of a remote attempt, to send with the next command. */
   keep(details: Uint8Array): void {
     this.#heartbeats ??= new Heartbeats();
-    this.#heartbeats.heard(details, false);
+    this.#heartbeats.recordRemote(details, false);
   }
 
   /** Returns the details that are not in the state yet, to send with the next command; null if there are none. */
@@ -569,7 +570,7 @@ interface NewAttempt {
   /** True if the attempt's start is in the log. */
   readonly isStartRecorded: boolean;
   /** True if the log records its worker, where it continues. */
-  readonly isPlaced: boolean;
+  readonly isWorkerRecorded: boolean;
   /** Returns the time since the step was called or its run last resumed, in ms. */
   readonly elapsedMs: () => number;
 }
@@ -601,12 +602,12 @@ function localAttempt(
 function remoteAttempt(
   task: AttemptOwner,
   { host, ...attempt }: NewAttempt,
-  place: RemoteWorker,
+  worker: RemoteWorker,
 ): RemoteAttempt {
   return new RemoteAttempt({
     ...refOf(task.slot),
     ...attempt,
-    place,
+    worker,
     operation: task.operation,
     lastHeartbeat: task.heartbeatBefore(),
     scheduler: host.scheduler,
@@ -633,7 +634,7 @@ function recordWorker(
 function reattach(task: Task, host: TaskHost, placement: StepPlacement | null): number | null {
   const longRunning = longRunningAttempt(task.slot.run.pending(task.operation.key));
   if (longRunning === null || placement === null) return null;
-  return host.places.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
+  return host.workers.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
 }
 
 // A long-running attempt that the leader started itself is handed to its node's worker side (workflow/worker/). From then on it is like a
@@ -685,7 +686,7 @@ function outliveTerm(
     lastHeartbeat: task.heartbeatBefore(),
     isPlaced: true,
   };
-  const place = host.places.carryOn(placement, {
+  const worker = host.workers.detachAttempt(placement, {
     attempt,
     slot,
     operation,
@@ -693,9 +694,9 @@ function outliveTerm(
     assignment,
     term,
   });
-  if (place === null) return null;
-  const longRunning = { ...known, number, isStartRecorded: true, isPlaced: true };
-  const placed = remoteAttempt(task, longRunning, place);
+  if (worker === null) return null;
+  const longRunning = { ...known, number, isStartRecorded: true, isWorkerRecorded: true };
+  const placed = remoteAttempt(task, longRunning, worker);
   recordWorker(task, host, placed);
   return placed;
 }

@@ -40,13 +40,13 @@ export interface Task {
   /** True if an attempt's start is committed and its function has not been called yet. */
   readonly isStartRecorded: boolean;
   /** True if nothing is in flight and the state has all that the next task needs. Checked for paused runs. */
-  readonly isAtRest: boolean;
+  readonly isIdle: boolean;
   /** The outcome has been proposed, or the task was abandoned. Only steps have it. */
   readonly hasEnded?: boolean;
   /** True once the slow-step warning has been logged. */
   isKnownSlow: boolean;
   /** Starts the task, or continues from where an earlier leader stopped. */
-  begin(): void;
+  start(): void;
   /** Called when the retry delay has expired. */
   retryDue(): void;
   /** Called when the run resumes after a pause, or its steps are to be retried at once. */
@@ -55,7 +55,7 @@ export interface Task {
    * Called when a drain keeps the task from starting. Marks it as not started in the log if needed; otherwise the next leader would count
    * an attempt that never ran.
    */
-  noteNotStarted(): void;
+  markNotStarted(): void;
   /** Called periodically, so that a long-running attempt can outlive this term. Only steps have it. */
   maybeLongRunning?(): void;
   /** Adopts the same operation as recreated by another executor. */
@@ -71,7 +71,7 @@ export interface TaskHost extends StepNode {
   readonly logger: Logger;
   readonly payloadBytesMax: number;
   /** Chooses the workers for steps. */
-  readonly places: Workers;
+  readonly workers: Workers;
   /** Used to build calls to other runs. */
   readonly sends: SendHost;
   /** Logs failed attempts and steps. */

@@ -117,7 +117,7 @@ export class DueTimers {
       const first = this.#timers.peek();
       if (first === undefined) return;
       if (first > now) break;
-      const timer = this.#timers.take();
+      const timer = this.#timers.pop();
       if (timer === undefined) continue;
       this.#options.times?.lateness.add(now - timer.operation.deadline);
       this.#options.due(timer);
@@ -214,7 +214,7 @@ export class TimerHeap {
   }
 
   /** Takes the earliest live timer. */
-  take(): Timer | undefined {
+  pop(): Timer | undefined {
     if (this.peek() === undefined) return undefined;
     const first = this.#at(0);
     this.#pop();

@@ -9,7 +9,7 @@
 import type { StepQueue } from "../../api/queue.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
-import type { NotBegun, StepReports } from "../../model/step-messages.ts";
+import type { NotStartedReason, StepReports } from "../../model/step-messages.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import type { RunOn, StepWork } from "../execution/operation.ts";
 import type { DispatcherOptions } from "./dispatcher.ts";
@@ -28,7 +28,7 @@ export interface WorkerSettings {
   readonly stepConcurrency: number;
   readonly labels: readonly string[];
   /** Where to run steps that may run anywhere. */
-  readonly placeSteps: "any" | "others";
+  readonly stepPlacement: "any" | "others";
 }
 
 /** The dispatcher's options that are used here. */
@@ -41,7 +41,7 @@ type WorkersOptions = Pick<
   | "housekeeping"
   | "logger"
   | "assignedHere"
-  | "carryOn"
+  | "detachAttempt"
   | "inTurn"
 >;
 
@@ -93,9 +93,9 @@ export class Workers {
   }
 
   /** Called when this node starts to lead in `term`, with the active runs. */
-  begin(term: number, runs: Iterable<ActiveRun>): void {
+  startTerm(term: number, runs: Iterable<ActiveRun>): void {
     this.#term = term;
-    if (this.#options.steps !== null) this.#inherited.begin(runs);
+    if (this.#options.steps !== null) this.#inherited.startTerm(runs);
     this.#local.count = 0;
     this.membersChanged();
   }
@@ -162,16 +162,16 @@ export class Workers {
     if (this.#isUnbounded && typeof runOn === "string" && queues.length === 0) return null;
     // A schedule must keep time while the steps of its runs use all capacity.
     if (task.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
-    const { placeSteps } = this.#options.self;
+    const { stepPlacement: stepPlacement } = this.#options.self;
     this.#placements += 1;
     this.#inherited.met({ runId: task.slot.runId, key: task.operation.key });
-    const requirements = { runOn: runOn === "any" ? placeSteps : runOn, queues, priority };
+    const requirements = { runOn: runOn === "any" ? stepPlacement : runOn, queues, priority };
     return new StepPlacement(task, requirements, this.#placements);
   }
 
   /** Returns true if the step has a worker. Otherwise its task's `begin` is called again when one is available, or after `leftMs`. */
-  take(placement: StepPlacement, leftMs: number | null): boolean {
-    if (placement.place !== null) return true;
+  acquire(placement: StepPlacement, leftMs: number | null): boolean {
+    if (placement.worker !== null) return true;
     if (placement.isWaiting) {
       // The timeout had not quite expired by the log clock.
       this.#setWaitTimeout(placement, leftMs);
@@ -204,14 +204,14 @@ export class Workers {
   }
 
   /** Lets an attempt on this node outlive the term. Returns its worker, or null if no other node can lead. */
-  carryOn(placement: StepPlacement, own: OwnAttempt): RemoteWorker | null {
-    const { steps, carryOn } = this.#options;
+  detachAttempt(placement: StepPlacement, own: OwnAttempt): RemoteWorker | null {
+    const { steps, detachAttempt: detachAttempt } = this.#options;
     if (this.#term === null || steps === null || this.#others.size === 0) return null;
     const place = this.#ownWorker(steps, this.#term);
-    if (placement.place !== null) placement.place.count -= 1;
-    placement.place = place;
+    if (placement.worker !== null) placement.worker.count -= 1;
+    placement.worker = place;
     place.count += 1;
-    carryOn(own);
+    detachAttempt(own);
     return place;
   }
 
@@ -227,8 +227,8 @@ export class Workers {
   }
 
   /** Called when the worker did not start the step, which is then offered to another. */
-  refused(placement: StepPlacement, why: NotBegun): void {
-    const { place } = placement;
+  refused(placement: StepPlacement, why: NotStartedReason): void {
+    const { worker: place } = placement;
     if (place === null) return;
     // A worker that was only too busy stays eligible, because there may be no other that can run the step.
     if (why !== "late" || placement.runOn === "any") {
@@ -239,9 +239,9 @@ export class Workers {
   }
 
   /** Called on a drain: marks the waiting steps as not started for the next leader. */
-  noteNotStarted(): void {
-    for (const line of this.#queued) for (const { task } of line) task.noteNotStarted();
-    for (const { task } of this.#deferred) task.noteNotStarted();
+  markNotStarted(): void {
+    for (const line of this.#queued) for (const { task } of line) task.markNotStarted();
+    for (const { task } of this.#deferred) task.markNotStarted();
   }
 
   // ---- private
@@ -269,7 +269,7 @@ export class Workers {
       appliedIndex,
       leaderId,
       group: log.group,
-      contactLeftMs: () => log.contactLeftMs,
+      leaseLeftMs: () => log.leaseLeftMs,
       onNews: () => {
         this.#assignWaiting();
       },
@@ -291,9 +291,9 @@ export class Workers {
   }
 
   #release(placement: StepPlacement): void {
-    const { place } = placement;
+    const { worker: place } = placement;
     if (place === null) return;
-    placement.place = null;
+    placement.worker = null;
     place.count -= 1;
     this.#queues.leave(placement.queues);
     if (!this.#queued.isEmpty) this.#assignWaiting();
@@ -312,7 +312,7 @@ export class Workers {
 
   #sit(placement: StepPlacement, place: StepWorker): void {
     place.count += 1;
-    placement.place = place;
+    placement.worker = place;
     if (placement.queues.length > 0)
       this.#queues.enter(placement.queues, this.#options.scheduler.now());
     if (!place.isHere) this.#scheduleCheck();
@@ -343,7 +343,7 @@ export class Workers {
     placement.timer = scheduler.setTimeout(() => {
       placement.timer = null;
       inTurn(placement.task.slot, () => {
-        placement.task.begin();
+        placement.task.start();
       });
     }, leftMs);
   }
@@ -355,17 +355,17 @@ export class Workers {
 
   /** Assigns free capacity to waiting steps. */
   #assignWaiting(): void {
-    for (const placement of this.#queued.go((one) => this.#tryAssign(one))) {
+    for (const placement of this.#queued.dequeue((one) => this.#tryAssign(one))) {
       this.#stopWaiting(placement);
       this.#options.inTurn(placement.task.slot, () => {
-        placement.task.begin();
+        placement.task.start();
       });
     }
   }
 
   /** Polls the workers and checks the waiting steps. */
   #check(): void {
-    const polled = [...this.#others.values()].filter((place) => place.look());
+    const polled = [...this.#others.values()].filter((place) => place.poll());
     const now = this.#options.scheduler.now();
     for (const line of this.#queued) this.#maybeWarn(line, now);
     // Some capacity returns just because time has passed.
@@ -443,13 +443,13 @@ export class StepPlacement {
   /** Sequence number in call order. */
   readonly number: number;
   /** The assigned worker, or null. */
-  place: StepWorker | null = null;
+  worker: StepWorker | null = null;
   /** True while it waits for a worker or for queue capacity. */
   isWaiting = false;
   /** Ends the wait at the step's total timeout; null if it has none or is not waiting. */
   timer: TimerHandle | null = null;
   /** Workers that refused the step, with their reasons. */
-  refusedBy: Map<StepWorker, NotBegun> | null = null;
+  refusedBy: Map<StepWorker, NotStartedReason> | null = null;
 
   constructor(
     task: Task,
@@ -464,8 +464,8 @@ export class StepPlacement {
   }
 
   /** The assigned remote worker; null if the step is local or unassigned. */
-  get elsewhere(): RemoteWorker | null {
-    return this.place === null || this.place.isHere ? null : (this.place as RemoteWorker);
+  get remoteWorker(): RemoteWorker | null {
+    return this.worker === null || this.worker.isHere ? null : (this.worker as RemoteWorker);
   }
 
   /** Describes what the step waits for; null if it is not waiting. */
@@ -479,7 +479,7 @@ export class StepPlacement {
   }
 
   /** Key of its wait queue. Steps with the same requirements share a queue. */
-  get line(): string {
+  get waitKey(): string {
     const { runOn, queues } = this;
     const place = typeof runOn === "string" ? runOn : `label:${runOn.label}`;
     return queues.length === 0 ? place : JSON.stringify([place, ...queues.map(({ name }) => name)]);
@@ -562,20 +562,20 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
   }
 
   /** Whether other steps with the same requirements are waiting. */
-  hasOthers({ line }: StepPlacement): boolean {
+  hasOthers({ waitKey: line }: StepPlacement): boolean {
     return this.#queued.has(line);
   }
 
   add(placement: StepPlacement): void {
-    const line = this.#queued.get(placement.line) ?? new WaitingStepQueue();
-    this.#queued.set(placement.line, line);
+    const line = this.#queued.get(placement.waitKey) ?? new WaitingStepQueue();
+    this.#queued.set(placement.waitKey, line);
     line.add(placement);
   }
 
   remove(placement: StepPlacement): void {
-    const line = this.#queued.get(placement.line);
+    const line = this.#queued.get(placement.waitKey);
     line?.remove(placement);
-    if (line?.size === 0) this.#queued.delete(placement.line);
+    if (line?.size === 0) this.#queued.delete(placement.waitKey);
   }
 
   clear(): void {
@@ -583,14 +583,14 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
   }
 
   /** Removes and yields steps in order while they can be assigned. `assigned` tries to assign one and returns whether it did. */
-  *go(assigned: (placement: StepPlacement) => boolean): Iterable<StepPlacement> {
+  *dequeue(assigned: (placement: StepPlacement) => boolean): Iterable<StepPlacement> {
     const blocked = new Set<string>();
     for (;;) {
       const isOldest = this.#starts % OLDEST_EVERY === OLDEST_EVERY - 1;
       const placement = this.#first(blocked, isOldest);
       if (placement === null) return;
       // The steps after it in its queue have the same requirements.
-      if (!assigned(placement)) blocked.add(placement.line);
+      if (!assigned(placement)) blocked.add(placement.waitKey);
       else {
         this.#starts += 1;
         this.remove(placement);
@@ -641,7 +641,7 @@ class InheritedSteps {
   }
 
   /** Called when a term starts, with the active runs. */
-  begin(runs: Iterable<ActiveRun>): void {
+  startTerm(runs: Iterable<ActiveRun>): void {
     for (const run of runs) {
       const { runId } = run;
       for (const operation of run.pendingOperations()) {

@@ -48,7 +48,7 @@ export class RunAttributes {
   }
 
   /** Whether the start set this name. If so, the state has to record its removal. */
-  wasGiven(name: string): boolean {
+  wasSetAtStart(name: string): boolean {
     if (this.#initial === null) return false;
     this.#initialNames ??= new Set(Object.keys(decodePayload(this.#initial, "attributes") ?? {}));
     return this.#initialNames.has(name);
@@ -66,7 +66,8 @@ export function setAttributes(calls: ScopeCalls, given: AttributeChanges): Promi
   const changes = checkAttributes(FIELD, given);
   const known = executor.call.attributes;
   if (scope.cancelledBy === null) known.change(changes);
-  const isGone = ({ name, value }: Attribute): boolean => value === null && !known.wasGiven(name);
+  const isGone = ({ name, value }: Attribute): boolean =>
+    value === null && !known.wasSetAtStart(name);
   const work = {
     type: "attributes",
     attributes: changes.filter((one) => !isGone(one)),

@@ -256,8 +256,7 @@ export class Delivery {
     this.#lastSent = seq;
     if (command.type === "Cancel") {
       if (!continuation.deferredCancel(place)) this.#cancel(command.reason);
-    } else if (!continuation.setAside(command, place))
-      deliverMessage(this.#executor, command, place);
+    } else if (!continuation.defer(command, place)) deliverMessage(this.#executor, command, place);
   }
 
   #cancel(reason: string): void {

@@ -29,7 +29,7 @@ interface EndedRun extends Pick<ReplayOptions, "run" | "definition"> {
 }
 
 /** Result of a query. */
-type AskedEnded<T> =
+type EndedQueryResult<T> =
   | { readonly type: "answered"; readonly answer: T }
   /** The code on this node takes a different path than the run did. */
   | { readonly type: "unable"; readonly blockedBy: Error };
@@ -58,7 +58,10 @@ export class EndedRuns {
   }
 
   /** Queries the function of a run as it was just before its end. Rejects if the query throws or the events cannot be read. */
-  async ask<T>(ended: EndedRun, question: (executor: RunExecutor) => T): Promise<AskedEnded<T>> {
+  async query<T>(
+    ended: EndedRun,
+    question: (executor: RunExecutor) => T,
+  ): Promise<EndedQueryResult<T>> {
     const key = Buffer.from(ended.run.runId).toString("hex");
     const cached = await this.#takeOrReplay(key, ended);
     try {

@@ -25,7 +25,7 @@ import {
   intercepted,
 } from "./executor-host.ts";
 import { FunctionCall } from "./function-call.ts";
-import { hear } from "./hearing.ts";
+import { trackListeners } from "./hearing.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { Patches } from "./patches.ts";
 import { Queries } from "./queries.ts";
@@ -36,8 +36,8 @@ import { Signals } from "./signals.ts";
 import type { StepOptionsReader } from "./step-options.ts";
 import type { TurnTaker } from "./turn-queue.ts";
 import {
-  askPredicate,
   Conditions,
+  evaluatePredicate,
   type JudgedCondition,
   type PredicateAnswer,
   settleJudged,
@@ -157,7 +157,7 @@ export class RunExecutor implements TurnTaker {
    * True between turns, when there is nothing to deliver and the function waits for events or local state. Dropping the executor then
    * loses nothing that a replay would not restore.
    */
-  get isAtRest(): boolean {
+  get isIdle(): boolean {
     if (this.#state !== "idle") return false;
     if (!this.isHeld && (this.#queue.length > 0 || this.ending !== null)) return false;
     return !this.awaitsForeign;
@@ -173,7 +173,7 @@ export class RunExecutor implements TurnTaker {
    * True once the events that existed at the start of the term are consumed, so that operations may be dispatched. False for a halted
    * executor: it has forgotten its operations, but their records in the state may still be needed.
    */
-  get mayGoLive(): boolean {
+  get mayDispatch(): boolean {
     const { isLive, dispatchFrom } = this.lead;
     if (isLive || dispatchFrom === null || this.#halted || this.isInTurn) return false;
     return this.consumedThrough >= dispatchFrom;
@@ -280,13 +280,13 @@ export class RunExecutor implements TurnTaker {
   resumed(): void {
     this.isPaused = false;
     this.hasResumed = true;
-    for (const operation of this.operations.pending()) operation.countAnew(this.#now);
+    for (const operation of this.operations.pending()) operation.resetAttempts(this.#now);
   }
 
   /** The run has left its queue. The pending operations of a fork count as called now: no leader has started them. */
   admitted(): void {
     for (const operation of this.operations.pending()) {
-      operation.countAnew(this.#now);
+      operation.resetAttempts(this.#now);
       operation.calledBehind = this.consumedThrough;
     }
   }
@@ -321,7 +321,7 @@ export class RunExecutor implements TurnTaker {
   enter(call: string): void {
     if (this.#state === "turn") {
       // oxlint-disable-next-line typescript/unbound-method -- not called: only marks where the stack starts
-      this.#inspector.noteCall(this.enter);
+      this.#inspector.recordCall(this.enter);
       return;
     }
     const where = outsideOfTurn(this, this.#host, this.#closedStatus);
@@ -348,17 +348,17 @@ export class RunExecutor implements TurnTaker {
   }
 
   /** Evaluates a predicate for the first time. The predicate may use only the time from the context. */
-  ask(predicate: () => boolean): PredicateAnswer {
+  evaluate(predicate: () => boolean): PredicateAnswer {
     const before = this.#state;
     this.#state = "judging";
-    const answer = askPredicate(predicate);
+    const answer = evaluatePredicate(predicate);
     // The predicate may have caused its own run to be dropped.
     if (!this.#halted) this.#state = before;
     return answer;
   }
 
   /** Calls a user function between turns. It may use only the time from the context, so it changes nothing. */
-  askedBetweenTurns<T>(ask: () => T): T {
+  callBetweenTurns<T>(ask: () => T): T {
     const before = this.#state;
     this.#state = "asked";
     try {
@@ -376,15 +376,15 @@ export class RunExecutor implements TurnTaker {
     if (this.#halted) return operation;
     // Waits and timers may be in a race with a later wait. Other operations need tracking only while a wait is open.
     const isRacing = options.work.type === "wait" || options.work.type === "timer";
-    if (isRacing || this.signals.hasOpenWait) void this.hear(operation.promise);
+    if (isRacing || this.signals.hasOpenWait) void this.trackListeners(operation.promise);
     this.operations.add(operation);
     if (this.#state === "waitingForKey") this.#wake();
     return operation;
   }
 
   /** Tracks the listeners of a promise that the function receives. They decide which wait gets a signal. */
-  hear<P extends Promise<unknown>>(promise: P): P {
-    return this.call.rules < 1 ? promise : hear(promise);
+  trackListeners<P extends Promise<unknown>>(promise: P): P {
+    return this.call.rules < 1 ? promise : trackListeners(promise);
   }
 
   /** Decodes committed bytes for the function. If this node cannot, the run is blocked and the promise never settles. */

@@ -8,7 +8,7 @@
  */
 import type { AnyWorkflowFn } from "../../api/definition.ts";
 import { CancelledError } from "../../errors/index.ts";
-import type { EarlierDice, ParentRef, RunStart } from "../../model/command.ts";
+import type { EarlierSeed, ParentRef, RunStart } from "../../model/command.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { decodePayload } from "../../model/payload-codec.ts";
 import { RunAttributes } from "./attributes.ts";
@@ -39,7 +39,7 @@ export class FunctionCall {
   #storedBytes = 0;
   #parent: ParentRef | null = null;
   #scheduledTime: number | null = null;
-  #earlierRandom: readonly EarlierDice[] = [];
+  #earlierRandom: readonly EarlierSeed[] = [];
   #keepsIds = false;
   #isCalled = false;
   /** How the function ended. */

@@ -1,5 +1,5 @@
 /**
- * Tracks whether a promise is "heard", that is, whether its result can still reach a listener. A wait that has lost its race must not take
+ * Tracks whether a promise has a listener, that is, whether its result can still reach a listener. A wait that has lost its race must not take
  * the signal meant for the next wait.
  *
  * Tracked promises get a prototype with its own `then` and `constructor`. `await` reads only `constructor`. Combinators (Promise.race and
@@ -13,7 +13,7 @@
 interface NativeCallback {
   isCalled: boolean;
   /** User code passed it to `then`, not a combinator, so a call of it proves nothing. */
-  isByHand: boolean;
+  isFromUserCode: boolean;
 }
 
 /** The listeners of one promise. */
@@ -26,16 +26,16 @@ class Listeners {
   #hasPermanentListener = false;
   observedAgain: (() => void) | null = null;
 
-  get isHeard(): boolean {
+  get hasListener(): boolean {
     if (this.#hasPermanentListener || this.#reads > this.#combined) return true;
     this.#callbacks = this.#callbacks.filter(
-      (functions) => !functions.some(({ isCalled, isByHand }) => isCalled && !isByHand),
+      (functions) => !functions.some(({ isCalled, isFromUserCode }) => isCalled && !isFromUserCode),
     );
     return this.#callbacks.length > 0 || this.#combined === 0;
   }
 
   get isAwaited(): boolean {
-    return (this.#hasPermanentListener || this.#reads > 0) && this.isHeard;
+    return (this.#hasPermanentListener || this.#reads > 0) && this.hasListener;
   }
 
   read(): void {
@@ -54,7 +54,7 @@ class Listeners {
   }
 
   #listens(): void {
-    if (this.observedAgain !== null && !this.isHeard) this.observedAgain();
+    if (this.observedAgain !== null && !this.hasListener) this.observedAgain();
   }
 }
 
@@ -70,14 +70,14 @@ const nativeThen: Promise<unknown>["then"] = Promise.prototype.then;
 type Reaction = ((given: unknown) => unknown) | null | undefined;
 
 /** Starts tracking the listeners of a promise, and returns it. Earlier listeners are not seen. */
-export function hear<P extends Promise<unknown>>(promise: P): P {
+export function trackListeners<P extends Promise<unknown>>(promise: P): P {
   if (known.has(promise)) return promise;
   known.set(promise, new Listeners());
   return Object.setPrototypeOf(promise, HEARD) as P;
 }
 
 /** Suppresses the unhandled rejection of a promise without counting as a listener. */
-export function acceptUnheard(promise: Promise<unknown>): void {
+export function suppressUnhandled(promise: Promise<unknown>): void {
   isInside = true;
   void Reflect.apply(nativeThen, promise, [undefined, () => {}]);
   isInside = false;
@@ -89,11 +89,11 @@ export function isAwaited(promise: Promise<unknown>): boolean {
 }
 
 /** False if all listeners were races that are over. True if there has been no listener yet. */
-export function isHeard(promise: Promise<unknown>): boolean {
-  return known.get(promise)?.isHeard ?? true;
+export function hasListener(promise: Promise<unknown>): boolean {
+  return known.get(promise)?.hasListener ?? true;
 }
 
-/** Calls back when a promise that was no longer heard gets a new listener. */
+/** Calls back when a promise that had lost its listeners gets a new one. */
 export function whenObservedAgain(promise: Promise<unknown>, callback: () => void): void {
   const listeners = known.get(promise);
   if (listeners !== undefined) listeners.observedAgain = callback;
@@ -118,7 +118,7 @@ const HEARD: object = Object.create(Promise.prototype, {
       lastRead = null;
       const isCombined = isNativeCallback(onFulfilled) && isNativeCallback(onRejected);
       const functions = isCombined
-        ? [onFulfilled, onRejected].map((one) => given(one, isRead))
+        ? [onFulfilled, onRejected].map((one) => nativeCallbackOf(one, isRead))
         : [];
       if (isCombined && isRead) listeners?.combined(functions);
       else listeners?.observedDirectly();
@@ -130,15 +130,15 @@ const HEARD: object = Object.create(Promise.prototype, {
       ]);
       isInside = false;
       // A derived promise may win a race too.
-      return isCombined ? derived : hear(derived);
+      return isCombined ? derived : trackListeners(derived);
     },
   },
 }) as object;
 
-function given(reaction: object, isRead: boolean): NativeCallback {
-  const found = nativeCallbacks.get(reaction) ?? { isCalled: false, isByHand: false };
+function nativeCallbackOf(reaction: object, isRead: boolean): NativeCallback {
+  const found = nativeCallbacks.get(reaction) ?? { isCalled: false, isFromUserCode: false };
   nativeCallbacks.set(reaction, found);
-  if (!isRead) found.isByHand = true;
+  if (!isRead) found.isFromUserCode = true;
   return found;
 }
 

@@ -199,7 +199,7 @@ export class Operation {
   }
 
   /** Restarts the count of attempts and time, because the run resumed at machine time `since`. */
-  countAnew(since: number): void {
+  resetAttempts(since: number): void {
     this.#restarted = { attemptsBefore: this.#newestFailed, since };
     this.#excusedAttempts = 0;
   }

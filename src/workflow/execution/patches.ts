@@ -36,11 +36,11 @@ export class Patches {
   }
 
   /** `ctx.patched`. */
-  ask(id: string): Promise<boolean> {
+  isPatched(id: string): Promise<boolean> {
     const executor = this.#executor;
     const key = operationKey("", { kind: "patch", name: id, count: null });
     const known = this.#answers?.get(key);
-    if (known !== undefined) return executor.hear(Promise.resolve(known));
+    if (known !== undefined) return executor.trackListeners(Promise.resolve(known));
     const asked = this.#open?.get(key);
     if (asked !== undefined) return asked.promise as Promise<boolean>;
     const operation = executor.create({

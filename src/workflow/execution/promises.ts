@@ -23,7 +23,7 @@ import { decodeRunRecord } from "../../model/run-record.ts";
 import { type RunName, runKey } from "../../model/state-keys.ts";
 import { readValue } from "../../model/state-rows.ts";
 import type { Duration } from "../../util/duration.ts";
-import { acceptUnheard } from "./hearing.ts";
+import { suppressUnhandled } from "./hearing.ts";
 import type { SendOrigin } from "./operation.ts";
 import { checkSent, encodedNow } from "./run-calls.ts";
 import { countedAs } from "./scope.ts";
@@ -40,7 +40,7 @@ export function makePromise<T>(
   const work = waitWork("ctx.promise", options);
   const { key, promise } = calls.create(countedAs("promise", name), { name, work });
   // It may be rejected while the function is still handing out its id.
-  acceptUnheard(promise);
+  suppressUnhandled(promise);
   const id = promiseId(calls.executor.run, key);
   return Object.freeze({ id, value: promise as Promise<T | undefined> });
 }

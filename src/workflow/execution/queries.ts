@@ -33,7 +33,7 @@ export interface Question {
 }
 
 /** Answer of a run that is about to continue as new: ask the next run. Unambiguous, because no payload is empty. */
-export const ASK_NEXT_RUN: Uint8Array = new Uint8Array(0);
+export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
 export class Queries {
@@ -92,7 +92,7 @@ export function answerQuery(executor: RunExecutor, question: Question): Uint8Arr
   const { name, input, follow = false } = question;
   const { workflowId } = executor.run;
   // Only the next run reflects the messages that were sent meanwhile.
-  if (follow && executor.ending?.type === "RunContinueAsNew") return ASK_NEXT_RUN;
+  if (follow && executor.ending?.type === "RunContinueAsNew") return QUERY_NEXT_RUN;
   const handler = executor.queries.get(name);
   if (handler === undefined) {
     const known = executor.queries.names();
@@ -103,7 +103,7 @@ export function answerQuery(executor: RunExecutor, question: Question): Uint8Arr
   const limitBytes = executor.settings.payloadBytesMax;
   try {
     const decodedInput = decodePayload(input, `input of query ${JSON.stringify(name)}`);
-    const answer = executor.askedBetweenTurns(() => handler.answer(decodedInput));
+    const answer = executor.callBetweenTurns(() => handler.answer(decodedInput));
     return encodeChecked(assertNoPromise(answer, field), { field, limitBytes }).payload;
   } catch (cause) {
     throw new QueryFailedError({ workflowId, queryName: name, cause });

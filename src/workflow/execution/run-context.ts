@@ -27,7 +27,7 @@ import type {
   UpdateHandler,
 } from "../../api/typed-context.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
-import { historyStanding } from "../../model/limits.ts";
+import { historyLimitStatus } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import { type Duration, parseTimeLeft, timeToMs } from "../../util/duration.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -86,7 +86,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     return Object.freeze({
       length: size.historyLength,
       bytes: size.historyBytes,
-      continueAsNewSuggested: historyStanding(size, call.historyLimits) !== "fine",
+      continueAsNewSuggested: historyLimitStatus(size, call.historyLimits) !== "fine",
     });
   }
 
@@ -244,7 +244,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   patched(id: string): Promise<boolean> {
     this.#executor.enter("ctx.patched()");
     assertWellFormed(id, "ctx.patched: id");
-    return this.#executor.patches.ask(id);
+    return this.#executor.patches.isPatched(id);
   }
 
   setAttributes(changes: AttributeChanges): Promise<void> {
@@ -350,13 +350,13 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   continueAsNew(input?: unknown, options?: ContinueAsNewOptions): Promise<never> {
     this.#executor.enter("ctx.continueAsNew()");
-    return this.#executor.continuation.ask(this.#scope, input, options);
+    return this.#executor.continuation.request(this.#scope, input, options);
   }
 
   #scopeRandom(): RunRandom {
     const { earlierRandom } = this.#executor.call;
     const runId = earlierRandom === null ? this.runId : Buffer.from(earlierRandom).toString("hex");
-    return this.#scope.dice(runId);
+    return this.#scope.randomGenerator(runId);
   }
 
   /** Creates the context of a nested scope, with the same type as this one. */
@@ -375,7 +375,7 @@ function callWhenLive(executor: RunExecutor, fn: () => unknown): void {
     executor.logger.warn({ err: error }, "a function given to ctx.whenLive threw");
   };
   try {
-    catchRejection(executor.askedBetweenTurns(fn), failed);
+    catchRejection(executor.callBetweenTurns(fn), failed);
   } catch (error) {
     failed(error);
   }

@@ -24,11 +24,11 @@ import type {
   Update,
 } from "../../model/command.ts";
 import { failureOf, isInstance } from "../../model/failure.ts";
-import type { RunStatusWord } from "../../model/history-event.ts";
+import type { RunStatusName } from "../../model/history-event.ts";
 import { encodeChecked } from "../../model/payload-codec.ts";
 import { InvariantError } from "../../util/assert.ts";
 import type { RunExecutor } from "./executor.ts";
-import { isHeard } from "./hearing.ts";
+import { hasListener } from "./hearing.ts";
 import type { Operation } from "./operation.ts";
 import { handlersAround, type Scope } from "./scope.ts";
 import type { EventPosition } from "./signals.ts";
@@ -140,7 +140,7 @@ export function isCancellation(error: unknown, depth = 0): boolean {
 }
 
 /** How a run ended, from the last event of its history. */
-export function endingOf(status: RunStatusWord, command: Command): RunEnding {
+export function endingOf(status: RunStatusName, command: Command): RunEnding {
   switch (command.type) {
     case "RunComplete":
       return { status, outcome: { type: "value", payload: command.value }, reason: null };
@@ -198,7 +198,7 @@ export class Continuation {
    * `ctx.continueAsNew`. Always rejects: with the cancellation in a cancelled run, otherwise with a WorkflowContinuedError. The first call
    * counts.
    */
-  ask(scope: Scope, input: unknown, options: ContinueAsNewOptions | undefined): Promise<never> {
+  request(scope: Scope, input: unknown, options: ContinueAsNewOptions | undefined): Promise<never> {
     const { run, operations, settings, call } = this.#executor;
     if (handlersAround(scope) > 0) {
       throw new ContextMisuseError({ call: "ctx.continueAsNew()", where: "inside a handler" });
@@ -225,7 +225,7 @@ export class Continuation {
   }
 
   /** Keeps a signal or an update for the next run. Returns false if this run must handle it. */
-  setAside(message: Signal | Update, place: EventPosition): boolean {
+  defer(message: Signal | Update, place: EventPosition): boolean {
     if (!this.defers) return false;
     this.#aside.push({ ...place, message });
     return true;
@@ -249,7 +249,7 @@ export class Continuation {
   }
 
   /** Events for the next run, in ascending order. */
-  kept(): SeqRange[] {
+  deferredEvents(): SeqRange[] {
     const places: EventPosition[] = [...this.#aside, ...this.#executor.signals.untaken()];
     const ranges: { from: number; through: number }[] = [];
     for (const { seq, behind } of places.toSorted((one, other) => one.seq - other.seq)) {
@@ -282,7 +282,7 @@ export class Continuation {
   #isAwaited(): boolean {
     const { hasEnded } = this.#executor.call;
     return this.#waits().some(({ scope, promise }) => {
-      return isHeard(promise) && (handlersAround(scope) > 0 || !hasEnded);
+      return hasListener(promise) && (handlersAround(scope) > 0 || !hasEnded);
     });
   }
 

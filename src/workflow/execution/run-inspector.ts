@@ -45,8 +45,8 @@ export class RunInspector {
   }
 
   /** Records the call site of a context call. `callee` is the internal function that it came through. */
-  noteCall(callee: (...args: never[]) => unknown): void {
-    if (this.#notesCalls) this.#lastCall = takeCallSite(callee);
+  recordCall(callee: (...args: never[]) => unknown): void {
+    if (this.#notesCalls) this.#lastCall = captureCallSite(callee);
   }
 
   /** Returns false, and blocks the run, if the event's type does not fit the operation. */
@@ -131,7 +131,7 @@ interface CallSite {
 const FRAMES = 3;
 
 /** Captures the stack above `callee`. */
-export function takeCallSite(callee: (...args: never[]) => unknown): CallSite {
+export function captureCallSite(callee: (...args: never[]) => unknown): CallSite {
   const site: CallSite = {};
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = FRAMES;
@@ -143,7 +143,7 @@ export function takeCallSite(callee: (...args: never[]) => unknown): CallSite {
 /** File, line and column of the first frame that is not ours; null when there is none. */
 export function describeCallSite(site: CallSite | null): string | null {
   const locations = locationsOf(site);
-  const [here = ""] = locationsOf(takeCallSite(takeCallSite));
+  const [here = ""] = locationsOf(captureCallSite(captureCallSite));
   const ownFolder = here.slice(0, Math.max(here.lastIndexOf("/"), here.lastIndexOf("\\")) + 1);
   return locations.find((location) => ownFolder === "" || !location.includes(ownFolder)) ?? null;
 }

@@ -104,7 +104,7 @@ export class Scope {
   }
 
   /** Returns the scope's random generator, seeded by the hexadecimal run id. A different id creates a new generator. */
-  dice(runId: string): RunRandom {
+  randomGenerator(runId: string): RunRandom {
     if (this.#random?.runId !== runId) this.#random = new RunRandom(runId, this.path);
     return this.#random;
   }

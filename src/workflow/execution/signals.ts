@@ -8,7 +8,7 @@
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { ownCopy } from "../../util/slab.ts";
-import { isHeard } from "./hearing.ts";
+import { hasListener } from "./hearing.ts";
 import type { Operation } from "./operation.ts";
 import { countedAs, type Scope } from "./scope.ts";
 
@@ -303,6 +303,6 @@ function copyForBuffer({ payload, requestId, ...received }: ReceivedSignal): Rec
  */
 function nextWait(box: Mailbox): Operation | undefined {
   box.waits = box.waits.filter((operation) => !operation.isSettled);
-  const at = box.waits.findIndex(({ promise }) => isHeard(promise));
+  const at = box.waits.findIndex(({ promise }) => hasListener(promise));
   return at < 0 ? undefined : box.waits.splice(at, 1)[0];
 }

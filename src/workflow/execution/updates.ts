@@ -11,7 +11,7 @@ import { failureOf } from "../../model/failure.ts";
 import { decodePayload, encodeChecked } from "../../model/payload-codec.ts";
 import type { RunExecutor } from "./executor.ts";
 import { NEVER } from "./operation.ts";
-import { ASK_NEXT_RUN, assertNoPromise, type Question } from "./queries.ts";
+import { assertNoPromise, QUERY_NEXT_RUN, type Question } from "./queries.ts";
 import { countedAs, type Scope } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
 import { assertFunction } from "./scope-calls.ts";
@@ -99,7 +99,7 @@ async function answer(
 }
 
 /**
- * Runs the validator of an update, if it has one. Returns a payload that says whether it has, or ASK_NEXT_RUN. The run must be between two
+ * Runs the validator of an update, if it has one. Returns a payload that says whether it has, or QUERY_NEXT_RUN. The run must be between two
  * turns.
  * @throws {UpdateRefusedError} when the validator throws.
  * @throws {HandlerNotFoundError}
@@ -107,7 +107,7 @@ async function answer(
  */
 export function validateUpdate(executor: RunExecutor, { name, input }: Question): Uint8Array {
   const { workflowId } = executor.run;
-  if (executor.continuation.defers) return ASK_NEXT_RUN;
+  if (executor.continuation.defers) return QUERY_NEXT_RUN;
   // The function has ended, so its validator would check stale state.
   if (executor.ending !== null) {
     const call = `update ${JSON.stringify(name)}`;
@@ -125,7 +125,7 @@ export function validateUpdate(executor: RunExecutor, { name, input }: Question)
       // The validator cannot see the effect of a held update, so it could accept two that conflict.
       if (executor.holdsUpdates) throw new Error(HELD);
       const decodedInput = decodePayload(input, inputOf(name));
-      const checked = executor.askedBetweenTurns(() => validate(decodedInput));
+      const checked = executor.callBetweenTurns(() => validate(decodedInput));
       assertNoPromise(checked, `validator of update ${JSON.stringify(name)}`);
     } catch (cause) {
       throw new UpdateRefusedError({ workflowId, updateName: name, cause });

@@ -24,12 +24,12 @@ export function waitForCondition(
   const work = waitWork("ctx.condition", options);
   if (executor.isDropped) return NEVER;
   if (scope.cancelledBy === null) {
-    const answer = executor.ask(predicate);
+    const answer = executor.evaluate(predicate);
     if (answer.type !== "open") {
       scope.count("condition");
       const settled =
         answer.type === "holds" ? Promise.resolve(true) : Promise.reject(answer.error);
-      return executor.hear(settled);
+      return executor.trackListeners(settled);
     }
   }
   const hooks = { fired: () => false };
@@ -55,11 +55,11 @@ export function waitForSignal<P>(
   if (buffered !== undefined) {
     scope.count(base);
     const taken = executor.decode<P>(() => decodePayload(buffered.payload, `signal ${name}`));
-    return executor.hear(taken);
+    return executor.trackListeners(taken);
   }
   // Pending operations may be in a race with this wait.
   if (!signals.hasOpenWait) {
-    for (const { promise } of executor.pending()) void executor.hear(promise);
+    for (const { promise } of executor.pending()) void executor.trackListeners(promise);
   }
   const operation = calls.create(base, { name, work });
   if (!operation.isSettled) {
@@ -144,7 +144,7 @@ const HOLDS: PredicateAnswer = Object.freeze({ type: "holds" });
 const OPEN: PredicateAnswer = Object.freeze({ type: "open" });
 
 /** Evaluates a predicate. Returning a promise is an error, because a promise is always truthy. */
-export function askPredicate(predicate: () => boolean): PredicateAnswer {
+export function evaluatePredicate(predicate: () => boolean): PredicateAnswer {
   try {
     const answer: unknown = predicate();
     if (types.isPromise(answer)) {
@@ -184,7 +184,7 @@ export class Conditions {
     // Skip those that timed out or were cancelled.
     this.#waiting = this.#waiting.filter(({ operation }) => !operation.isSettled);
     for (const condition of this.#waiting) {
-      const answer = askPredicate(condition.predicate);
+      const answer = evaluatePredicate(condition.predicate);
       if (answer.type === "open") continue;
       this.#waiting = this.#waiting.filter((other) => other !== condition);
       return { operation: condition.operation, answer };

@@ -43,7 +43,7 @@ export interface AssignedAttemptOptions {
   /** Deadline for starting, on the monotonic clock; Infinity if it has already started. */
   readonly untilMs: number;
   /** Sends a report to the leader. */
-  readonly tell: (attempt: AssignedAttempt, what: ReportedEnd, tookMs: number) => void;
+  readonly report: (attempt: AssignedAttempt, what: ReportedEnd, tookMs: number) => void;
   /** Called when the attempt has ended or will never start. */
   readonly ended: () => void;
 }
@@ -76,7 +76,7 @@ export class AssignedAttempt implements StepRunHost {
    * Monotonic time since which no leader can request it; Infinity until then. A started attempt is over only when the state says so,
    * because a leader that received its result may be deposed before that is committed.
    */
-  overSince: number = Infinity;
+  obsoleteSince: number = Infinity;
 
   constructor(options: AssignedAttemptOptions) {
     const { dependencies, untilMs } = options;
@@ -102,7 +102,7 @@ export class AssignedAttempt implements StepRunHost {
   }
 
   /** True once its function has been called. */
-  get hasBegun(): boolean {
+  get hasStarted(): boolean {
     return this.#startedAt !== null;
   }
 
@@ -129,7 +129,7 @@ export class AssignedAttempt implements StepRunHost {
   }
 
   /** Calls the step's function. */
-  begin(slot: RunSlot, operation: Operation, work: StepWork): void {
+  start(slot: RunSlot, operation: Operation, work: StepWork): void {
     const { dependencies } = this.#options;
     const { scheduler } = dependencies;
     const { key, attempt } = this.assignment;
@@ -153,11 +153,11 @@ export class AssignedAttempt implements StepRunHost {
       },
     });
     this.#attempt = current;
-    current.begin();
+    current.start();
   }
 
   /** Takes over an attempt that this node started as the leader. */
-  carryOn({ attempt, slot, operation, work, assignment }: OwnAttempt): void {
+  adopt({ attempt, slot, operation, work, assignment }: OwnAttempt): void {
     this.#startedAt = this.#options.dependencies.scheduler.now() - attempt.tookMs;
     this.#clearStartTimer();
     this.#isLongRunning = true;
@@ -165,9 +165,9 @@ export class AssignedAttempt implements StepRunHost {
     this.#attempt = attempt;
     if (assignment.lastHeartbeat !== null) {
       this.#heartbeats = new Heartbeats();
-      this.#heartbeats.heard(assignment.lastHeartbeat, false);
+      this.#heartbeats.recordRemote(assignment.lastHeartbeat, false);
     }
-    attempt.handTo({
+    attempt.transferTo({
       host: this,
       ended: (_attempt, end) => {
         this.#ended({ run: slot.run, work }, end);
@@ -177,12 +177,12 @@ export class AssignedAttempt implements StepRunHost {
 
   /** Refuses the attempt: it never starts here. */
   refuse(why: Extract<ReportedEnd, { readonly type: "notBegun" }>["why"]): void {
-    if (!this.hasEnded && !this.hasBegun) this.#finish({ type: "notBegun", why });
+    if (!this.hasEnded && !this.hasStarted) this.#finish({ type: "notBegun", why });
   }
 
   /** Aborts an obsolete attempt. No report is sent, because the leader already knows. */
-  over(reason: Error): void {
-    this.overSince = Math.min(this.overSince, this.#options.dependencies.scheduler.now());
+  abortObsolete(reason: Error): void {
+    this.obsoleteSince = Math.min(this.obsoleteSince, this.#options.dependencies.scheduler.now());
     if (this.hasEnded) return;
     const attempt = this.#attempt;
     this.#attempt = null;
@@ -195,15 +195,15 @@ export class AssignedAttempt implements StepRunHost {
     if (this.hasEnded) return;
     const attempt = this.#attempt;
     this.#attempt = null;
-    this.#finish(this.hasBegun ? RELEASED : { type: "notBegun", why: "draining" });
+    this.#finish(this.hasStarted ? RELEASED : { type: "notBegun", why: "draining" });
     attempt?.abandon(reason);
   }
 
   /** Resends the result, which the leader has not received. */
   resend(): void {
     if (this.#end === null) return;
-    if (!this.hasBegun) this.overSince = Infinity;
-    this.#options.tell(this, this.#end, this.#tookMs);
+    if (!this.hasStarted) this.obsoleteSince = Infinity;
+    this.#options.report(this, this.#end, this.#tookMs);
   }
 
   /** Switches to a new leader, and resends the result or last heartbeat, which the previous one may not have committed. */
@@ -212,7 +212,7 @@ export class AssignedAttempt implements StepRunHost {
     this.#assignment = assignment;
     const details = this.#heartbeats?.last ?? null;
     if (this.#end !== null) this.resend();
-    else if (details !== null) this.#options.tell(this, { type: "heartbeat", details }, 0);
+    else if (details !== null) this.#options.report(this, { type: "heartbeat", details }, 0);
   }
 
   /** Notifies the leader, once, if the attempt has become long-running. */
@@ -221,7 +221,7 @@ export class AssignedAttempt implements StepRunHost {
     if (this.#isLongRunning || this.hasEnded || now - (this.#startedAt ?? now) < LONG_RUNNING_MS)
       return;
     this.#isLongRunning = true;
-    this.#options.tell(this, { type: "lasts" }, 0);
+    this.#options.report(this, { type: "lasts" }, 0);
   }
 
   // ---- StepRunHost
@@ -232,7 +232,7 @@ export class AssignedAttempt implements StepRunHost {
     if (current?.step !== step || operation?.work.type !== "step") return;
     const { payloadBytesMax, scheduler } = this.#options.dependencies;
     this.#heartbeats ??= new Heartbeats();
-    const toReport = this.#heartbeats.take({
+    const toReport = this.#heartbeats.record({
       details,
       field: `the heartbeat of step ${JSON.stringify(operation.name)}`,
       limitBytes: payloadBytesMax,
@@ -240,7 +240,7 @@ export class AssignedAttempt implements StepRunHost {
       timeoutMs: operation.work.heartbeatTimeoutMs,
     });
     current.beat();
-    if (toReport !== null) this.#options.tell(this, { type: "heartbeat", details: toReport }, 0);
+    if (toReport !== null) this.#options.report(this, { type: "heartbeat", details: toReport }, 0);
   }
 
   heartbeatBefore(): Uint8Array | null {
@@ -282,7 +282,7 @@ export class AssignedAttempt implements StepRunHost {
 
   #finish(end: ReportedEnd): void {
     this.#close(end);
-    this.#options.tell(this, end, this.#tookMs);
+    this.#options.report(this, end, this.#tookMs);
   }
 
   #close(end: ReportedEnd): void {

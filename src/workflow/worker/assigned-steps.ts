@@ -34,7 +34,7 @@ interface AssignedStepsOptions extends AttemptDependencies {
   readonly self: WorkerSettings;
   readonly link: StepLink;
   /** The boot id: random bytes that identify this process. */
-  readonly life: Uint8Array;
+  readonly bootId: Uint8Array;
   /** Scheduler for background work that no caller waits for. */
   readonly housekeeping: Scheduler;
   /** This node's replica id, while it leads. */
@@ -89,7 +89,7 @@ export class AssignedSteps {
 
   constructor(options: AssignedStepsOptions) {
     this.#options = options;
-    this.#leaseTokens = new LeaseTokens(options.life, options.scheduler);
+    this.#leaseTokens = new LeaseTokens(options.bootId, options.scheduler);
   }
 
   /** Number of tracked attempts, including ended ones. */
@@ -102,7 +102,7 @@ export class AssignedSteps {
     const assignments = decodeStepAssignments(payload);
     const untilMs = this.#leaseTokens.untilOf(assignments);
     for (const step of assignments.steps) this.#take(step, assignments, untilMs);
-    const { self, life } = this.#options;
+    const { self, bootId: life } = this.#options;
     return encodeAssignmentsAnswer({
       quote: this.#leaseTokens.next(),
       life,
@@ -113,10 +113,10 @@ export class AssignedSteps {
   }
 
   /** Takes over an attempt that this node started as the leader, so that it outlives the term. */
-  carryOn(own: OwnAttempt): void {
+  adopt(own: OwnAttempt): void {
     const replicaId = this.#options.replicaId();
     const leader = { term: own.term, leaderId: replicaId, replicaId };
-    this.#attemptOf(own.assignment, { leader, untilMs: Infinity }).carryOn(own);
+    this.#attemptOf(own.assignment, { leader, untilMs: Infinity }).adopt(own);
   }
 
   /** Called when the leader changes. `leaderReplicaId` is 0 if no leader is known. */
@@ -140,9 +140,9 @@ export class AssignedSteps {
       this.#reporter = null;
     }
     for (const attempt of this.#attempts) {
-      if (attempt.leader.term >= term || attempt.hasBegun) continue;
+      if (attempt.leader.term >= term || attempt.hasStarted) continue;
       this.#attempts.forget(attempt);
-      attempt.over(this.#deposed());
+      attempt.abortObsolete(this.#deposed());
     }
   }
 
@@ -151,7 +151,7 @@ export class AssignedSteps {
     if (this.#attempts.size === 0) return;
     for (const { key, scope } of released) {
       const attempt = this.#attempts.get(slot.runId, key);
-      attempt?.over(scope.cancelledBy ?? new CancelledError(NOT_AWAITED));
+      attempt?.abortObsolete(scope.cancelledBy ?? new CancelledError(NOT_AWAITED));
     }
   }
 
@@ -159,21 +159,23 @@ export class AssignedSteps {
   attemptStarted(run: ActiveRun, key: string, attempt: number): void {
     if (this.#attempts.size === 0) return;
     const known = this.#attempts.get(run.runId, key);
-    if (known !== undefined && known.assignment.attempt < attempt) known.over(this.#deposed());
+    if (known !== undefined && known.assignment.attempt < attempt)
+      known.abortObsolete(this.#deposed());
   }
 
   /** Called when an attempt's result is applied. If it still runs here, its leader has given up on it, so it is aborted. */
-  attemptOver(run: ActiveRun, key: string, attempt: number = Infinity): void {
+  attemptEnded(run: ActiveRun, key: string, attempt: number = Infinity): void {
     if (this.#attempts.size === 0) return;
     const known = this.#attempts.get(run.runId, key);
-    if (known !== undefined && known.assignment.attempt <= attempt) known.over(this.#deposed());
+    if (known !== undefined && known.assignment.attempt <= attempt)
+      known.abortObsolete(this.#deposed());
   }
 
   /** Aborts the attempts of an ended run. */
   runEnded(run: ActiveRun, status: string): void {
     if (this.#attempts.size === 0) return;
     for (const attempt of this.#attempts.ofRun(run.runId)) {
-      attempt.over(new RunClosedError({ workflowId: run.workflowId, status }));
+      attempt.abortObsolete(new RunClosedError({ workflowId: run.workflowId, status }));
     }
   }
 
@@ -188,7 +190,7 @@ export class AssignedSteps {
    */
   loaded(): void {
     for (const attempt of this.#attempts) {
-      if (!this.#isAwaited(attempt)) attempt.over(this.#deposed());
+      if (!this.#isAwaited(attempt)) attempt.abortObsolete(this.#deposed());
     }
   }
 
@@ -218,7 +220,7 @@ export class AssignedSteps {
       const timer = scheduler.setTimeout(() => {
         this.#reporter?.end();
       }, FINAL_REPORT_MS);
-      await this.#reporter.told();
+      await this.#reporter.flushed();
       scheduler.clearTimeout(timer);
     }
     this.#stopped = "over";
@@ -239,13 +241,13 @@ export class AssignedSteps {
     assignment: StepAssignment,
     { leader, untilMs }: { readonly leader: AskingLeader; readonly untilMs: number },
   ): AssignedAttempt {
-    this.#attempts.get(assignment.runId, assignment.key)?.over(this.#deposed());
+    this.#attempts.get(assignment.runId, assignment.key)?.abortObsolete(this.#deposed());
     const attempt = new AssignedAttempt({
       dependencies: this.#options,
       assignment,
       leader,
       untilMs,
-      tell: (told, what, tookMs) => {
+      report: (told, what, tookMs) => {
         this.#reportAttempt(told, { what, tookMs });
       },
       ended: () => {
@@ -314,23 +316,26 @@ export class AssignedSteps {
     else if (operation?.work.type !== "step" || operation.isSettled) attempt.refuse("unable");
     else {
       this.#options.called(key);
-      attempt.begin(slot, operation, operation.work);
+      attempt.start(slot, operation, operation.work);
     }
   }
 
-  #reportAttempt(attempt: AssignedAttempt, said: ReportContent): void {
-    const heard = (): void => {
-      if (said.what.type === "notBegun") attempt.overSince = this.#options.scheduler.now();
+  #reportAttempt(attempt: AssignedAttempt, content: ReportContent): void {
+    const onAcknowledged = (): void => {
+      if (content.what.type === "notBegun") attempt.obsoleteSince = this.#options.scheduler.now();
     };
     // Its leader is deposed. If the log records this worker, the next leader requests the result.
-    if (attempt.leader.term < this.#term) heard();
-    else this.#report(attempt.leader, attempt.assignment, { ...said, heard });
+    if (attempt.leader.term < this.#term) onAcknowledged();
+    else this.#report(attempt.leader, attempt.assignment, { ...content, onAcknowledged });
   }
 
   #report(
     { leaderId, replicaId, term }: AskingLeader,
     { workflowId, runId, key, attempt, offer }: StepAssignment,
-    { heard = () => {}, ...said }: ReportContent & { readonly heard?: () => void },
+    {
+      onAcknowledged = () => {},
+      ...content
+    }: ReportContent & { readonly onAcknowledged?: () => void },
   ): void {
     if (this.#stopped === "over") return;
     const { group, link, scheduler } = this.#options;
@@ -339,7 +344,7 @@ export class AssignedSteps {
       this.#reporter = new StepReporter({ group, link, scheduler, leaderId, replicaId });
     }
     const name = { workflowId, runId, key, attempt, term, offer };
-    this.#reporter.tell({ ...name, ...said }, heard);
+    this.#reporter.send({ ...name, ...content }, onAcknowledged);
   }
 
   /**
@@ -373,7 +378,7 @@ export class AssignedSteps {
       this.#checkTimer = null;
       const before = scheduler.now() - REMEMBERED_MS;
       for (const attempt of this.#attempts) {
-        if (attempt.overSince < before) this.#attempts.forget(attempt);
+        if (attempt.obsoleteSince < before) this.#attempts.forget(attempt);
         else attempt.maybeLongRunning();
       }
       if (this.#attempts.size > 0) this.#scheduleCheck();
@@ -489,7 +494,7 @@ interface StepReporterOptions {
 interface PendingReport {
   readonly report: StepReport;
   /** Called when the leader has acknowledged it. */
-  readonly heard: () => void;
+  readonly onAcknowledged: () => void;
 }
 
 /** Delay before a failed request is resent, in ms. */
@@ -521,14 +526,14 @@ class StepReporter {
   }
 
   /** Sends a report, and calls back when the leader has acknowledged it. */
-  tell(report: StepReport, heard: () => void): void {
+  send(report: StepReport, onAcknowledged: () => void): void {
     if (this.#isOver) return;
-    this.#waiting.push({ report, heard });
+    this.#waiting.push({ report, onAcknowledged });
     this.#flush();
   }
 
   /** Resolves when all reports are acknowledged or the reporter has ended. */
-  async told(): Promise<void> {
+  async flushed(): Promise<void> {
     if (this.#isOver || (this.#waiting.length === 0 && !this.#isSending)) return;
     await new Promise<void>((resolve) => {
       this.#onIdle.push(resolve);
@@ -558,8 +563,8 @@ class StepReporter {
       const taken = this.#take();
       const reports = taken.map(({ report }) => report);
       const payload = encodeStepReports({ group, replicaId, reports });
-      const answer = await link.ask(leaderId, "stepReports", payload);
-      if (answer.type === "answered") for (const { heard } of taken) heard();
+      const answer = await link.request(leaderId, "stepReports", payload);
+      if (answer.type === "answered") for (const { onAcknowledged } of taken) onAcknowledged();
       if (answer.type === "answered" || this.#isOver) continue;
       this.#waiting = [...taken, ...this.#waiting];
       this.#isSending = false;

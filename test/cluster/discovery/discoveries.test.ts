@@ -23,7 +23,7 @@ test("an error while a change is handled is logged, and does not reach the sourc
   const lines: LogLine[] = [];
   const list = new CandidateList();
   const discoveries = new Discoveries([sourceOf(list)], recordingLogger(lines));
-  discoveries.begin(self);
+  discoveries.start(self);
   discoveries.onChange = fail;
   list.set([{ address: "10.0.0.2:7400" }]);
   expect(lines).toMatchObject([{ level: "warn", fields: { err: { message: "broken" } } }]);
@@ -38,7 +38,7 @@ test.each([
   const list = new CandidateList();
   const sources = [{ ...sourceOf(new CandidateList()), ...broken }, sourceOf(list)];
   const discoveries = new Discoveries(sources, recordingLogger(lines));
-  discoveries.begin(self);
+  discoveries.start(self);
   list.set([{ address: "10.0.0.2:7400" }]);
   expect(discoveries.addresses()).toEqual(["10.0.0.2:7400"]);
   // A second call adds no warning.

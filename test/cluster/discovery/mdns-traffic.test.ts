@@ -72,7 +72,7 @@ function start(nodeId: string, address: string, cluster = "shop"): Discoveries {
     async () => () => new FakeSocket() as unknown as MulticastDNS,
   );
   const discoveries = new Discoveries([source], logger);
-  discoveries.begin({ nodeId, address });
+  discoveries.start({ nodeId, address });
   return discoveries;
 }
 
@@ -163,7 +163,7 @@ test("a new address replaces the old one at once", async () => {
   const birch = start("birch", "10.0.0.2:7400");
   await advance(20 * MINUTE_MS);
   sent = [];
-  birch.begin({ nodeId: "birch", address: "10.0.0.9:7400" });
+  birch.start({ nodeId: "birch", address: "10.0.0.9:7400" });
   await advance(2000);
   expect(amber.addresses()).toEqual(["10.0.0.1:7400", "10.0.0.9:7400"]);
   expect(records()).toContainEqual(expect.objectContaining({ data: "10.0.0.2", ttl: 0 }));

@@ -9,7 +9,7 @@ import {
   type Command,
   encodeCommand,
   type Failure,
-  type Place,
+  type QueueEntry,
   type QueueSet,
   type RunComplete,
   type RunStart,
@@ -286,7 +286,7 @@ export function forked(
     readonly copiedThrough?: number;
     readonly kept?: readonly SeqRange[];
     readonly start?: Partial<Omit<RunStart, "type">>;
-    readonly place?: Place | undefined;
+    readonly place?: QueueEntry | undefined;
     readonly openChildren?: readonly string[] | undefined;
   } = {},
 ): Command {

@@ -20,7 +20,7 @@ export function forget(bench: Bench, machineTime: number, retention: Retention):
       state: bench.state,
     });
     for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
-      plan.take(bench.state.rows(scan.range).slice(0, scan.limit));
+      plan.addRows(bench.state.rows(scan.range).slice(0, scan.limit));
     }
     const command = plan.command();
     if (command === null) return commands;

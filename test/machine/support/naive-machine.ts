@@ -9,7 +9,7 @@ import {
   encodeCommand,
   type MemberJoin,
   type MemberLeave,
-  type Place,
+  type QueueEntry,
   type QueueSet,
   type Retire,
   type RunContinueAsNew,
@@ -25,7 +25,7 @@ interface NaiveOperation {
   readonly interruptions: number;
   readonly lastHeartbeat: string;
   readonly replicaId: number;
-  readonly place?: Place;
+  readonly place?: QueueEntry;
   readonly debounceKey?: string;
 }
 

@@ -187,7 +187,7 @@ export class RandomLog {
     for (let scan = plan.nextScan(); scan !== null; scan = plan.nextScan()) {
       const rows: StateRow[] = [];
       for await (const page of state.scan(scan.range, { limit: scan.limit })) rows.push(...page);
-      plan.take(rows);
+      plan.addRows(rows);
     }
     const command = plan.command();
     if (command === null) return [];

@@ -165,7 +165,7 @@ test("a missing thread entry file is reported", async () => {
 });
 
 test("the directory is released if no thread can be started", async () => {
-  const directory = await DataDir.take({ dataDir, lockTimeoutMs: 0 });
+  const directory = await DataDir.acquire({ dataDir, lockTimeoutMs: 0 });
   let hasReleased = false;
   const options = {
     directory,
@@ -179,7 +179,7 @@ test("the directory is released if no thread can be started", async () => {
     ThreadHost.open(options as unknown as Parameters<typeof ThreadHost.open>[0]),
   ).rejects.toThrow("could not be cloned");
   expect(hasReleased).toBe(true);
-  await (await DataDir.take({ dataDir, lockTimeoutMs: 0 })).close();
+  await (await DataDir.acquire({ dataDir, lockTimeoutMs: 0 })).close();
 });
 
 slowTest(
@@ -212,7 +212,7 @@ slowTest(
 );
 
 test("one thread's writes are visible to the thread that opened the database first and closes it last", async () => {
-  const directory = await DataDir.take({ dataDir });
+  const directory = await DataDir.acquire({ dataDir });
   const database = await openShared(directory);
   const writer = await LevelBackend.openBeside(directory.path);
   await writer.keyValue.write({ keys: ["a", "b"], values: [new Uint8Array([1]), null] });

@@ -51,7 +51,7 @@ describe("members", () => {
   test("come from the local state, with the details of the host's view", () => {
     const copy = copyOf();
     copy.membersChanged(members(member(1), member(2)));
-    copy.take(view({ members: [seen(member(1)), seen(member(2)), seen(member(3))] }));
+    copy.update(view({ members: [seen(member(1)), seen(member(2)), seen(member(3))] }));
     expect(copy.info().members).toEqual([
       { nodeId: "n1", address: "host-1:1", role: "voter", isLeader: false, isConnected: true },
       { nodeId: "n2", address: "host-2:1", role: "voter", isLeader: false, isConnected: true },
@@ -60,7 +60,7 @@ describe("members", () => {
 
   test("a new member, or one that rejoined empty, is joining until the host has seen it", () => {
     const copy = copyOf();
-    copy.take(view({ members: [seen(member(1)), seen(member(2), { isConnected: false })] }));
+    copy.update(view({ members: [seen(member(1)), seen(member(2), { isConnected: false })] }));
     copy.membersChanged(members(member(1), { ...member(2), replicaId: 5 }, member(3)));
     expect(copy.info().members.map(({ nodeId, role }) => [nodeId, role])).toEqual([
       ["n1", "voter"],
@@ -74,19 +74,19 @@ describe("members", () => {
     const copy = copyOf();
     const known = seen(member(2), { address: "moved:2" });
     copy.membersChanged(members(member(2)));
-    copy.take(view({ members: [known] }));
+    copy.update(view({ members: [known] }));
     expect(copy.info().members[0]?.address).toBe("moved:2");
     copy.membersChanged(members(member(2, "moved:3")));
     expect(copy.info().members[0]?.address).toBe("moved:3");
     // Shown before the host has heard of it.
-    copy.take(view({ members: [known], term: 2 }));
+    copy.update(view({ members: [known], term: 2 }));
     expect(copy.info().members[0]?.address).toBe("moved:3");
   });
 
   test("of a standalone node come from the host's view", () => {
     const copy = copyOf();
     const self = seen(member(1), { address: "", replicaId: 0, statedAddress: "" });
-    copy.take(view({ members: [self], leaderReplicaId: 1, term: 4 }));
+    copy.update(view({ members: [self], leaderReplicaId: 1, term: 4 }));
     expect(copy.info()).toEqual({
       clusterId: "c",
       nodeId: "n1",
@@ -105,7 +105,7 @@ describe("members", () => {
 describe("the leader", () => {
   test("is the one in the event being emitted, even if the host is ahead; afterwards the newer one", () => {
     const copy = copyOf();
-    copy.take(view({ leaderReplicaId: 3, term: 7 }));
+    copy.update(view({ leaderReplicaId: 3, term: 7 }));
     const during: unknown[] = [];
     copy.leaderChanged({ leaderReplicaId: 2, term: 5 }, () => during.push(leaderOf(copy.info())));
     expect(during).toEqual([{ leaderNodeId: "n2", term: 5 }]);
@@ -116,16 +116,16 @@ describe("the leader", () => {
     const copy = copyOf();
     copy.leaderChanged({ leaderReplicaId: 2, term: 5 }, () => {});
     copy.leaderChanged({ leaderReplicaId: 0, term: 5 }, () => {});
-    copy.take(view({ leaderReplicaId: 2, term: 5 }));
+    copy.update(view({ leaderReplicaId: 2, term: 5 }));
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: null, term: 5 });
     // No leader is elected, which emits no event.
-    copy.take(view({ term: 8 }));
+    copy.update(view({ term: 8 }));
     expect(leaderOf(copy.info())).toEqual({ leaderNodeId: null, term: 8 });
   });
 
   test("is not left pinned to an event whose listener throws", () => {
     const copy = copyOf();
-    copy.take(view({ leaderReplicaId: 3, term: 7 }));
+    copy.update(view({ leaderReplicaId: 3, term: 7 }));
     const tell = (): never => {
       throw new Error("not ours");
     };
@@ -141,7 +141,7 @@ describe("the leader", () => {
       fc.array(fc.boolean()),
       (steps, showsFirst) => {
         const copy = copyOf();
-        copy.take(view());
+        copy.update(view());
         let term = 1;
         const history = steps.map(({ leads, termAfter }) => {
           term += termAfter;
@@ -159,7 +159,7 @@ describe("the leader", () => {
         history.forEach((now, at) => {
           waiting.push(now);
           if (showsFirst[at] !== true) tellAll();
-          copy.take(view(now));
+          copy.update(view(now));
         });
         tellAll();
         const last = history.at(-1) ?? { leaderReplicaId: 0, term: 1 };

@@ -37,7 +37,7 @@ function turnNowAndThen(/** @type {any} */ watch) {
   return () => {
     if (turnsLeft > 0 || below(3) > 0) return;
     turnsLeft = 1 + below(300);
-    watch.began();
+    watch.started();
     setImmediate(turn);
   };
 }

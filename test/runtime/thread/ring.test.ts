@@ -94,9 +94,9 @@ describe("a ring", () => {
     const ring = new ThreadRing();
     const reader = new ThreadRing(ring.buffer);
     expect([ring.mustWake(), ring.mustWake()]).toEqual([true, false]);
-    reader.looks(true);
+    reader.setPolling(true);
     expect(ring.mustWake()).toBe(false);
-    reader.looks(false);
+    reader.setPolling(false);
     expect([ring.mustWake(), ring.mustWake()]).toEqual([true, false]);
   });
 });
@@ -163,7 +163,7 @@ describe("a port with rings", () => {
           } else if (one.type === "deliver") ports.deliver();
           else if (one.type === "iterate") loop.iterate();
           else if (one.type === "began") {
-            if (!isTurning) far.watch.began();
+            if (!isTurning) far.watch.started();
             isTurning = true;
           } else if (isTurning) {
             far.watch[one.type === "turned" ? "turned" : "ended"]();
@@ -185,7 +185,7 @@ describe("a port with rings", () => {
 
   test("a polling thread is not woken, and reads one record per turn", () => {
     const { near, far, ports, taken } = way();
-    far.watch.began();
+    far.watch.started();
     for (let id = 0; id < 3; id += 1) near.postMessage({ id, size: 10 }, []);
     expect(ports.waiting).toBe(0);
     far.watch.turned();
@@ -197,7 +197,7 @@ describe("a port with rings", () => {
 
   test("a record that arrives while its reader goes to sleep is received", () => {
     const { near, far, ports, loop, taken } = way();
-    far.watch.began();
+    far.watch.started();
     near.postMessage({ id: 0, size: 10 }, []);
     far.watch.ended();
     expect(ports.waiting).toBe(0);
@@ -261,11 +261,11 @@ describe("a port with rings", () => {
     const runQueue = { waitedMs: () => 0, close: () => {} };
     const poll = new BusyPoll({ scheduler: loop, runQueue, watch: far.watch });
     for (loop.time = 0; loop.time < 200; loop.time += 60) {
-      poll.began();
+      poll.started();
       poll.ended();
       settle(ports, loop);
     }
-    poll.began();
+    poll.started();
     far.on("message", () => {
       throw new Error("no");
     });

@@ -16,7 +16,7 @@ export function gated(
   disk: StorageBackend,
   { process, beforeRemoval, afterTurn }: GateOptions,
 ): StorageBackend {
-  const { keyValue, journal, witness } = disk;
+  const { keyValue, journal, watermark: witness } = disk;
   const heard = async (written: Promise<void>): Promise<void> => {
     try {
       await written;
@@ -47,7 +47,7 @@ export function gated(
         return heard(journal.remove(file));
       },
     },
-    witness: {
+    watermark: {
       read: () => witness.read(),
       write: (bytes) => heard(witness.write(bytes)),
     },

@@ -270,7 +270,7 @@ export class HostNode {
         replay: plan.replay,
         idleEvictionMs: plan.idleEvictionMs,
         maxResidentRuns: plan.maxResidentRuns,
-        placeSteps: plan.placeSteps,
+        stepPlacement: plan.stepPlacement,
         historyLimits: HISTORY_LIMITS,
         interceptStep: (_name, fn) => (step) => {
           if (!isDead()) this.#around.mayCallSteps(this, step.fencingToken.term);

@@ -74,7 +74,7 @@ export class JournalView {
   entry(index: number): Entry | null {
     const found = this.#found(index);
     if (found === undefined) return null;
-    const { term, place } = found;
+    const { term, position: place } = found;
     const file = this.#disk.journal.get(place.file);
     if (file === undefined) return null;
     const data = file.slice(place.at, place.at + place.length);
@@ -88,7 +88,7 @@ export class JournalView {
     if (this.known(index)?.term !== term) return false;
     const next = this.#found(index + 1);
     if (next === undefined) return true;
-    for (let file = next.place.file; file <= this.#file; file += 1) {
+    for (let file = next.position.file; file <= this.#file; file += 1) {
       if (!this.#disk.journal.has(file)) return false;
     }
     return true;
@@ -98,7 +98,7 @@ export class JournalView {
   canMiss(file: number, appliedIndex: number): boolean {
     // What is left of an attempt to begin the journal.
     if (this.#number === 0) return true;
-    const needed = this.#found(appliedIndex + 1)?.place.file ?? this.#file;
+    const needed = this.#found(appliedIndex + 1)?.position.file ?? this.#file;
     return file < needed && file < this.#file;
   }
 

@@ -66,8 +66,8 @@ export class LogTap implements ReplicatedLog {
     return this.#log.machineTimeNow();
   }
 
-  get contactLeftMs(): number {
-    return this.#log.contactLeftMs;
+  get leaseLeftMs(): number {
+    return this.#log.leaseLeftMs;
   }
 
   hasLease(): boolean {

@@ -12,7 +12,7 @@ import {
   decodeCommand,
   type Outcome,
 } from "../../../src/model/command.ts";
-import type { RunStatusWord } from "../../../src/model/history-event.ts";
+import type { RunStatusName } from "../../../src/model/history-event.ts";
 import type { Members } from "../../../src/model/members.ts";
 import { decodePayload } from "../../../src/model/payload-codec.ts";
 import { idempotencyKeyOf } from "../../../src/workflow/dispatch/step-run.ts";
@@ -47,7 +47,7 @@ export interface CommittedRun {
   readonly answers: Map<string, string>;
   /** How its promises were settled, as text, by key. */
   readonly promises: Map<string, string>;
-  status: RunStatusWord;
+  status: RunStatusName;
   /** Its result as text; null when it has none. */
   result: string | null;
   /** Somebody asked it to end itself. */

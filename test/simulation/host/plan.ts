@@ -85,7 +85,7 @@ export interface HostPlan {
   };
   readonly writeDelayMs: number;
   /** Where steps run: as in the product, or never on the leader while another node can. */
-  readonly placeSteps: "any" | "others";
+  readonly stepPlacement: "any" | "others";
   readonly runs: readonly RunPlan[];
 }
 
@@ -130,7 +130,7 @@ export function planOf({ seed, without = [] }: PlanOptions): HostPlan {
       stallMs: dice.pick([300, 1000, 7500]),
     },
     writeDelayMs: dice.pick([0, 0.2, 1, 4]),
-    placeSteps: diceFor(seed, "places").pick(["any", "others", "others"]),
+    stepPlacement: diceFor(seed, "places").pick(["any", "others", "others"]),
     runs: [
       ...Array.from({ length: dice.between(1, 6) }, (_, at) => drawRun(dice, at)),
       ...drawFamilies(diceFor(seed, "families")),

@@ -57,8 +57,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     [
       {
         file: REPLICA,
-        original: "    return this.contactLeftMs >= 0;\n",
-        replacement: "    return this.contactLeftMs >= -Infinity;\n",
+        original: "    return this.leaseLeftMs >= 0;\n",
+        replacement: "    return this.leaseLeftMs >= -Infinity;\n",
       },
       {
         file: "src/raft/step.ts",
@@ -103,10 +103,10 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     {
       file: "src/workflow/dispatch/dispatcher.ts",
       original: `    for (const slot of slots) this.#abandonAll(slot, reason);
-    this.places.end();`,
+    this.workers.end();`,
       replacement: `    void slots;
     void reason;
-    this.places.end();`,
+    this.workers.end();`,
     },
     {
       file: "src/workflow/dispatch/dispatcher.ts",
@@ -119,8 +119,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     "signals that came during the clean-up of a run are nobody's",
     {
       file: "src/workflow/dispatch/run-ends.ts",
-      original: "kept: continuation.kept() }",
-      replacement: "kept: continuation.kept().slice(0, 0) }",
+      original: "kept: continuation.deferredEvents() }",
+      replacement: "kept: continuation.deferredEvents().slice(0, 0) }",
     },
   ),
   hostPatch(
@@ -162,7 +162,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   }),
   hostPatch("host: place lost on the way", "a run that continues as new is counted no more", {
     file: "src/machine/own-commands.ts",
-    original: "  keepPlace({ from: run, to: next }, changes);\n",
+    original: "  keepQueueSlot({ from: run, to: next }, changes);\n",
     replacement: "",
   }),
   {
@@ -250,8 +250,8 @@ export const HOST_MUTANTS: readonly Mutant[] = [
   {
     ...mutant("host: ends forgotten when heard", "the leader that has heard of one dies with it", {
       file: "src/workflow/worker/assigned-steps.ts",
-      original: `if (said.what.type === "notBegun") attempt.overSince`,
-      replacement: `if (said.what.type !== "lasts") attempt.overSince`,
+      original: `if (content.what.type === "notBegun") attempt.obsoleteSince`,
+      replacement: `if (content.what.type !== "lasts") attempt.obsoleteSince`,
       scenario: "a step whose end was heard and not committed does not run again",
     }),
     simulator: "host",

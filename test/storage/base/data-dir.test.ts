@@ -31,7 +31,7 @@ test.each(["absolute", "relative", "by way of a link"])(
     const path = join(parent, kind === "by way of a link" ? "link" : "real", "some", "data");
     const opened = openedPaths();
     const dataDir = kind === "relative" ? relative(process.cwd(), path) : path;
-    const taken = await DataDir.take({ dataDir });
+    const taken = await DataDir.acquire({ dataDir });
     await taken.close();
     const data = join(parent, "real", "some", "data");
     expect(taken.path).toBe(data);

@@ -51,7 +51,7 @@ test("a range that is replaced during a scan for stale rows is kept while it is 
   table.fill(2);
   let isRead = false;
   ranges.isFormerRead = () => isRead;
-  table.fill(ranges.begin());
+  table.fill(ranges.startStaging());
   const reading = ranges.read();
   isRead = true;
   ranges.switched(2);
@@ -69,7 +69,7 @@ test("a range that is replaced during a scan for stale rows is kept while it is 
 test("rows that become durable while their range is found empty are removed, too", async () => {
   const table = new HeldTable();
   const ranges = rangesOf(table, { current: 1, stale: [] });
-  const generation = ranges.begin();
+  const generation = ranges.startStaging();
   ranges.abandon();
   const reading = ranges.read();
   // Written by a save that was in flight.

@@ -44,9 +44,16 @@ function withJournal(backend: StorageBackend, replaced: Partial<JournalFiles>): 
     write: (file, at, bytes) => journal.write(file, at, bytes),
     remove: (file) => journal.remove(file),
   };
-  const { location, keyValue, witness, peers } = backend;
+  const { location, keyValue, watermark: witness, peers } = backend;
   const close = (): Promise<void> => backend.close();
-  return { location, keyValue, witness, peers, close, journal: { ...bound, ...replaced } };
+  return {
+    location,
+    keyValue,
+    watermark: witness,
+    peers,
+    close,
+    journal: { ...bound, ...replaced },
+  };
 }
 
 describe("files", () => {

@@ -21,7 +21,7 @@ function makePace(appliedIndex = 5): {
     onDue: () => {
       if (!pace.isDue) return;
       due.push(scheduler.now());
-      pace.given();
+      pace.submitted();
     },
   });
   return { pace, scheduler, rows, due };
@@ -38,7 +38,7 @@ describe("a save is due", () => {
     rows.count = 0;
     pace.applied(7, 1);
     expect(pace.isDue).toBe(true);
-    pace.given();
+    pace.submitted();
     expect(pace.isDue).toBe(false);
   });
 
@@ -58,7 +58,7 @@ describe("a save is due", () => {
     expect(pace.isDue).toBe(false);
     pace.applied(6, 10);
     expect(pace.isDue).toBe(true);
-    pace.given();
+    pace.submitted();
     pace.applied(7, 10);
     expect(pace.isDue).toBe(false);
   });
@@ -68,7 +68,7 @@ describe("a save is due", () => {
     pace.applied(6, 10);
     pace.end();
     expect(pace.isDue).toBe(true);
-    pace.given();
+    pace.submitted();
     pace.applied(7, 10);
     expect(pace.isDue).toBe(true);
     await scheduler.run({ untilMs: scheduler.now() + 1000 });
@@ -94,7 +94,7 @@ describe("while a save is in progress", () => {
     const { pace, rows } = makePace();
     rows.count = 4096;
     pace.applied(6, 10);
-    pace.given();
+    pace.submitted();
     pace.applied(7, 10);
     rows.count = 4 * 4096 - 1;
     expect(pace.isDue).toBe(false);

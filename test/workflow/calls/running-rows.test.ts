@@ -3,7 +3,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ActiveRun } from "../../../src/machine/effects.ts";
-import { placeOf, statusKey, statusRange } from "../../../src/model/state-keys.ts";
+import { runPosition, statusKey, statusRange } from "../../../src/model/state-keys.ts";
 import { runningRows } from "../../../src/workflow/calls/run-reader.ts";
 
 const started = fc.record({
@@ -23,7 +23,7 @@ test("the newest running runs of a time span match those on disk (SEED=98)", () 
     fc.record({ startedFrom: time, startedBefore: time, below: fc.option(started) }),
     fc.integer({ min: 1, max: 9 }),
     (given, { below, ...times }, limit) => {
-      const span = { ...times, below: below === null ? null : placeOf(below) };
+      const span = { ...times, below: below === null ? null : runPosition(below) };
       const range = statusRange("running", span);
       const runs = given.toSorted((one, other) => one.startedAt - other.startedAt);
       const keys = runs.map((run) => statusKey(run, { status: "running", ...run }));

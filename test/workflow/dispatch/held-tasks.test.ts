@@ -49,14 +49,14 @@ class Line {
     const task: HeldTask = {
       slot,
       isStartRecorded: false,
-      noteNotStarted: () => {},
-      begin: () => {
+      markNotStarted: () => {},
+      start: () => {
         if (this.abandoned.has(step) || !this.held.mayStart(task)) return;
         expect(this.isOpen).toBe(true);
         this.begun.push(step);
       },
     };
-    task.begin();
+    task.start();
   }
 
   /** Runs the next turn. */

@@ -18,7 +18,7 @@ test("a start that waits for a run to end retries with backoff, and leaves no ti
     given as unknown as TaskOptions,
     work as unknown as ConstructorParameters<typeof SendTask>[1],
   );
-  task.begin();
+  task.start();
   await scheduler.run({ untilMs: scheduler.now() + 60_000 });
   expect(proposed).toBeGreaterThan(30);
   expect(proposed).toBeLessThan(40);

@@ -23,7 +23,7 @@ class Waiting {
   /** Returns the names of the steps that start with this much capacity. */
   go(room: number, isOpen: (placement: StepPlacement) => boolean = () => true): string[] {
     let left = room;
-    const gone = this.lines.go((placement) => {
+    const gone = this.lines.dequeue((placement) => {
       if (left === 0 || !isOpen(placement)) return false;
       left -= 1;
       return true;

@@ -58,9 +58,9 @@ test("a timer that is taken and added again keeps its position", () => {
     return { run: {} as never, operation };
   });
   for (const timer of timers) heap.add(timer);
-  const first = heap.take();
+  const first = heap.pop();
   expect(first?.operation.key).toBe("sleep#0");
   if (first !== undefined) heap.add(first);
-  const taken = inOrder.map(() => heap.take()?.operation.key);
+  const taken = inOrder.map(() => heap.pop()?.operation.key);
   expect(taken).toEqual(timers.map(({ operation }) => operation.key));
 });

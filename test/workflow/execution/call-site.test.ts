@@ -1,6 +1,9 @@
 /** Goal: an error about a run's code names the user's line, whatever stacks look like. Method: frames as engines and source maps write them. */
 import { afterEach, describe, expect, test } from "vitest";
-import { describeCallSite, takeCallSite } from "../../../src/workflow/execution/run-inspector.ts";
+import {
+  captureCallSite,
+  describeCallSite,
+} from "../../../src/workflow/execution/run-inspector.ts";
 
 const before = Object.getOwnPropertyDescriptor(Error, "prepareStackTrace");
 
@@ -11,7 +14,7 @@ afterEach(() => {
 
 /** As `RunContext` calls it. */
 function called(): string | null {
-  return describeCallSite(takeCallSite(called));
+  return describeCallSite(captureCallSite(called));
 }
 
 describe("a call site", () => {

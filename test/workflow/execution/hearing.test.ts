@@ -4,7 +4,11 @@ import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../../src/api/definition.ts";
 import { encodeBatch } from "../../../src/model/batch.ts";
 import { encodeCommand } from "../../../src/model/command.ts";
-import { hear, isHeard, whenObservedAgain } from "../../../src/workflow/execution/hearing.ts";
+import {
+  hasListener,
+  trackListeners,
+  whenObservedAgain,
+} from "../../../src/workflow/execution/hearing.ts";
 import { start } from "../../machine/support/commands.ts";
 import { Harness } from "../harness.ts";
 
@@ -18,7 +22,7 @@ function given(): Given {
   const promise = new Promise((settle) => {
     resolve = settle;
   });
-  return { promise: hear(promise), resolve };
+  return { promise: trackListeners(promise), resolve };
 }
 
 /** Waits until the callbacks of all settled promises have run. */
@@ -28,8 +32,8 @@ async function settled(): Promise<void> {
 
 describe("a promise counts as observed", () => {
   test("before any listener is attached", () => {
-    expect(isHeard(given().promise)).toBe(true);
-    expect(isHeard(Promise.resolve())).toBe(true);
+    expect(hasListener(given().promise)).toBe(true);
+    expect(hasListener(Promise.resolve())).toBe(true);
   });
 
   test.each(["race", "any"] as const)(
@@ -38,10 +42,10 @@ describe("a promise counts as observed", () => {
       const [one, other] = [given(), given()];
       void Promise[combinator]([one.promise, other.promise]);
       await settled();
-      expect(isHeard(one.promise)).toBe(true);
+      expect(hasListener(one.promise)).toBe(true);
       other.resolve();
       await settled();
-      expect(isHeard(one.promise)).toBe(false);
+      expect(hasListener(one.promise)).toBe(false);
     },
   );
 
@@ -51,10 +55,10 @@ describe("a promise counts as observed", () => {
     void Promise.race([one.promise, second.promise]);
     first.resolve();
     await settled();
-    expect(isHeard(one.promise)).toBe(true);
+    expect(hasListener(one.promise)).toBe(true);
     second.resolve();
     await settled();
-    expect(isHeard(one.promise)).toBe(false);
+    expect(hasListener(one.promise)).toBe(false);
   });
 
   test.each([
@@ -73,7 +77,7 @@ describe("a promise counts as observed", () => {
     void listen(one.promise);
     other.resolve();
     await settled();
-    expect(isHeard(one.promise)).toBe(true);
+    expect(hasListener(one.promise)).toBe(true);
   });
 
   test("again as soon as a listener is attached, which is reported once", async () => {
@@ -88,7 +92,7 @@ describe("a promise counts as observed", () => {
     expect(observedAgain).toBe(0);
     const value = Promise.race([one.promise, given().promise]);
     expect(observedAgain).toBe(1);
-    expect(isHeard(one.promise)).toBe(true);
+    expect(hasListener(one.promise)).toBe(true);
     one.resolve("late");
     expect(await value).toBe("late");
   });
@@ -123,7 +127,7 @@ test("tracked promises settle in the same order as plain ones", async () => {
     await tick;
     return order;
   };
-  expect(await orderOf(hear)).toEqual(await orderOf((promise) => promise));
+  expect(await orderOf(trackListeners)).toEqual(await orderOf((promise) => promise));
 });
 
 describe("a signal", () => {

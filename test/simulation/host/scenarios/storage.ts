@@ -31,7 +31,7 @@ export async function filesFollowEachOther(): Promise<void> {
   const node = await NodeStore.open(held(await disk.open(), journal), OPTIONS);
   await node.initialise(IDENTITY);
   const group = await node.createGroup({ group: 1, replicaId: 1, confState: CONF });
-  const generation = group.ranges.begin();
+  const generation = group.ranges.startStaging();
   await node.save([
     { group: 1, state: null, staged: { generation, keys: ["a"], values: [new Uint8Array(1)] } },
   ]);
@@ -86,7 +86,7 @@ function held(
   return {
     location: backend.location,
     keyValue: backend.keyValue,
-    witness: backend.witness,
+    watermark: backend.watermark,
     peers: backend.peers,
     close: () => backend.close(),
     journal: {
