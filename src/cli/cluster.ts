@@ -8,7 +8,7 @@ import type {
 } from "../server/answers.ts";
 import { byteText } from "../util/byte-text.ts";
 import { hasBrokenLink } from "../view/cluster.ts";
-import { lengthText } from "../view/words.ts";
+import { lengthText } from "../view/format.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
 import { durationArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";

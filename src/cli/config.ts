@@ -4,7 +4,7 @@ import { dirname, resolve } from "node:path";
 import { readConfig } from "../config/index.ts";
 import { OPTION_KINDS, SECRET_OPTIONS } from "../config/option-kinds.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { storedNodeId } from "../runtime/host/written-options.ts";
+import { storedNodeId } from "../runtime/host/option-expansion.ts";
 import { type CheckedOptions, checkOptions } from "../runtime/options.ts";
 import { Tokens } from "../server/tokens.ts";
 import { readTls } from "../transport/tls.ts";

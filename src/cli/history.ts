@@ -1,9 +1,8 @@
 /** `raftwork history`: prints the events of a run, one per line. */
 import type { HistoryEventAnswer, RunAnswer } from "../server/answers.ts";
-import { eventText } from "../view/event-text.ts";
+import { errorOfEvent, eventText } from "../view/events.ts";
+import { lengthText } from "../view/format.ts";
 import { occurrenceName, operationName } from "../view/operation-name.ts";
-import { errorOfEvent } from "../view/shown-event.ts";
-import { lengthText } from "../view/words.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { integerArgument } from "./arguments.ts";
 import type { OutputFlags } from "./output-flags.ts";

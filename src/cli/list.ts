@@ -2,8 +2,8 @@
 import type { RunCountsAnswer, RunRow, RunsAnswer } from "../server/answers.ts";
 import { durationOfText, parseDuration } from "../util/duration.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
-import { briefOf, type Mark, summarizeStatus } from "../view/standing.ts";
-import { lengthText } from "../view/words.ts";
+import { lengthText } from "../view/format.ts";
+import { briefOf, type Mark, summarizeStatus } from "../view/status.ts";
 import { ApiClient, type Parameters, type ServerFlags } from "./api-client.ts";
 import { integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";

@@ -1,6 +1,6 @@
 /** `raftwork queue describe`, `pause`, `resume` and `limit`: queues of runs. */
 import type { QueueAnswer, QueueLimitsAnswer } from "../server/answers.ts";
-import { lengthText } from "../view/words.ts";
+import { lengthText } from "../view/format.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
 import { durationArgument, integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";

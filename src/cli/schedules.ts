@@ -1,6 +1,6 @@
 /** `raftwork schedule`: lists, describes, triggers and changes schedules. */
 import type { ScheduleAnswer, SchedulesAnswer, TriggeredAnswer } from "../server/answers.ts";
-import { lengthText, timesText } from "../view/words.ts";
+import { lengthText, timesText } from "../view/format.ts";
 import { ApiClient, type ServerFlags, schedulePath } from "./api-client.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeIds, writeLines } from "./screen.ts";

@@ -1,7 +1,7 @@
 /** Resolves the address of the server that a command calls. */
 import { resolve } from "node:path";
-import { expandHome } from "../runtime/host/written-options.ts";
-import { readServerFile } from "../server/server-note.ts";
+import { expandHome } from "../runtime/host/option-expansion.ts";
+import { readServerFile } from "../server/server-file.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import { contextNamed, readContexts } from "./contexts.ts";
 

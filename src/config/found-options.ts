@@ -8,7 +8,7 @@ import {
   expandText,
   hasData,
   unquoted,
-} from "../runtime/host/written-options.ts";
+} from "../runtime/host/option-expansion.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import { nearestName } from "../util/plain-name.ts";
 import { OPTION_KINDS } from "./option-kinds.ts";

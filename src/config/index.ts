@@ -11,7 +11,7 @@
  */
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { expandHome, unquoted } from "../runtime/host/written-options.ts";
+import { expandHome, unquoted } from "../runtime/host/option-expansion.ts";
 import type { RuntimeOptions } from "../runtime/options.ts";
 import { CONFIG_FILES, readConfigFile } from "./config-file.ts";
 import { type FoundOption, FoundOptions, unknownOption } from "./found-options.ts";

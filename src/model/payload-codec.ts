@@ -10,16 +10,16 @@
  * Caveats: an object that occurs twice in a value is decoded as two objects. An object without a prototype gets Object's. RegExp.lastIndex
  * is not preserved.
  */
-import type { SuperJSONResult } from "superjson";
+import { SuperJSON, type SuperJSONResult } from "superjson";
 import {
   MalformedBytesError,
   PackageIncompleteError,
   PayloadTooLargeError,
 } from "../errors/index.ts";
 import { Piece } from "../util/slab.ts";
-import { exactCopy } from "./payload-copy.ts";
+import { type ErrorParts, reviveError } from "./error-revival.ts";
+import { bytesOfText, exactCopy, isErrorParts, WrittenBytes } from "./payload-copy.ts";
 import { NOT_PLAIN, type PayloadOptions, plainCopy } from "./payload-walk.ts";
-import { richJson } from "./rich-json.ts";
 
 export type { PayloadOptions };
 
@@ -82,7 +82,7 @@ export function isUndefinedPayload(bytes: Uint8Array): boolean {
 }
 
 /** A payload and its decoded value. Decoding first ensures that nothing undecodable reaches the log. */
-export interface CheckedPayload {
+interface CheckedPayload {
   readonly payload: Uint8Array;
   /** An independent copy. */
   readonly value: unknown;
@@ -185,4 +185,50 @@ function richTextOf(value: unknown): string {
   // Omit referential equalities: plain JSON does not preserve them either.
   const { values, v } = meta ?? {};
   return JSON.stringify({ json, meta: { values, v } });
+}
+
+// Serializes values that JSON does not support, using superjson with custom forms for bytes and errors.
+
+let instance: SuperJSON | null = null;
+
+/**
+ * Returns a private superjson instance, so that types that users register with theirs never reach the log. The published package loads
+ * superjson here, on first use.
+ * @throws {PackageIncompleteError} if it fails to load, as under Jest.
+ */
+function richJson(): SuperJSON {
+  instance ??= newRichJson();
+  return instance;
+}
+
+// superjson types the serialized parts of an error as JSON, but it recurses into them, so they may be rich values.
+type WrittenError = { [key: string]: never };
+
+function newRichJson(): SuperJSON {
+  const rich = newInstance();
+  rich.registerCustom<WrittenBytes, string>(
+    {
+      isApplicable: (value): value is WrittenBytes => value instanceof WrittenBytes,
+      serialize: ({ text }) => text,
+      deserialize: (text) => bytesOfText(text) as unknown as WrittenBytes,
+    },
+    "bytes",
+  );
+  rich.registerCustom<ErrorParts, WrittenError>(
+    {
+      isApplicable: isErrorParts,
+      serialize: (parts) => parts as unknown as WrittenError,
+      deserialize: (parts) => reviveError(parts as unknown as ErrorParts) as unknown as ErrorParts,
+    },
+    "error",
+  );
+  return rich;
+}
+
+function newInstance(): SuperJSON {
+  try {
+    return new SuperJSON();
+  } catch (cause) {
+    throw new PackageIncompleteError({ missing: "superjson", cause });
+  }
 }

@@ -1,10 +1,10 @@
 /** Opens the process resources of a runtime: the data directory, the crash-loop guard and the network. */
-
-import type { Discoveries } from "../cluster/discovery/discoveries.ts";
+import { Discoveries } from "../cluster/discovery/discoveries.ts";
+import type { OpenDiscovery } from "../cluster/discovery/options.ts";
 import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { openRunQueue } from "../util/contention.ts";
-import { openDiscoveries } from "./host/open-discoveries.ts";
+import type { Logger } from "../util/logger.ts";
 import { openTransport } from "./host/open-transport.ts";
 import { openInlineCore } from "./inline-core.ts";
 import { NodeCore, type NodeCoreOptions, type WorkflowSideOptions } from "./node-core.ts";
@@ -13,7 +13,7 @@ import { ThreadHost } from "./thread/thread-host.ts";
 import { NodeGuard } from "./watch/crash-loop-guard.ts";
 
 /** Validated options plus the node's other dependencies. */
-export type OwnParts = CheckedOptions &
+type OwnParts = CheckedOptions &
   Omit<WorkflowSideOptions, keyof CheckedOptions | "events" | "guard">;
 
 /**
@@ -85,4 +85,21 @@ async function openThreaded(options: DiscoveringParts): Promise<NodeCore> {
       turns: guard.turns,
     }),
   );
+}
+
+// openDiscoveries() creates the sources of `cluster.discovery`. They run in the main thread, where the user's objects are.
+
+/**
+ * Returns the sources, not yet started; undefined if there are none. @throws {InvalidArgumentError} if a package that one needs is
+ * missing.
+ */
+async function openDiscoveries({
+  discovery,
+  logger,
+}: {
+  readonly discovery: readonly OpenDiscovery[];
+  readonly logger: Logger;
+}): Promise<Discoveries | undefined> {
+  if (discovery.length === 0) return undefined;
+  return new Discoveries(await Promise.all(discovery.map((open) => open({ logger }))), logger);
 }

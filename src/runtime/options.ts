@@ -10,6 +10,7 @@ import { assertWellFormed } from "../model/names.ts";
 import { checkLimits, type ReplicaLimits } from "../replica/options.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import type { Logger } from "../util/logger.ts";
+import { parseSwitch } from "../util/switch-text.ts";
 import { checkLabels } from "../workflow/execution/step-options.ts";
 import {
   type CheckedCluster,
@@ -17,7 +18,6 @@ import {
   type NodeClusterOptions,
   type NodeListenOptions,
 } from "./host/cluster-options.ts";
-import { checkHostChoice, type HostChoice } from "./host/host-choice.ts";
 import {
   defaultLogger,
   guardedLogger,
@@ -32,11 +32,11 @@ import {
   hasData,
   literalNodeId,
   unquoted,
-} from "./host/written-options.ts";
+} from "./host/option-expansion.ts";
 import type { ExecutionOptions } from "./node-core.ts";
 
 /** How long ended runs are retained. A run is deleted when either limit is reached. */
-export interface RetentionOptions {
+interface RetentionOptions {
   /** Time after a run ends, unless its workflow has its own `retention`. @defaultValue 7 d */
   age?: Duration | undefined;
   /** Maximum number of ended runs across all workflows. The oldest are deleted first. @defaultValue 100,000 */
@@ -477,4 +477,82 @@ function checkSignals(signals: RuntimeOptions["closeOn"]): ReadonlyArray<"SIGTER
     });
   });
   return [...new Set(checked)];
+}
+
+// Options that choose the thread of a node's Raft host, its watchdog and busy polling.
+
+/** The options as the user passes them. */
+interface HostOptions {
+  readonly raftHost?: "thread" | "inline" | undefined;
+  readonly watchdog?: Duration | undefined;
+  readonly busyPoll?: boolean | undefined;
+  readonly listen?: unknown;
+  readonly cluster?: { readonly transport?: unknown } | undefined;
+}
+
+/** The validated options, with defaults filled in. */
+interface HostChoice {
+  readonly raftHost: "thread" | "inline";
+  readonly watchdogMs: number;
+  readonly busyPoll: boolean;
+}
+
+/** Long enough for several heartbeats of the main thread. */
+const WATCHDOG_MIN_MS = 500;
+
+/** Validates the options, falling back to environment variables. @throws {InvalidArgumentError} */
+function checkHostChoice(
+  given: HostOptions,
+  environment: Readonly<Record<string, string | undefined>>,
+): HostChoice {
+  const raftHost = checkRaftHost(given, environment["RAFTWORK_RAFT_HOST"]);
+  return {
+    raftHost,
+    watchdogMs: checkWatchdog(given.watchdog, raftHost),
+    busyPoll: checkBusyPoll(given.busyPoll, environment["RAFTWORK_BUSY_POLL"]),
+  };
+}
+
+/** An empty variable counts as not set, as in shells and compose files. */
+function checkRaftHost(
+  { raftHost, cluster, listen, watchdog }: HostOptions,
+  variable: string | undefined,
+): HostChoice["raftHost"] {
+  const hosts = ["thread", "inline"] as const;
+  // A custom transport is user code, which runs in the main thread.
+  if (cluster?.transport !== undefined) {
+    if (raftHost !== "thread") return oneOf("raftHost", raftHost, ["inline"]);
+    const expected = '"inline" beside cluster.transport, which runs in the main thread';
+    throw new InvalidArgumentError({ field: "raftHost", expected, found: '"thread"' });
+  }
+  if (raftHost !== undefined) return oneOf("raftHost", raftHost, hosts);
+  const text = variable?.trim().toLowerCase();
+  if (text) return oneOf("RAFTWORK_RAFT_HOST", text as "thread", hosts);
+  // The thread prevents elections and costs speed. A standalone node holds no elections.
+  const needsThread = cluster !== undefined || listen !== undefined || watchdog !== undefined;
+  return needsThread ? "thread" : "inline";
+}
+
+function checkWatchdog(given: Duration | undefined, raftHost: HostChoice["raftHost"]): number {
+  const watchdogMs = parseDuration(given ?? "15s", "watchdog");
+  const refuse = (expected: string): never => {
+    throw new InvalidArgumentError({ field: "watchdog", expected, found: describeValue(given) });
+  };
+  if (watchdogMs < WATCHDOG_MIN_MS) refuse(`at least ${WATCHDOG_MIN_MS} ms`);
+  if (raftHost === "inline" && given !== undefined) {
+    refuse('absent beside raftHost "inline": nobody would notice a silent main thread');
+  }
+  return watchdogMs;
+}
+
+function checkBusyPoll(given: boolean | undefined, variable: string | undefined): boolean {
+  if (typeof given === "boolean") return given;
+  const isGiven = given !== undefined;
+  const value = isGiven ? undefined : parseSwitch(variable || "on");
+  if (value !== undefined) return value;
+  throw new InvalidArgumentError({
+    field: isGiven ? "busyPoll" : "RAFTWORK_BUSY_POLL",
+    expected: isGiven ? "true or false" : '"on" or "off"',
+    found: describeValue(isGiven ? given : variable),
+  });
 }

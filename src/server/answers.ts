@@ -73,7 +73,7 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   /** False when a later run has the same workflow id. */
   readonly isNewest: boolean;
   /**
-   * One-sentence status of the run at `asOf.time`, such as "charge failed 3 times, tries again in 8 s". `standingOf` in view/standing.ts
+   * One-sentence status of the run at `asOf.time`, such as "charge failed 3 times, tries again in 8 s". `standingOf` in view/status.ts
    * recomputes it for a later time.
    */
   readonly standing: string;

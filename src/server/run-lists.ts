@@ -6,7 +6,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
 import { ALL_RUNS, type CountBy } from "../model/run-tally.ts";
 import { isRoundedInteger } from "../util/json-text.ts";
-import { summarizeStatus } from "../view/standing.ts";
+import { summarizeStatus } from "../view/status.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer } from "./answers.ts";
 import type { RunShapes } from "./histories.ts";

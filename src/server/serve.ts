@@ -23,7 +23,7 @@ import {
   type ServeOptions,
 } from "./serve-options.ts";
 import { ServedNode } from "./served-node.ts";
-import { writeServerFile } from "./server-note.ts";
+import { writeServerFile } from "./server-file.ts";
 import { Tokens } from "./tokens.ts";
 
 /** The HTTP server of a node. */

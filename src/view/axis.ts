@@ -3,8 +3,9 @@
  *
  * Invariant: the segments are contiguous in time and in position, from 0 to `width`.
  */
+
+import { lengthText } from "./format.ts";
 import type { Span } from "./lanes.ts";
-import { lengthText } from "./words.ts";
 
 /** An idle period is folded if it is longer than this share of the total busy time… */
 const FOLD_SHARE = 0.6;

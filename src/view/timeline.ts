@@ -6,9 +6,9 @@
  * enclosing scope, which is when the function reached it.
  */
 import type { PendingOperation } from "../api/description.ts";
+import type { ShownEvent } from "./events.ts";
 import { joined, packLanes, type Span } from "./lanes.ts";
 import { type OperationName, operationName, rowName } from "./operation-name.ts";
-import type { ShownEvent } from "./shown-event.ts";
 import { type VariableRow, variableRows } from "./variables.ts";
 
 /** Kind of a bar: a step attempt, a failed attempt, the delay before a retry, or a wait. */

@@ -1,6 +1,7 @@
 /** The values of a run's replicated variables at any event of its history. */
+
+import type { ShownEvent } from "./events.ts";
 import { operationName } from "./operation-name.ts";
-import type { ShownEvent } from "./shown-event.ts";
 
 /** A value that a variable had for a period. */
 export interface VariableBand {

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { timelineLines } from "../../src/cli/describe.ts";
 import { Screen } from "../../src/cli/screen.ts";
-import type { ShownEvent } from "../../src/view/shown-event.ts";
+import type { ShownEvent } from "../../src/view/events.ts";
 import { timelineOf } from "../../src/view/timeline.ts";
 
 const events: ShownEvent[] = [

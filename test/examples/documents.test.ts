@@ -17,8 +17,8 @@ import ts from "typescript";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { checkOptions, type RuntimeOptions } from "../../src/runtime/options.ts";
 import { slowTest } from "../support/suite.ts";
+import * as granted from "./assumed-services.ts";
 import { examplesOf, type Program, programsIn, programsOf, root } from "./programs.ts";
-import * as granted from "./taken-for-granted.ts";
 
 type AnyRuntime = raftwork.WorkflowRuntime | testing.TestRuntime;
 
@@ -49,7 +49,7 @@ afterAll(async () => {
 async function problems(all: readonly Program[]): Promise<string[]> {
   const place = await mkdtemp(join(directory, "compile-"));
   await symlink(join(root, "node_modules"), join(place, "node_modules"));
-  const world = JSON.stringify(join(root, "test/examples/taken-for-granted.ts"));
+  const world = JSON.stringify(join(root, "test/examples/assumed-services.ts"));
   const globals = Object.keys(granted).map(
     (name) => `declare const ${name}: typeof import(${world}).${name};\n`,
   );

@@ -6,7 +6,7 @@
  * `SEED=… SEEDS=… npm run test:slow -- test/machine/replicas-random` tries other seeds.
  */
 import { expect, test } from "vitest";
-import { type Dice, diceFor } from "../simulation/core/dice.ts";
+import { type Dice, diceFor } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
 import { type CalmLog, makeCalmLog } from "./support/calm-log.ts";
 import { Replica } from "./support/replica.ts";

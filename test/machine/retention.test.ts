@@ -14,7 +14,7 @@ import {
   start,
   terminate,
 } from "./support/commands.ts";
-import { forget } from "./support/forgetting.ts";
+import { forget } from "./support/retire.ts";
 
 const RUN = { workflowId: "order-1", runNumber: 1 };
 const APPLIED = { type: "applied" };

@@ -19,7 +19,7 @@ import {
   id,
   start,
 } from "./support/commands.ts";
-import { forget } from "./support/forgetting.ts";
+import { forget } from "./support/retire.ts";
 
 const RUN = { workflowId: "order-1", runNumber: 1 };
 const KEYS = ["step:x#0", "step:y#0"];

@@ -62,7 +62,7 @@ test("nodes that listen on all interfaces find each other at their listed addres
   const children = network.hosts.map(({ within }, at) => {
     const nodeId = `n${at + 1}`;
     const args = [nodeId, join(directory, nodeId), JSON.stringify(nodes)];
-    return start(within, "./everywhere.mjs", args);
+    return start(within, "./all-interfaces.mjs", args);
   });
   for (const child of children) {
     const [seen, result] = (await firstLine(child)) as [typeof nodes, string];
@@ -99,6 +99,6 @@ test("an unresponsive name server does not block the program's own lookups", asy
   const [host] = network.hosts;
   if (host === undefined) throw new Error("a network has hosts");
   const within = [...host.within, "unshare", "--mount", "sh", "-c", bind, names] as const;
-  const child = start(within, "./silent-names.mjs", [join(directory, "data")]);
+  const child = start(within, "./unresponsive-dns.mjs", [join(directory, "data")]);
   expect(await firstLine(child)).toEqual({ answered: 8, isAsked: true });
 });

@@ -12,12 +12,12 @@ import {
 import { ConfCheck } from "./core/conf-check.ts";
 import { Disk } from "./core/disk.ts";
 import { DurabilityCheck } from "./core/durability-check.ts";
+import { StandingCheck } from "./core/lease-check.ts";
 import { LogCheck } from "./core/log-check.ts";
 import { FAULTS, planOf } from "./core/plan.ts";
 import { RoleCheck } from "./core/role-check.ts";
 import { ShadowLog } from "./core/shadow-log.ts";
 import { Simulation } from "./core/simulation.ts";
-import { StandingCheck } from "./core/standing-check.ts";
 import { Violation } from "./core/violation.ts";
 
 const ORIGIN = { index: 1, term: 1 };

@@ -6,8 +6,8 @@ import { describe, expect, test } from "vitest";
 import { slowTest } from "../support/suite.ts";
 import { HOST_SCENARIOS } from "./host/scenarios/scenarios.ts";
 import { applyPatch, ROOT } from "./mutants/build.ts";
-import { fateOf } from "./mutants/fate.ts";
 import { MUTANTS } from "./mutants/mutants.ts";
+import { fateOf } from "./mutants/run-mutant.ts";
 import { SCENARIOS } from "./scenarios/scenarios.ts";
 
 describe("planted bugs", () => {

@@ -2,10 +2,10 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { EMPTY_CONF_STATE, makeEntry, makeMessage, NO_BYTES } from "../../src/raft/types.ts";
-import { diceFor } from "./core/dice.ts";
 import { Disk } from "./core/disk.ts";
 import { EVENT, EventQueue } from "./core/event-queue.ts";
 import { encodeOperation, Machine, type Operation } from "./core/machine.ts";
+import { diceFor } from "./core/random.ts";
 import { applyPatch } from "./mutants/build.ts";
 
 describe("the event queue", () => {

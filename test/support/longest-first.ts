@@ -20,7 +20,7 @@ const SECONDS: Readonly<Record<string, number>> = {
   "cluster/versions.test.ts": 33,
   "crash/crash.slow.ts": 31,
   "endurance/endurance.full.ts": 43,
-  "endurance/long-life.full.ts": 60,
+  "endurance/long-run.full.ts": 60,
   "examples/certificates.slow.ts": 21,
   "examples/cluster.slow.ts": 17,
   "examples/small.slow.ts": 15,
@@ -57,7 +57,7 @@ const SECONDS: Readonly<Record<string, number>> = {
   "replica/snapshots.test.ts": 33,
   "runtime/crash.slow.ts": 16,
   "runtime/many-runs.full.ts": 90,
-  "runtime/sleepers.slow.ts": 18,
+  "runtime/sleeping-runs.slow.ts": 18,
   "runtime/stuck.slow.ts": 19,
   "runtime/waiting-starts.slow.ts": 30,
   "scenarios/continuing.test.ts": 67,
@@ -79,7 +79,7 @@ const SECONDS: Readonly<Record<string, number>> = {
   "simulation/mutants.test.ts": 17,
   "simulation/one-node.test.ts": 13,
   "storage/level-files.slow.ts": 14,
-  "workflow/two-deaths.slow.ts": 27,
+  "workflow/two-crashes.slow.ts": 27,
 };
 
 export default class LongestFirst extends BaseSequencer {

@@ -3,8 +3,8 @@
 import { defineWorkflow } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
+import type { ShownEvent } from "../../src/view/events.ts";
 import { LANES_MAX } from "../../src/view/lanes.ts";
-import type { ShownEvent } from "../../src/view/shown-event.ts";
 import { type Timeline, timelineOf } from "../../src/view/timeline.ts";
 import { bandAt } from "../../src/view/variables.ts";
 

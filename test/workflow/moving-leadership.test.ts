@@ -16,7 +16,7 @@ import { decodePayload } from "../../src/model/payload-codec.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import type { EngineSettings } from "../../src/workflow/engine.ts";
-import { type Dice, diceFor } from "../simulation/core/dice.ts";
+import { type Dice, diceFor } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
 import { FakeDisk } from "../support/fake-log.ts";
 import { finish } from "../support/log-node.ts";

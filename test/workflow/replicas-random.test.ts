@@ -10,7 +10,7 @@ import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { type CalmLog, makeCalmLog } from "../machine/support/calm-log.ts";
 import { allRows, shownRuns } from "../machine/support/shown.ts";
-import { type Dice, diceFor } from "../simulation/core/dice.ts";
+import { type Dice, diceFor } from "../simulation/core/random.ts";
 import { seeds } from "../storage/support.ts";
 import { finish } from "../support/log-node.ts";
 import { cases } from "../support/suite.ts";

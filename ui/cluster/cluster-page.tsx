@@ -3,7 +3,7 @@
 import type { BrokenLinkAnswer, ClusterAnswer, MemberAnswer } from "../../src/server/answers.ts";
 import { byteText } from "../../src/util/byte-text.ts";
 import { hasBrokenLink } from "../../src/view/cluster.ts";
-import { lengthText } from "../../src/view/words.ts";
+import { lengthText } from "../../src/view/format.ts";
 import { now } from "../app/clock.ts";
 import { me } from "../app/live.ts";
 import { Loading } from "../parts/marks.tsx";

@@ -1,7 +1,7 @@
 /** A run in a list: its status icon, id, status text and activity strip. */
 import type { RunRow } from "../../src/server/answers.ts";
-import { briefOf, summarizeStatus } from "../../src/view/standing.ts";
-import { lengthText } from "../../src/view/words.ts";
+import { lengthText } from "../../src/view/format.ts";
+import { briefOf, summarizeStatus } from "../../src/view/status.ts";
 import { follow, isOpen, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
 import { RunMark } from "../parts/marks.tsx";

@@ -1,8 +1,8 @@
 /** The detail pane of the open run: its status, timeline, variables and history. */
 
 import type { RunAnswer } from "../../src/server/answers.ts";
-import { summarizeStatus } from "../../src/view/standing.ts";
-import { lengthText } from "../../src/view/words.ts";
+import { lengthText } from "../../src/view/format.ts";
+import { summarizeStatus } from "../../src/view/status.ts";
 import { address, follow, linkTo } from "../app/address.ts";
 import { now } from "../app/clock.ts";
 import { isGraph } from "../graph/graph-run.ts";

@@ -2,8 +2,7 @@
 import { useSignal } from "@preact/signals";
 import { useEffect, useMemo } from "preact/hooks";
 import type { HistoryEventAnswer, RunAnswer } from "../../src/server/answers.ts";
-import { eventText } from "../../src/view/event-text.ts";
-import { errorOfEvent } from "../../src/view/shown-event.ts";
+import { errorOfEvent, eventText } from "../../src/view/events.ts";
 import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { prettyText } from "../parts/pretty-text.ts";

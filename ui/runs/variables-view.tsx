@@ -1,7 +1,7 @@
 /** The replicated variables of the open run, now or at the selected event. */
 import type { HistoryEventAnswer, ValuePreview } from "../../src/server/answers.ts";
+import { lengthText, valueText } from "../../src/view/format.ts";
 import { bandAt } from "../../src/view/variables.ts";
-import { lengthText, valueText } from "../../src/view/words.ts";
 import { follow, go, linkTo } from "../app/address.ts";
 import { chosen, events, run, timeline } from "./open-run.ts";
 

@@ -4,7 +4,7 @@ import { useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { ScheduleAnswer, SchedulesAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { lengthText, timesText } from "../../src/view/words.ts";
+import { lengthText, timesText } from "../../src/view/format.ts";
 import { follow, linkTo } from "../app/address.ts";
 import { errorText, read, send } from "../app/api.ts";
 import { now } from "../app/clock.ts";

@@ -1,11 +1,11 @@
 /** NodeHost is a Raft host that runs in the thread that creates it: the storage, log host and cluster component of one node. */
 import type { HostAdmin } from "../../api/cluster.ts";
-import { aloneAdmin } from "../../cluster/alone.ts";
 import type { ClusterGroup } from "../../cluster/cluster-group.ts";
 import { ClusterNode, type ClusterOptions } from "../../cluster/cluster-node.ts";
 import type { CandidateSource } from "../../cluster/discovery/discoveries.ts";
 import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "../../cluster/form.ts";
 import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
+import { aloneAdmin } from "../../cluster/standalone.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import { type CommandLevels, OWN_COMMAND_LEVELS } from "../../model/command-levels.ts";
 import type { Members } from "../../model/members.ts";

@@ -13,7 +13,7 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import { areChildCancelsRequested } from "../dispatch/child-cancels.ts";
+import { areChildCancelsRequested } from "../dispatch/children.ts";
 import type { ActiveRunSource } from "../dispatch/dispatcher.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
 import { timedOperation } from "../dispatch/timers.ts";

@@ -12,7 +12,7 @@ import {
 } from "../../model/command-levels.ts";
 import type { DropReason, ProposalSource, ReplicatedLog } from "../../model/replicated-log.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
-import { TicketQueue } from "../../util/ticket-line.ts";
+import { TicketQueue } from "../../util/ticket-queue.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 
 /** The outcome of a proposal. After `lost` it may still commit. `tooNew`: some member does not support the command. */

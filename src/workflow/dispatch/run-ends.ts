@@ -24,7 +24,7 @@ import { readValue } from "../../model/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "../execution/executor.ts";
-import { hasListener, isAwaited } from "../execution/hearing.ts";
+import { hasListener, isAwaited } from "../execution/promise-listeners.ts";
 import type { Registry } from "../execution/registry.ts";
 import type {
   ContinuedEnding,

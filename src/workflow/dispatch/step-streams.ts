@@ -12,7 +12,6 @@ import { STREAM_BYTES_MAX } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import { encodePayload } from "../../model/payload-codec.ts";
 import { invariant } from "../../util/assert.ts";
-import { ObservedPromise } from "../../util/heard-promise.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 
 /** Receives the stream writes of this node's steps. */
@@ -28,7 +27,7 @@ export interface StreamSink {
 }
 
 /** Identifies the attempt that writes. */
-export interface StepStreamsOptions extends RunRef, Pick<StreamWrite, "key" | "term" | "attempt"> {
+interface StepStreamsOptions extends RunRef, Pick<StreamWrite, "key" | "term" | "attempt"> {
   readonly sink: StreamSink;
 }
 
@@ -274,4 +273,40 @@ function inStreams(waiting: readonly BufferedChunk[]): StreamChunks[] {
     else written.push({ stream, chunks: [payload] });
   }
   return written;
+}
+
+// A promise that records whether its outcome was observed. Its rejection is never an unhandled one: its creator checks `isObserved`,
+// and reports the error if that is false.
+
+class ObservedPromise<T> extends Promise<T> {
+  #isObserved = false;
+
+  constructor(
+    executor: (
+      resolve: (value: T | PromiseLike<T>) => void,
+      reject: (error: Error) => void,
+    ) => void,
+  ) {
+    super(executor);
+    void super.then(undefined, () => {});
+  }
+
+  /** Derived promises are ordinary ones. */
+  static override get [Symbol.species](): PromiseConstructor {
+    return Promise;
+  }
+
+  /** True if it was awaited or given a handler. */
+  get isObserved(): boolean {
+    return this.#isObserved;
+  }
+
+  // oxlint-disable-next-line unicorn/no-thenable -- a promise has one; calling it observes the outcome
+  override then<A = T, B = never>(
+    onFulfilled?: ((value: T) => A | PromiseLike<A>) | null,
+    onRejected?: ((reason: unknown) => B | PromiseLike<B>) | null,
+  ): Promise<A | B> {
+    this.#isObserved = true;
+    return super.then(onFulfilled, onRejected);
+  }
 }

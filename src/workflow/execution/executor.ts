@@ -25,9 +25,9 @@ import {
   intercepted,
 } from "./executor-host.ts";
 import { FunctionCall } from "./function-call.ts";
-import { trackListeners } from "./hearing.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { Patches } from "./patches.ts";
+import { trackListeners } from "./promise-listeners.ts";
 import { Queries } from "./queries.ts";
 import { Continuation, type FunctionEnding } from "./run-ending.ts";
 import { RunInspector } from "./run-inspector.ts";

@@ -209,7 +209,8 @@ function awaitChild(
       },
     },
   });
-  // A rejection is not unhandled if the function never awaits the child. The native `then` does not count as a listener (see hearing.ts).
+  // A rejection is not unhandled if the function never awaits the child. The native `then` does not count as a listener
+  // (see promise-listeners.ts).
   void Reflect.apply(promiseThen, promise, [undefined, () => {}]);
   return promise;
 }

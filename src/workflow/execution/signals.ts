@@ -4,12 +4,12 @@
  * handlers.
  *
  * Invariant: a name has a handler or pending waits, not both. Signals are buffered only while it has neither, or no wait that is heard
- * (see hearing.ts).
+ * (see promise-listeners.ts).
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { ownCopy } from "../../util/slab.ts";
-import { hasListener } from "./hearing.ts";
 import type { Operation } from "./operation.ts";
+import { hasListener } from "./promise-listeners.ts";
 import { countedAs, type Scope } from "./scope.ts";
 
 /** Position of an event among those that were sent to the run. */

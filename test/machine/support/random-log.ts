@@ -5,7 +5,7 @@ import { RetentionPlan } from "../../../src/machine/retention.ts";
 import { encodeBatch } from "../../../src/model/batch.ts";
 import { type Command, encodeCommand, type Retire } from "../../../src/model/command.ts";
 import type { StateReader, StateRow } from "../../../src/model/state-reader.ts";
-import { type Dice, diceFor } from "../../simulation/core/dice.ts";
+import { type Dice, diceFor } from "../../simulation/core/random.ts";
 import {
   admit,
   attemptFailed,

@@ -1,11 +1,11 @@
 /** Fault injection. Each fault class has its own random stream and clock, so disabling one class leaves the rest of a seed unchanged. */
 import type { PeerId } from "../../../src/raft/types.ts";
-import { type Dice, diceFor } from "./dice.ts";
 import { EVENT } from "./event-queue.ts";
 import type { Member } from "./member.ts";
 import { changeMembership } from "./membership.ts";
 import type { Network } from "./network.ts";
 import { FAULTS, type Fault } from "./plan.ts";
+import { type Dice, diceFor } from "./random.ts";
 import type { World } from "./world.ts";
 
 /** Virtual time of a restart: soon, or after everybody has noticed. */

@@ -1,6 +1,6 @@
 /** A model of the simulated state machine: the results that clients may see for one key. */
 import type { Model } from "../linearizability.ts";
-import { mix } from "./dice.ts";
+import { mix } from "./random.ts";
 import type { KeyCall } from "./workload.ts";
 
 export const keyModel: Model<KeyCall, number, number> = {

@@ -7,7 +7,7 @@
  * changes nothing and has the first one's result.
  */
 import { type Entry, NO_BYTES } from "../../../src/raft/types.ts";
-import { hashBytes, mix } from "./dice.ts";
+import { hashBytes, mix } from "./random.ts";
 
 /** What can be done to a key; "get" never enters the log. */
 export type OperationKind = "put" | "compareAndSet" | "append" | "increment";

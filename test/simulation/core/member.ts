@@ -15,12 +15,12 @@ import {
   type PeerId,
   type Ready,
 } from "../../../src/raft/types.ts";
-import { type Dice, diceFor } from "./dice.ts";
 import type { Disk } from "./disk.ts";
 import { EVENT, type SimEvent } from "./event-queue.ts";
 import { Machine } from "./machine.ts";
 import { Observer } from "./observer.ts";
 import { TICK } from "./plan.ts";
+import { type Dice, diceFor } from "./random.ts";
 import { expectRule } from "./violation.ts";
 import type { World } from "./world.ts";
 

@@ -9,8 +9,8 @@ import type {
   ConfChangeType,
 } from "../../../src/raft/conf-change.ts";
 import { type ConfState, NO_BYTES, type PeerId } from "../../../src/raft/types.ts";
-import type { Dice } from "./dice.ts";
 import type { Member } from "./member.ts";
+import type { Dice } from "./random.ts";
 import type { World } from "./world.ts";
 
 const VOTERS_MAX = 7;

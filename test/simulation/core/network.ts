@@ -4,9 +4,9 @@
  * It also stores messages and redelivers some much later: to a receiver that has crashed since, or from a sender that no longer leads.
  */
 import type { Message, PeerId } from "../../../src/raft/types.ts";
-import { type Dice, diceFor } from "./dice.ts";
 import { EVENT } from "./event-queue.ts";
 import type { Plan } from "./plan.ts";
+import { type Dice, diceFor } from "./random.ts";
 import type { World } from "./world.ts";
 
 const IDS_MAX = 64;

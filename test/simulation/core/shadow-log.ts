@@ -5,8 +5,8 @@
  * Invariant: after every Ready it ends where the core's own log ends.
  */
 import type { Entry } from "../../../src/raft/types.ts";
-import { mix } from "./dice.ts";
 import { hashEntry } from "./machine.ts";
+import { mix } from "./random.ts";
 
 export class ShadowLog {
   #base = 0;

@@ -6,10 +6,10 @@
  */
 import type { PeerId, ReadState } from "../../../src/raft/types.ts";
 import type { HistoryOperation } from "../linearizability.ts";
-import { type Dice, diceFor } from "./dice.ts";
 import { EVENT } from "./event-queue.ts";
 import { encodeOperation, kindOfKey, type Operation } from "./machine.ts";
 import type { Member } from "./member.ts";
+import { type Dice, diceFor } from "./random.ts";
 import { expectRule } from "./violation.ts";
 import type { World } from "./world.ts";
 

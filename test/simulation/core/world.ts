@@ -3,12 +3,12 @@ import type { Message, PeerId, ReadState } from "../../../src/raft/types.ts";
 import type { ConfCheck } from "./conf-check.ts";
 import type { DurabilityCheck } from "./durability-check.ts";
 import type { EventKind } from "./event-queue.ts";
+import type { StandingCheck } from "./lease-check.ts";
 import type { LogCheck } from "./log-check.ts";
 import type { Operation } from "./machine.ts";
 import type { Member } from "./member.ts";
 import type { Plan } from "./plan.ts";
 import type { RoleCheck } from "./role-check.ts";
-import type { StandingCheck } from "./standing-check.ts";
 
 export interface Checks {
   readonly log: LogCheck;

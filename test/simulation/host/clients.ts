@@ -5,7 +5,7 @@
 import { RaftworkError } from "../../../src/errors/index.ts";
 import type { WorkflowRuntime } from "../../../src/runtime/workflow-runtime.ts";
 import { parsePromiseId } from "../../../src/workflow/execution/promises.ts";
-import { type Dice, diceFor } from "../core/dice.ts";
+import { type Dice, diceFor } from "../core/random.ts";
 import { type HostNode, ProcessDied } from "./host-node.ts";
 import type { CommittedRun } from "./oracle.ts";
 import { placedOptions } from "./placed.ts";

@@ -1,5 +1,5 @@
 /** Fault injection. Each fault class has its own random stream and clock, so disabling one class leaves the rest of a seed unchanged. */
-import { type Dice, diceFor } from "../core/dice.ts";
+import { type Dice, diceFor } from "../core/random.ts";
 import type { HostCluster } from "./host-cluster.ts";
 import { CLOCK_SKEWS_MS, type HostNode } from "./host-node.ts";
 import { FAULTS, type Fault } from "./plan.ts";

@@ -1,11 +1,11 @@
 /** All nodes of one simulated run: membership, joins and leaves, addresses, and which entries are durable on how many nodes. */
 import type { ConfState } from "../../../src/raft/types.ts";
-import type { Dice } from "../core/dice.ts";
+import type { Dice } from "../core/random.ts";
 import { expectRule } from "../core/violation.ts";
 import { clusterIdOf, groupRecordOf, hasDurable } from "./disk-view.ts";
 import { HostNode, type Surroundings } from "./host-node.ts";
-import type { SharedChecks } from "./life-check.ts";
 import type { Outside } from "./outside.ts";
+import type { SharedChecks } from "./process-check.ts";
 import { Reach } from "./reach.ts";
 import type { World } from "./world.ts";
 

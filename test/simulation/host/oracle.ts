@@ -21,7 +21,7 @@ import { expectRule } from "../core/violation.ts";
 import { Chains } from "./chains.ts";
 import { Kinship } from "./kinship.ts";
 import { PlaceWatch } from "./placed.ts";
-import { StatePrint } from "./state-print.ts";
+import { StatePrint } from "./state-digest.ts";
 
 /** Indexes of what every log begins behind: a state without rows. */
 const ORIGINS = [0, 1];

@@ -4,7 +4,7 @@
  */
 import type { ReplicaLimits, TimingOptions } from "../../../src/replica/options.ts";
 import { JOURNAL_FILE_BYTES } from "../../../src/storage/journal/journal.ts";
-import { type Dice, diceFor } from "../core/dice.ts";
+import { type Dice, diceFor } from "../core/random.ts";
 
 /** Classes of faults. Each has its own dice, so that one can be left out of a seed. */
 export const FAULTS = [

@@ -4,10 +4,10 @@
  */
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
-import { type Effort, type Fate, fateOf } from "./fate.ts";
 import { KNOWN_EVENTS, KNOWN_SEEDS } from "./known-seeds.ts";
 import type { Mutant } from "./mutant.ts";
 import { MUTANTS } from "./mutants.ts";
+import { type Effort, type Fate, fateOf } from "./run-mutant.ts";
 
 const { values } = parseArgs({
   options: {

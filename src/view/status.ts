@@ -1,7 +1,7 @@
 /** Describes the status of a run in one sentence. The page, the server and the CLI share it. */
 import type { PendingOperation, RunSummary } from "../api/description.ts";
+import { lengthText, timesText } from "./format.ts";
 import { operationName } from "./operation-name.ts";
-import { lengthText, timesText } from "./words.ts";
 
 /** A run needs attention once a step has failed this many times. */
 export const ATTENTION_AFTER_ATTEMPTS = 3;

@@ -1,7 +1,7 @@
-/** Short descriptions of history events: `charge done`, `status = "packed"`. */
+/** History events as views use them, and their short descriptions: `charge done`, `status = "packed"`. */
+import type { HistoryEvent } from "../api/description.ts";
+import { valueText } from "./format.ts";
 import { type OperationName, occurrenceName, operationName } from "./operation-name.ts";
-import type { ShownEvent } from "./shown-event.ts";
-import { valueText } from "./words.ts";
 
 const VALUE_CHARACTERS_MAX = 60;
 
@@ -48,4 +48,18 @@ function attemptText(value: unknown): string {
 function timerText({ kind }: OperationName, name: string): string {
   if (kind === "sleep") return `${name} is over`;
   return kind === "signal" ? `no signal ${name} in time` : `the time of ${name} is over`;
+}
+
+/** The fields of an event that views use. Over HTTP, `value` is absent if there is none. */
+export interface ShownEvent extends Omit<HistoryEvent, "value"> {
+  readonly value?: unknown;
+  /** Start of a long value as JSON text, in place of `value`. */
+  readonly preview?: { readonly text: string } | undefined;
+}
+
+/** Returns the error of a failure event; null for any other event. */
+export function errorOfEvent({ type, value, hasFailed }: ShownEvent): string | null {
+  const isFailure = hasFailed === true || type === "StepAttemptFailed" || type === "RunFail";
+  if (!isFailure || typeof value !== "object" || value === null || !("error" in value)) return null;
+  return String(value.error);
 }

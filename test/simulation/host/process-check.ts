@@ -10,7 +10,7 @@ import { expectRule } from "../core/violation.ts";
 import { groupRecordOf, stateRowsOf } from "./disk-view.ts";
 import type { LogObserver, SavedState } from "./log-tap.ts";
 import type { CommittedStep } from "./oracle.ts";
-import { StatePrint } from "./state-print.ts";
+import { StatePrint } from "./state-digest.ts";
 import type { World } from "./world.ts";
 
 /** What all processes together have done. */

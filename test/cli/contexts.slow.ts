@@ -16,7 +16,7 @@ let directory: string;
 let dataDir: string;
 let runtime: WorkflowRuntime;
 beforeEach(async () => {
-  directory = mkdtempSync(join(tmpdir(), "raftwork-places-"));
+  directory = mkdtempSync(join(tmpdir(), "raftwork-contexts-"));
   dataDir = join(directory, "data");
   runtime = await WorkflowRuntime.open({ dataDir, workflows: [hello], logLevel: "silent" });
   await runtime.runWorkflow(hello, undefined, { workflowId: "hello-1" });
@@ -26,10 +26,10 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-test("commands of places.txt", async () => {
+test("commands of contexts.txt", async () => {
   const server = await serve(runtime, { port: 0 });
   const shell = new Shell(server.url);
-  const { expected, actual } = await replay("places", shell);
+  const { expected, actual } = await replay("contexts", shell);
   expect(actual).toBe(expected);
   shell.close();
 });

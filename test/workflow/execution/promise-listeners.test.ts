@@ -8,7 +8,7 @@ import {
   hasListener,
   trackListeners,
   whenObservedAgain,
-} from "../../../src/workflow/execution/hearing.ts";
+} from "../../../src/workflow/execution/promise-listeners.ts";
 import { start } from "../../machine/support/commands.ts";
 import { Harness } from "../harness.ts";
 

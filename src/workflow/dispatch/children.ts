@@ -1,21 +1,25 @@
 /**
- * The leader's side of child adoption: proposes a ChildAdopt for each placeholder of a fork, using what the replayed function knows about
- * the child.
+ * The leader's side of adopting and cancelling children. Adoption proposes a ChildAdopt for each placeholder of a fork, using what the
+ * replayed function knows about the child.
  *
  * Invariant: no operation of a fork is dispatched while it has a placeholder. So a signal reaches the restarted child, not the one that is
  * still cleaning up, and the fork's end closes all its children.
  */
 import { hasUnadopted, isUnadopted } from "../../machine/adoption.ts";
+import { cancelledWith } from "../../machine/children.ts";
+import type { ActiveRun } from "../../machine/effects.ts";
 import type { ChildAdopt, Command, RunStart } from "../../model/command.ts";
+import type { ChildRecord } from "../../model/run-record.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { CopiedChild, SendHost } from "../execution/operation.ts";
+import { childCancelId } from "../execution/send-ids.ts";
 import type { ActiveRunSource } from "./dispatcher.ts";
 import type { RunEndsHost } from "./run-ends.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
 
 /** The part of the dispatcher that adoptions use. */
-export interface AdoptionHost extends RunEndsHost {
+interface AdoptionHost extends RunEndsHost {
   readonly sends: SendHost;
 }
 
@@ -110,5 +114,55 @@ export class ChildAdoptions {
     // A later command of the same batch may have ended it.
     if (this.#runs.activeRun(workflowId) === undefined) proposeAgain();
     else this.#waiting.set(workflowId, [...(this.#waiting.get(workflowId) ?? []), proposeAgain]);
+  }
+}
+
+// Requests cancellation of children that were started in a cancelled scope. Each new leader repeats this for every child without a cancel
+// request. The request id is derived from the operation, so a duplicate has no effect.
+
+/** The active runs of a group. */
+interface Runs {
+  activeRun(workflowId: string): ActiveRun | undefined;
+}
+
+/** Returns the Cancel commands for the children of a run's cancelled scopes. */
+export function* childCancels(
+  { run, runId }: RunSlot,
+  { operations }: RunExecutor,
+  runs: Runs,
+): Iterable<Command> {
+  for (const [key, child] of openCancelled(run, operations.cancelledChildren, runs)) {
+    yield {
+      type: "Cancel",
+      workflowId: child.workflowId,
+      runNumber: child.runNumber,
+      // Also cancels the run that the child has continued as.
+      follow: true,
+      requestId: childCancelId(runId, key),
+      reason: cancelledWith(run.workflowId),
+    };
+  }
+}
+
+/** Returns true if every such child has ended or has a cancel request in the state. */
+export function areChildCancelsRequested(
+  { run }: RunSlot,
+  { operations }: RunExecutor,
+  runs: Runs,
+): boolean {
+  for (const _child of openCancelled(run, operations.cancelledChildren, runs)) return false;
+  return true;
+}
+
+function* openCancelled(
+  run: ActiveRun,
+  keys: Iterable<string>,
+  runs: Runs,
+): Iterable<[string, ChildRecord]> {
+  for (const key of keys) {
+    const child = run.pending(key)?.child;
+    if (child === undefined) continue;
+    // While the child's row exists, the active run is the child or its continuation.
+    if (runs.activeRun(child.workflowId)?.cancelRequested === false) yield [key, child];
   }
 }

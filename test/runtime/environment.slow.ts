@@ -17,7 +17,7 @@ import { BufferedLines } from "../../src/runtime/host/logging.ts";
 import { threadEnvironment } from "../../src/runtime/thread/host-thread.ts";
 import { asFirstProcess } from "../support/namespaces.ts";
 
-const CHILD = fileURLToPath(new URL("./surroundings-child.mjs", import.meta.url));
+const CHILD = fileURLToPath(new URL("./environment-child.mjs", import.meta.url));
 let directory = "";
 
 beforeEach(async () => {

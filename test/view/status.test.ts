@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { eventText } from "../../src/view/event-text.ts";
-import { briefOf, type StatusInput, summarizeStatus } from "../../src/view/standing.ts";
-import { lengthText } from "../../src/view/words.ts";
+import { eventText } from "../../src/view/events.ts";
+import { lengthText } from "../../src/view/format.ts";
+import { briefOf, type StatusInput, summarizeStatus } from "../../src/view/status.ts";
 
 const run: StatusInput = {
   status: "running",

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { DEDUPE_WINDOW_MS, RETIRE_REQUESTS_MAX, type Retention } from "../../src/model/limits.ts";
 import { Bench, complete, id, signal, start, update, updateCompleted } from "./support/commands.ts";
-import { forget } from "./support/forgetting.ts";
+import { forget } from "./support/retire.ts";
 
 const ALL_KEPT: Retention = { ageMs: Number.MAX_SAFE_INTEGER, endedRunsMax: 1e9 };
 const NONE_KEPT: Retention = { ageMs: 0, endedRunsMax: 0 };
