@@ -88,7 +88,7 @@ function heapBytes(): number {
 /** Waits until every run is evicted and recorded as suspended in the state. */
 async function allAsleep({ core }: Node): Promise<void> {
   let before = -1;
-  while (core.group.residentRuns > 0 || core.group.appliedIndex !== before) {
+  while (core.group.cachedRunCount > 0 || core.group.appliedIndex !== before) {
     before = core.group.appliedIndex;
     await new Promise((resolve) => setTimeout(resolve, LOOK_AGAIN_MS));
   }

@@ -43,7 +43,7 @@ export interface DebounceOptions {
 }
 
 /** Keys of `BeginOptions`. */
-const BEGIN_KEYS: readonly string[] = ["queueKey", "priority", "debounce"];
+const TIMING_KEYS: readonly string[] = ["queueKey", "priority", "debounce"];
 
 /** Parsed `BeginOptions`. */
 interface StartTiming {
@@ -117,7 +117,7 @@ const KEYS = {
     "startDelay",
     "attributes",
     "memo",
-    ...BEGIN_KEYS,
+    ...TIMING_KEYS,
     "signal",
     "callTimeout",
     "abortSignal",
@@ -246,9 +246,9 @@ export async function startRequest(
     const field = `startWorkflow: input, attributes${signal ? ", memo and signal" : " and memo"}`;
     throw new PayloadTooLargeError({ field, limitBytes, actualBytes });
   }
-  const { timing: begin } = choices;
-  const place = queueEntryOf(workflow, begin);
-  const isFoundByKey = begin.debounce !== null && choices.workflowId === undefined;
+  const { timing } = choices;
+  const place = queueEntryOf(workflow, timing);
+  const isFoundByKey = timing.debounce !== null && choices.workflowId === undefined;
   return {
     workflowId: choices.workflowId ?? uuid(),
     workflowName: workflow.name,
@@ -260,8 +260,8 @@ export async function startRequest(
     ...(retentionMs === null ? {} : { retentionMs }),
     ...payloads,
     ...(searchable.length === 0 ? {} : { searchable }),
-    ...begin.debounce,
-    ...(isFoundByKey ? { debounceKey: begin.queueKey } : {}),
+    ...timing.debounce,
+    ...(isFoundByKey ? { debounceKey: timing.queueKey } : {}),
     ...(place === undefined ? {} : { place }),
     ...(signal === undefined ? {} : { signal }),
   };

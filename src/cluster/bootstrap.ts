@@ -103,8 +103,8 @@ class Bootstrap {
     const { initialNodes, self, store } = this.#options;
     const others = initialNodes.filter(({ nodeId }) => nodeId !== self.nodeId);
     const addresses = this.#addresses(others);
-    const { rounds: founding } = this.#options;
-    const voteRequest = founding?.startRound() ?? "nothing";
+    const { rounds } = this.#options;
+    const voteRequest = rounds?.startRound() ?? "nothing";
     const answers = await Promise.all(
       addresses.map((address) => this.#hello(address, voteRequest)),
     );
@@ -115,8 +115,8 @@ class Bootstrap {
     });
     if (found !== undefined) return this.#join(found);
     if (this.#options.join.length > 0) return false;
-    if (founding !== null) {
-      if (!founding.mayBootstrap(answers.filter((answer) => answer !== null))) return false;
+    if (rounds !== null) {
+      if (!rounds.mayBootstrap(answers.filter((answer) => answer !== null))) return false;
       await formAlone(store, self.nodeId, this.#incarnation);
       return true;
     }
@@ -270,18 +270,18 @@ export class BootstrapRounds {
 
   /** Starts a round of hellos and returns the request that they carry. The first round only finds out which nodes exist. */
   startRound(): BootstrapRequest {
-    const { nodeId, vote: word, scheduler } = this.#options;
+    const { nodeId, vote, scheduler } = this.#options;
     const wasRequesting = this.#isRequesting;
-    this.#isRequesting = this.#isFirst && word.grantTo(nodeId);
+    this.#isRequesting = this.#isFirst && vote.grantTo(nodeId);
     this.#requestedAt = scheduler.now();
     if (this.#isRequesting) return "asks";
-    word.release(nodeId);
+    vote.release(nodeId);
     return wasRequesting ? "returns" : "nothing";
   }
 
   /** Returns whether this node may bootstrap now, given the answers of the round. Requires that no answering node has a cluster. */
   mayBootstrap(answers: readonly HelloAnswer[]): boolean {
-    const { nodeId, expect, vote: word, scheduler } = this.#options;
+    const { nodeId, expect, vote, scheduler } = this.#options;
     // A node may have answered at several addresses, and this node may have answered itself.
     const others = new Map(
       answers.filter((one) => one.self.nodeId !== nodeId).map((one) => [one.self.nodeId, one]),
@@ -291,7 +291,7 @@ export class BootstrapRounds {
     const granted = founders.filter(([, answer]) => answer.word === "given");
     const isFresh = scheduler.now() - this.#requestedAt < VOTE_MS / 2;
     const hasEnough = granted.length + 1 >= expect;
-    return this.#isRequesting && this.#isFirst && hasEnough && isFresh && word.spend();
+    return this.#isRequesting && this.#isFirst && hasEnough && isFresh && vote.spend();
   }
 }
 

@@ -92,13 +92,13 @@ export class DefinitionWatch {
       return;
     }
     const inUse = [...group.workflowsInUse()];
-    const lacking = this.#missingPastGrace(inUse.filter((workflow) => !isPublished(own, workflow)));
-    const status = lacking.length === 0 ? null : replica.status();
+    const missing = this.#missingPastGrace(inUse.filter((workflow) => !isPublished(own, workflow)));
+    const status = missing.length === 0 ? null : replica.status();
     if (status === null) return;
     const kept = inUse.filter((workflow) => isPublished(own, workflow));
-    const successor = this.#successor(status, { lacking, kept, inUse });
+    const successor = this.#successor(status, { lacking: missing, kept, inUse });
     if (successor === null) {
-      this.#warn(lacking);
+      this.#warn(missing);
       return;
     }
     if (group.machineTimeNow() - this.#lastTransfer() < BETWEEN_TRANSFERS_MS) return;
@@ -112,14 +112,14 @@ export class DefinitionWatch {
       });
   }
 
-  #missingPastGrace(lacking: readonly WorkflowInUse[]): WorkflowInUse[] {
+  #missingPastGrace(missing: readonly WorkflowInUse[]): WorkflowInUse[] {
     const now = this.#options.scheduler.now();
     const before = this.#missingSince;
     this.#missingSince = new Map(
-      lacking.map((workflow) => [nameOf(workflow), before.get(nameOf(workflow)) ?? now]),
+      missing.map((workflow) => [nameOf(workflow), before.get(nameOf(workflow)) ?? now]),
     );
     for (const name of this.#warned) if (!this.#missingSince.has(name)) this.#warned.delete(name);
-    return lacking.filter((workflow) => {
+    return missing.filter((workflow) => {
       return now - (this.#missingSince.get(nameOf(workflow)) ?? now) >= MISSING_GRACE_MS;
     });
   }
@@ -177,8 +177,8 @@ export class DefinitionWatch {
     group.endDrain();
   }
 
-  #warn(lacking: readonly WorkflowInUse[]): void {
-    for (const workflow of lacking) {
+  #warn(missing: readonly WorkflowInUse[]): void {
+    for (const workflow of missing) {
       const name = nameOf(workflow);
       if (this.#warned.has(name)) continue;
       this.#warned.add(name);

@@ -111,7 +111,7 @@ export class Gossip {
     // Drops nodes that the address book has forgotten.
     this.#toNotify = new Set(toNotify.map(({ nodeId }) => nodeId));
     for (const nodeId of this.#toNotify) this.#helloNode(nodeId);
-    const { extraAddresses: elsewhere, scheduler, book, links } = this.#options;
+    const { extraAddresses, scheduler, book, links } = this.#options;
     links.check();
     const members = missing.filter(({ nodeId }) => book.isMember(nodeId));
     this.#missing.check(
@@ -120,7 +120,7 @@ export class Gossip {
     if (missing.length > 0 || this.#up.size === 0) {
       // Connected nodes may know the new addresses of the missing ones.
       this.helloAll();
-      for (const address of elsewhere()) this.#maybeSendHello(address);
+      for (const address of extraAddresses()) this.#maybeSendHello(address);
     } else if (links.isAnyDown) {
       this.helloAll();
     }

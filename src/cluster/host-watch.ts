@@ -81,11 +81,11 @@ export class HostWatch {
   }
 
   #check(): void {
-    const { unresponsiveForMs: silentForMs, timeoutMs, scheduler } = this.#options;
+    const { unresponsiveForMs, timeoutMs, scheduler } = this.#options;
     const now = scheduler.now();
     const isLate = now - this.#checkedAt > 2 * this.#everyMs;
     this.#checkedAt = now;
-    const silentMs = silentForMs();
+    const silentMs = unresponsiveForMs();
     const isSilent = silentMs > timeoutMs;
     // A late check may mean that the whole process was stopped, so the host gets until the next check to respond. Two checks in a row are
     // never skipped, so that a thread that is always late still detects an unresponsive host.
@@ -115,11 +115,11 @@ export class HostWatch {
     // A transfer in progress is timed out by the core.
     if (status === null || status.role !== "leader" || status.leadTransferee !== 0) return;
     const successor = this.#successor(status);
-    const silentForMs = Math.round(silentMs);
+    const unresponsiveForMs = Math.round(silentMs);
     if (successor !== null) {
       this.#transferredAt = now;
       logger.warn(
-        { silentForMs, successor },
+        { silentForMs: unresponsiveForMs, successor },
         "the host is silent: leadership goes to another node",
       );
       replica.steer((node) => {
@@ -130,7 +130,7 @@ export class HostWatch {
     this.#checksWithoutSuccessor += 1;
     if (this.#checksWithoutSuccessor === CHECKS_BEFORE_WARNING) {
       logger.warn(
-        { silentForMs },
+        { silentForMs: unresponsiveForMs },
         "the host is silent and leadership stays: no other voter is known to be able to take it",
       );
     }

@@ -159,7 +159,7 @@ async function removeItself(dependencies: LeavingDependencies, timeoutMs: number
 }
 
 async function waitUntilOutOfConfiguration(
-  { replica, replicaId, scheduler, queryPeers: askOthers, isOut, abortSignal }: LeavingDependencies,
+  { replica, replicaId, scheduler, queryPeers, isOut, abortSignal }: LeavingDependencies,
   deadline: number,
 ): Promise<void> {
   for (;;) {
@@ -171,7 +171,7 @@ async function waitUntilOutOfConfiguration(
         "has removed this node from its members, and not from its configuration in time; call leave again, when no new node is being added";
       throw new NoQuorumError({ group: ONLY_GROUP, found });
     }
-    askOthers();
+    queryPeers();
     await pause(scheduler, { pauseMs: POLL_INTERVAL_MS, abortSignal });
   }
 }

@@ -226,12 +226,12 @@ class QueueState implements QueueView {
 }
 
 /** Maximum number of interned queue entries for additional priorities. The table is cleared when it is full. */
-const SHARED_PLACES_MAX = 1024;
+const SHARED_ENTRIES_MAX = 1024;
 
 /** The queues of one group. */
 export class Queues {
   readonly #byName = new ChurnMap<string, QueueState>();
-  readonly #places = new Map<string, QueueEntry>();
+  readonly #entries = new Map<string, QueueEntry>();
 
   /** Returns a queue; undefined if it has no runs, starts or settings. */
   get(name: string): QueueView | undefined {
@@ -276,10 +276,10 @@ export class Queues {
     const ofKey = this.#byName.get(place.queue)?.keys.get(place.key)?.entry;
     if (ofKey?.priority === place.priority) return ofKey;
     const name = `${place.priority}/${place.queue}/${place.key}`;
-    const known = this.#places.get(name);
+    const known = this.#entries.get(name);
     if (known?.queue === place.queue) return known;
-    if (this.#places.size >= SHARED_PLACES_MAX) this.#places.clear();
-    this.#places.set(name, place);
+    if (this.#entries.size >= SHARED_ENTRIES_MAX) this.#entries.clear();
+    this.#entries.set(name, place);
     return place;
   }
 

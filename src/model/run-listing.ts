@@ -267,13 +267,13 @@ function* readRound(index: Index, span: PositionSpan, limit: number): Search<Rou
   const found = new Set<string>();
   let floor: string | null = null;
   for (const { prefix, status } of index.parts) {
-    const placeOfKey = ({ key }: StateRow): string => checkedPosition(key.slice(prefix.length));
+    const positionOfKey = ({ key }: StateRow): string => checkedPosition(key.slice(prefix.length));
     const positions = yield {
       status,
       range: positionsWithin(prefix, span),
       span,
       limit,
-      positionOf: placeOfKey,
+      positionOf: positionOfKey,
     };
     for (const position of positions) found.add(position);
     const last = positions.at(-1);
@@ -311,14 +311,14 @@ function rangesOf({
 }: RunConditions): readonly Pick<ListingScan, "range" | "positionOf">[] {
   const byValue = attributes.flatMap((condition) =>
     "within" in condition
-      ? [{ range: runsBetween(condition.name, condition.within), positionOf: placeOfValue }]
+      ? [{ range: runsBetween(condition.name, condition.within), positionOf: positionOfValue }]
       : [],
   );
   if (workflowId === undefined) return byValue;
-  return [{ range: recordsWith(workflowId), positionOf: placeOfRecord }, ...byValue];
+  return [{ range: recordsWith(workflowId), positionOf: positionOfRecord }, ...byValue];
 }
 
-function placeOfValue({ key }: StateRow): string {
+function positionOfValue({ key }: StateRow): string {
   return checkedPosition(parseAttributeKey(key).place);
 }
 
@@ -336,7 +336,7 @@ function checkedPosition(position: string): string {
   return position;
 }
 
-function placeOfRecord({ key, value }: StateRow): string {
+function positionOfRecord({ key, value }: StateRow): string {
   return runPosition({ ...parseRunKey(key), startedAt: decodeRunRecord(value).startedAt });
 }
 

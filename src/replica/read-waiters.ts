@@ -95,9 +95,9 @@ export class ReadWaiters {
   /** Starts a round for all reads that wait; one heartbeat round serves them all. */
   #nextContext(isPrompt: boolean): Uint8Array {
     const round = this.#nextRound;
-    const askedAt = this.#options.clock.now();
+    const requestedAt = this.#options.clock.now();
     this.#nextRound += 1;
-    this.#rounds.set(round, { waiters: this.#queued, requestedAt: askedAt, isPrompt });
+    this.#rounds.set(round, { waiters: this.#queued, requestedAt, isPrompt });
     this.#queued = [];
     this.#wantsProbe = false;
     this.#ticksSinceRound = 0;

@@ -72,7 +72,7 @@ function partsOf(
 ): RuntimeParts {
   const { registry, ids, callTimeoutMs } = options;
   const { payloadBytesMax } = core;
-  const elsewhere = (): RemoteDefinitions | null => core.remoteDefinitions;
+  const remoteDefinitions = (): RemoteDefinitions | null => core.remoteDefinitions;
   const service = (): NodeCore["group"]["calls"] => core.group.calls;
   return {
     core,
@@ -82,7 +82,7 @@ function partsOf(
       ids,
       callTimeoutMs,
       payloadBytesMax,
-      remoteDefinitions: elsewhere,
+      remoteDefinitions,
       nodeIds: () => core.memberIds(),
     },
   };
@@ -195,13 +195,16 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
 
   /** Registers individual graph nodes and starts runs of them. To define a whole graph as a workflow, use `defineGraph`. */
   get graph(): GraphRegistry {
-    const { remoteDefinitions: elsewhere, registry } = this.#core;
+    const { remoteDefinitions, registry } = this.#core;
     this.#graph ??= new GraphNodeRegistry({
       register: (definition) => {
         this.registerWorkflow(definition);
       },
       versionOf: (name) =>
-        Math.max(registry.newest(name)?.version ?? 0, ...(elsewhere?.versionsOf(name) ?? [])),
+        Math.max(
+          registry.newest(name)?.version ?? 0,
+          ...(remoteDefinitions?.versionsOf(name) ?? []),
+        ),
       start: (graph, input, options) => this.startWorkflow(graph, input, options),
       getRun: (workflowId) => this.getRun(workflowId),
     });

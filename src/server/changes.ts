@@ -135,11 +135,11 @@ export class ChangeFeed {
     this.#hasMore = false;
     this.#hasClusterChange = false;
     for (const reader of this.#readers) {
-      const { workflowId, writtenAt: toldAt } = reader;
+      const { workflowId, writtenAt } = reader;
       const own = workflowId === null ? runs : runs.filter((id) => id === workflowId);
       if (own.length > 0 || change.more || change.cluster) {
         this.#send(reader, { ...change, runs: own });
-      } else if (Date.now() - toldAt >= HEARTBEAT_MS) this.#write(reader, ":\n\n");
+      } else if (Date.now() - writtenAt >= HEARTBEAT_MS) this.#write(reader, ":\n\n");
     }
   }
 

@@ -54,8 +54,8 @@ export class Health {
 
   /** Runs the readiness checks. */
   async check(): Promise<HealthAnswer> {
-    const { lifecycle: standing } = this.#node.core;
-    if (standing === "open") {
+    const { lifecycle } = this.#node.core;
+    if (lifecycle === "open") {
       // A leader is never behind: if it is slow, no other node would serve calls better.
       const { leads } = this.#node.core.group;
       if (leads) this.#behindAt = null;
@@ -73,13 +73,13 @@ export class Health {
   }
 
   #nodeCheck(): HealthCheck {
-    const { lifecycle: standing } = this.#node.core;
+    const { lifecycle } = this.#node.core;
     const texts = {
       open: "The node takes calls",
       closing: "The node closes: another one takes calls",
       failed: "The node cannot go on, and its log says why: start the process again",
     };
-    return { ok: standing === "open", since: null, say: texts[standing] };
+    return { ok: lifecycle === "open", since: null, say: texts[lifecycle] };
   }
 
   #stateCheck(): HealthCheck {

@@ -74,8 +74,8 @@ export async function countRows(
 ): Promise<RunCountsAnswer> {
   const filter = filterOf(request);
   const by = groupingOf(request.by);
-  const wanted = runConditions("the query", filter);
-  const counts = await node.core.group.calls.count({ conditions: wanted, by }, node.bounds());
+  const conditions = runConditions("the query", filter);
+  const counts = await node.core.group.calls.count({ conditions, by }, node.bounds());
   if (by === null) return { asOf: node.asOf(), count: counts.get(ALL_RUNS) ?? 0, groups: null };
   const groups = shownCounts(counts);
   return { asOf: node.asOf(), count: null, groups };
@@ -170,18 +170,18 @@ const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/iu;
  * @throws {InvalidArgumentError} for an invalid term, or terms that cannot be combined.
  */
 export function attributesIn(terms: readonly string[]): RunFilter["attributes"] {
-  const wanted = new Map<string, WantedAttribute>();
+  const conditions = new Map<string, WantedAttribute>();
   for (const term of terms) {
     const [name, condition] = partsOf(term);
-    const before = wanted.get(name);
+    const before = conditions.get(name);
     const both = before === undefined ? condition : combine(before, condition);
     if (both === null && before !== undefined) {
       const expected = `one that fits to the others of ${JSON.stringify(name)}`;
       throw new InvalidArgumentError({ field: "attribute", expected, found: shown(term) });
     }
-    wanted.set(name, both);
+    conditions.set(name, both);
   }
-  return Object.fromEntries(wanted);
+  return Object.fromEntries(conditions);
 }
 
 function partsOf(term: string): readonly [name: string, wanted: WantedAttribute] {
@@ -217,8 +217,12 @@ function combine(one: WantedAttribute, other: WantedAttribute): WantedAttribute 
 
 type AnyRange = WantedRange<string> | WantedRange<number> | WantedRange<Date>;
 
-function isRange(wanted: WantedAttribute): wanted is AnyRange {
-  return typeof wanted === "object" && wanted !== null && ("from" in wanted || "below" in wanted);
+function isRange(conditions: WantedAttribute): conditions is AnyRange {
+  return (
+    typeof conditions === "object" &&
+    conditions !== null &&
+    ("from" in conditions || "below" in conditions)
+  );
 }
 
 function valuesOf(text: string): readonly WantedValue[] {

@@ -326,7 +326,7 @@ export class NodeStore {
   #append(
     parts: readonly JournalPart[],
     standings = (): GroupLogState[] =>
-      Array.from(this.#groups.values(), ({ logState: standing }) => standing),
+      Array.from(this.#groups.values(), ({ logState }) => logState),
   ): Promise<readonly (readonly EntryPosition[])[]> {
     return this.#writes.append({ parts, standings });
   }

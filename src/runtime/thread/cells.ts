@@ -40,17 +40,11 @@ export class ThreadCells {
   }
 
   /** Publishes the log clock and the remaining leader lease, in ms. A negative `contactLeftMs` means no lease. */
-  notifyMain({
-    machineTime,
-    leaseLeftMs: contactLeftMs,
-  }: {
-    machineTime: number;
-    leaseLeftMs: number;
-  }): void {
+  notifyMain({ machineTime, leaseLeftMs }: { machineTime: number; leaseLeftMs: number }): void {
     const now = this.#now();
     this.#put(CLOCK, machineTime - now);
-    if (contactLeftMs === Infinity) Atomics.store(this.#cells, LEASE, FOREVER);
-    else this.#put(LEASE, contactLeftMs < 0 ? 0 : now + contactLeftMs);
+    if (leaseLeftMs === Infinity) Atomics.store(this.#cells, LEASE, FOREVER);
+    else this.#put(LEASE, leaseLeftMs < 0 ? 0 : now + leaseLeftMs);
   }
 
   /** The log clock in whole ms; never runs backwards. */

@@ -85,8 +85,8 @@ export class ThreadServer implements LogSink {
     const { host, group, cells } = this.#options;
     if (this.#isStopped) return;
     const { replica } = host;
-    const contactLeftMs = group.isLeader ? replica.leaseLeftMs : -1;
-    cells.notifyMain({ machineTime: replica.machineTimeNow(), leaseLeftMs: contactLeftMs });
+    const leaseLeftMs = group.isLeader ? replica.leaseLeftMs : -1;
+    cells.notifyMain({ machineTime: replica.machineTimeNow(), leaseLeftMs });
   }
 
   #makePosts(): Omit<PostHandlers<ToHost>, "candidates"> {
@@ -158,9 +158,12 @@ export class ThreadServer implements LogSink {
         return link.query(nodeId, question, timeoutMs);
       },
       prepare: ({ workflow, input, timeoutMs }, abortSignal) => {
-        const { remoteDefinitions: elsewhere } = host;
-        invariant(elsewhere !== null, "a standalone node has no other node to prepare a start");
-        return elsewhere.prepare(workflow, input, { timeoutMs, abortSignal });
+        const { remoteDefinitions } = host;
+        invariant(
+          remoteDefinitions !== null,
+          "a standalone node has no other node to prepare a start",
+        );
+        return remoteDefinitions.prepare(workflow, input, { timeoutMs, abortSignal });
       },
       remove: async ({ nodeId, options }) => {
         await admin.remove(nodeId, options);

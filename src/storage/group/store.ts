@@ -59,7 +59,7 @@ export interface GroupStoreParts {
   readonly record: GroupRecord;
   readonly log: LoadedLog;
   /** Reads the data of an entry from the journal. */
-  readonly readEntry: (place: EntryPosition) => Uint8Array;
+  readonly readEntry: (position: EntryPosition) => Uint8Array;
   readonly limits: TrailingLimits;
   /** Old generations of the state that still have rows. */
   readonly stale: readonly number[];
@@ -246,7 +246,7 @@ export class GroupStore implements LogStorage {
   }
 
   /** Makes a durable flush visible. Called by NodeStore. */
-  completeFlush(part: JournalPart, places: readonly EntryPosition[]): void {
+  completeFlush(part: JournalPart, positions: readonly EntryPosition[]): void {
     const { hardState, toldIndex, origin, entries } = part;
     this.#hardState = hardState;
     this.#toldIndex = toldIndex;
@@ -265,7 +265,7 @@ export class GroupStore implements LogStorage {
       for (let at = 0; at < entries.length; at += 1) {
         const entry = entries[at] as Entry;
         this.#index.append({ index: entry.index, term: entry.term, bytes: entryBytes(entry) });
-        this.#positions.append(places[at] as EntryPosition);
+        this.#positions.append(positions[at] as EntryPosition);
         this.#cache.append(entry);
       }
     }
@@ -356,14 +356,14 @@ export class GroupStore implements LogStorage {
 
   #read(index: number): Entry {
     const { group } = this;
-    const place = this.#positions.get(index);
+    const position = this.#positions.get(index);
     const term = this.#index.term(index);
-    const data = this.#readEntry(place);
-    if (isWhole(data, { group, index, term, position: place }))
-      return { index, term, type: place.type, data };
+    const data = this.#readEntry(position);
+    if (isWhole(data, { group, index, term, position }))
+      return { index, term, type: position.type, data };
     throw new StorageCorruptedError({
       dataDir: this.#location,
-      found: `entry ${index} of group ${group} cannot be read: its checksum in file ${place.file} of the journal does not match`,
+      found: `entry ${index} of group ${group} cannot be read: its checksum in file ${position.file} of the journal does not match`,
     });
   }
 }
@@ -443,15 +443,15 @@ interface SaveBase {
  * stored.
  */
 function checkFlush(part: GroupFlush, base: FlushBase): void {
-  const { logState: standing, hardState } = base;
+  const { logState, hardState } = base;
   const { installed, entries } = part;
   checkEntries(part, base);
-  checkHardState(standing.hardState, hardState);
+  checkHardState(logState.hardState, hardState);
   const { commit, term } = hardState;
-  const lastIndex = entries.at(-1)?.index ?? installed?.index ?? standing.last.index;
+  const lastIndex = entries.at(-1)?.index ?? installed?.index ?? logState.last.index;
   invariant(commit <= lastIndex, () => `commit ${commit} beyond last ${lastIndex}`);
   if (installed === undefined) return;
-  const known = standing.hardState.commit;
+  const known = logState.hardState.commit;
   invariant(
     installed.index > known,
     () => `a snapshot at ${installed.index} over what is committed through ${known}`,
@@ -502,12 +502,12 @@ function checkSave({ state, staged }: GroupSave, base: SaveBase): void {
 
 function checkEntries(
   { entries, installed }: GroupFlush,
-  { logState: standing, hardState, index }: FlushBase,
+  { logState, hardState, index }: FlushBase,
 ): void {
   const first = entries[0];
   if (first === undefined) return;
   const lastIndex = installed?.index ?? index.lastIndex;
-  const committed = installed?.index ?? standing.hardState.commit;
+  const committed = installed?.index ?? logState.hardState.commit;
   invariant(
     first.index <= lastIndex + 1,
     () => `entry ${first.index} leaves a gap behind ${lastIndex}`,

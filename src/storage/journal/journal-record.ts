@@ -124,7 +124,7 @@ export function prepareFrame(append: JournalAppend, file: number): PreparedFrame
   const head = raftwork.JournalRecord.encode({
     number,
     saved,
-    base: base && { identity: base.identity, groups: base.groups.map(standingRecord) },
+    base: base && { identity: base.identity, groups: base.groups.map(logStateRecord) },
     groups,
   }).finish();
   let bodyBytes = 0;
@@ -152,10 +152,10 @@ export function prepareFrame(append: JournalAppend, file: number): PreparedFrame
       let next = 0;
       return parts.map(({ entries }) =>
         entries.map(({ data, type }): EntryPosition => {
-          const place = { file, at, length: data.length, type, checksum: checksums[next] ?? 0 };
+          const position = { file, at, length: data.length, type, checksum: checksums[next] ?? 0 };
           at += data.length;
           next += 1;
-          return place;
+          return position;
         }),
       );
     },
@@ -192,8 +192,8 @@ export function readFrame(
   }
   for (const { group, entries } of parts) {
     for (const entry of entries) {
-      const { position: place } = entry;
-      const data = view.subarray(place.at, place.at + place.length);
+      const { position } = entry;
+      const data = view.subarray(position.at, position.at + position.length);
       if (!isWhole(data, { group, ...entry })) return null;
     }
   }
@@ -215,11 +215,11 @@ export function hasLaterFrame(
   const magic = Buffer.alloc(4);
   magic.writeUInt32LE(MAGIC);
   // Most files have megabytes of zeros after their last frame; `indexOf` skips them in native code.
-  let place = view.indexOf(magic, aligned(at));
-  for (; place !== -1; place = view.indexOf(magic, place + 1)) {
-    if (place !== aligned(place)) continue;
+  let position = view.indexOf(magic, aligned(at));
+  for (; position !== -1; position = view.indexOf(magic, position + 1)) {
+    if (position !== aligned(position)) continue;
     try {
-      const found = readFrame(bytes, { file, at: place });
+      const found = readFrame(bytes, { file, at: position });
       if (found !== null && found.number > number) return true;
     } catch (error) {
       // A torn frame may contain arbitrary bytes.
@@ -231,8 +231,8 @@ export function hasLaterFrame(
 
 /** Returns true if an entry's data matches its checksum. */
 export function isWhole(data: Uint8Array, entry: FoundEntry & { readonly group: number }): boolean {
-  const { group, index, term, position: place } = entry;
-  return entryChecksum(group, { index, term, type: place.type, data }) === place.checksum;
+  const { group, index, term, position } = entry;
+  return entryChecksum(group, { index, term, type: position.type, data }) === position.checksum;
 }
 
 function frameLengths(
@@ -255,9 +255,9 @@ function checksumOf(
 }
 
 function entryChecksum(group: number, { index, term, type, data }: Entry): number {
-  const place = crc32(`${group}/${index}/${term}/${type}`);
+  const position = crc32(`${group}/${index}/${term}/${type}`);
   // An empty array may have no backing memory, in which case zlib would reset the checksum.
-  return data.length === 0 ? place : crc32(data, place);
+  return data.length === 0 ? position : crc32(data, position);
 }
 
 function partRecord(part: JournalPart, checksums: number[]): raftwork.IJournalGroupRecord {
@@ -278,8 +278,8 @@ function partRecord(part: JournalPart, checksums: number[]): raftwork.IJournalGr
   };
 }
 
-function standingRecord(standing: GroupLogState): raftwork.IJournalGroupRecord {
-  const { group, hardState, toldIndex, last } = standing;
+function logStateRecord(logState: GroupLogState): raftwork.IJournalGroupRecord {
+  const { group, hardState, toldIndex, last } = logState;
   return { group, ...hardState, toldIndex, ...originFields(last) };
 }
 

@@ -247,11 +247,12 @@ function appendTo(log: LoadedLog, entries: readonly FoundEntry[]): void {
   } else {
     Object.assign(log, emptyLog(lastSkipped));
   }
-  for (const { index, term, position: place } of entries) {
+  for (const { index, term, position } of entries) {
     if (index <= (lastSkipped?.index ?? 0)) continue;
-    const bytes = entryBytes({ type: place.type, index, term, data: NO_BYTES }) + place.length;
+    const bytes =
+      entryBytes({ type: position.type, index, term, data: NO_BYTES }) + position.length;
     log.index.append({ index, term, bytes });
-    log.positions.append(place);
+    log.positions.append(position);
   }
 }
 

@@ -76,9 +76,9 @@ export class Eviction {
   /** Records activity of a run, and its history size. */
   active(slot: RunSlot): void {
     slot.activeAt = this.#sweeps;
-    const { cachedBytes: residentBytes, run } = slot;
-    if (residentBytes === null || residentBytes === run.historyBytes) return;
-    this.#bytes += run.historyBytes - residentBytes;
+    const { cachedBytes, run } = slot;
+    if (cachedBytes === null || cachedBytes === run.historyBytes) return;
+    this.#bytes += run.historyBytes - cachedBytes;
     slot.cachedBytes = run.historyBytes;
     if (this.#bytes > this.#options.maxResidentBytes) this.#armTrim();
   }

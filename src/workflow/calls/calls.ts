@@ -377,10 +377,10 @@ export class GroupCalls implements WorkflowService {
     });
   }
 
-  async #call<T>(bounds: WaitBounds, begin: (call: BoundedCall<T>) => CallHandler): Promise<T> {
+  async #call<T>(bounds: WaitBounds, start: (call: BoundedCall<T>) => CallHandler): Promise<T> {
     if (this.#closed !== null) throw this.#closed;
     const { scheduler } = this.#options;
-    return callWithin<T>(bounds, { scheduler, calls: this.#calls, start: begin });
+    return callWithin<T>(bounds, { scheduler, calls: this.#calls, start });
   }
 
   /** Runs `work` within a call's bounds. */

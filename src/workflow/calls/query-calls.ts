@@ -125,15 +125,15 @@ export class QueryCalls {
     const { host } = this.#options;
     if (isStatsQuestion(encoded)) {
       const answer = encodeStats(await this.#ownStats());
-      return encodeAskAnswer({ type: "answered", answer });
+      return encodeQueryResponse({ type: "answered", answer });
     }
     const request = decodeQuery(encoded);
     try {
       await host.caughtUp();
       const own = await this.#query(foundRun(host.machine, request), request);
-      return encodeAskAnswer(own.type === "answered" ? own : { type: "unable" });
+      return encodeQueryResponse(own.type === "answered" ? own : { type: "unable" });
     } catch (error) {
-      return encodeAskAnswer({ type: "failed", failure: failureOf(error) });
+      return encodeQueryResponse({ type: "failed", failure: failureOf(error) });
     }
   }
 
@@ -143,7 +143,7 @@ export class QueryCalls {
     if (nodeId === own) return this.#ownStats();
     try {
       const response = await link?.query(nodeId, encodeStatsQuestion(), timeoutMs);
-      const answer = response === undefined ? null : decodeAskAnswer(response);
+      const answer = response === undefined ? null : decodeQueryResponse(response);
       return answer?.type === "answered" ? decodeStats(answer.answer) : null;
     } catch {
       // The node is unreachable, or its version does not know the request.
@@ -179,7 +179,7 @@ export class QueryCalls {
       if (question.follow === true && found.status === "continuedAsNew") {
         return { type: "answered", answer: QUERY_NEXT_RUN };
       }
-      if (found.status !== "running") return this.#askEnded(found, ask);
+      if (found.status !== "running") return this.#queryEnded(found, ask);
       const asked = await engine.query(found, ask);
       if (asked.type !== "moved") return asked;
       // The change that moved the run may still be in progress in this macrotask.
@@ -189,7 +189,7 @@ export class QueryCalls {
     }
   }
 
-  async #askEnded(run: RunView, ask: (executor: RunExecutor) => Uint8Array): Promise<OwnAnswer> {
+  async #queryEnded(run: RunView, ask: (executor: RunExecutor) => Uint8Array): Promise<OwnAnswer> {
     const { registry } = this.#options;
     const definition = registry.get(run.workflowName, run.workflowVersion);
     if (definition === undefined) return { type: "unable", blockedBy: null };
@@ -245,12 +245,12 @@ class RemoteQueries {
     const others = link === null ? [] : this.#nodesWithDefinition(run);
     const deadline = scheduler.now() + timeoutMs;
     const { workflowId, runNumber } = run;
-    const encoded = encodeAsk({ ...question, workflowId, runNumber });
+    const encoded = encodeQuery({ ...question, workflowId, runNumber });
     let failure: Error | null = null;
     for (const [at, nodeId] of others.entries()) {
       // Split the time, so that an unresponsive node leaves some for the next ones.
       const shareMs = (): number => (deadline - scheduler.now()) / (others.length - at);
-      const asked = await this.#askOne(nodeId, encoded, shareMs);
+      const asked = await this.#queryNode(nodeId, encoded, shareMs);
       if (asked instanceof Error) failure = asked;
       else if (asked !== null) return { type: "answered", answer: asked };
     }
@@ -258,14 +258,14 @@ class RemoteQueries {
   }
 
   /** Returns null if that node cannot run the function, and an error if it did not answer. */
-  async #askOne(
+  async #queryNode(
     nodeId: string,
     encoded: Uint8Array,
     leftMs: () => number,
   ): Promise<Uint8Array | Error | null> {
     const answered = await this.#send(nodeId, encoded, leftMs);
     if (answered instanceof Error) return answered;
-    const answer = decodeAskAnswer(answered);
+    const answer = decodeQueryResponse(answered);
     if (answer.type === "failed") throw errorOf(answer.failure);
     return answer.type === "answered" ? answer.answer : null;
   }
@@ -329,7 +329,7 @@ type QueryResponse =
 const OUTCOMES: readonly QueryResponse["type"][] = ["answered", "failed", "unable"];
 
 /** Encodes a query. */
-function encodeAsk(request: QueryMessage): Uint8Array {
+function encodeQuery(request: QueryMessage): Uint8Array {
   const validates = request.type === "validation" ? true : null;
   const follow = request.follow === true ? true : null;
   return raftwork.AskRequest.encode({ ...request, validates, follow }).finish();
@@ -349,7 +349,7 @@ export function decodeQuery(encoded: Uint8Array): QueryMessage {
 }
 
 /** Encodes a response. */
-function encodeAskAnswer(answer: QueryResponse): Uint8Array {
+function encodeQueryResponse(answer: QueryResponse): Uint8Array {
   return raftwork.AskAnswer.encode({
     outcome: OUTCOMES.indexOf(answer.type),
     answer: answer.type === "answered" ? answer.answer : null,
@@ -358,7 +358,7 @@ function encodeAskAnswer(answer: QueryResponse): Uint8Array {
 }
 
 /** Decodes a response. @throws {MalformedBytesError} */
-function decodeAskAnswer(encoded: Uint8Array): QueryResponse {
+function decodeQueryResponse(encoded: Uint8Array): QueryResponse {
   const wire = decodeWith("AskAnswer", () => raftwork.AskAnswer.decode(encoded));
   const type = choice(OUTCOMES, wire.outcome, "AskAnswer.outcome");
   if (type === "answered") return { type, answer: bytes(wire.answer, "AskAnswer.answer") };

@@ -141,7 +141,7 @@ export class RunReader {
         waitingFor: isRunning ? inspection.waitingFor : null,
       },
       blockedBy: standstill === null ? null : `${standstill.name}: ${standstill.message}`,
-      queue: placeOf(host.machine.activeRun(workflowId), runNumber)?.queue ?? null,
+      queue: queueEntryOf(host.machine.activeRun(workflowId), runNumber)?.queue ?? null,
       variables: new Map([...variables].map(([name, { payload }]) => [name, payload])),
       pendingOperations: isRunning ? this.#pending(run, inspection.keys) : [],
       attributes: this.#attributes(run, initial?.attributes ?? null),
@@ -182,15 +182,15 @@ export class RunReader {
 
   /** One page of runs. @throws {InvalidArgumentError} for a cursor of another listing. */
   async list(request: RunQuery): Promise<ListAnswer> {
-    const look = this.#needsAttention();
-    const needed = request.needsLook === true ? look : null;
+    const needsAttention = this.#needsAttention();
+    const needed = request.needsLook === true ? needsAttention : null;
     const listing = listRuns(request, this.#listingSource(needed));
     const { runs, nextCursor } = await this.#runSearch(listing, {
       needsAttention: needed,
       isOver: () => false,
     });
     const { machineTime } = this.#options.host.machine;
-    return { runs: runs.map((run) => this.#summary(run, look)), nextCursor, machineTime };
+    return { runs: runs.map((run) => this.#summary(run, needsAttention)), nextCursor, machineTime };
   }
 
   /** Counts runs, grouped as requested. Stops early once `isOver` returns true. */
@@ -205,14 +205,14 @@ export class RunReader {
     const { overlay } = this.#options.host;
     const tallies = talliesOf(conditions, by);
     if (tallies === null) {
-      const look = conditions.needsLook === true ? this.#needsAttention() : null;
-      const source = this.#listingSource(look);
+      const needsAttention = conditions.needsLook === true ? this.#needsAttention() : null;
+      const source = this.#listingSource(needsAttention);
       const visit = (run: RunView): boolean => {
         for (const group of groupsOf(run, by, () => source.attributesOf(run))) add(group);
         return false;
       };
       const search = { conditions, source, visit, rowsMax: COUNTED_ROWS, examinedMax: Infinity };
-      await this.#runSearch(searchRuns(null, search), { needsAttention: look, isOver });
+      await this.#runSearch(searchRuns(null, search), { needsAttention, isOver });
       return counts;
     }
     for (const { range, groupOf } of tallies) {
@@ -228,13 +228,13 @@ export class RunReader {
   }
 
   /** Returns the source of runs for a search. With `look`, it has only those that need attention. */
-  #listingSource(look: NeedsAttention | null): ListingSource<RunView> {
+  #listingSource(needsAttention: NeedsAttention | null): ListingSource<RunView> {
     const { machine, overlay } = this.#options.host;
     return {
       find: ({ workflowId, runNumber }) => {
         const run = machine.findRun(workflowId, runNumber);
-        if (run === undefined || look === null) return run;
-        return look.reasonOf(run) === null ? undefined : run;
+        if (run === undefined || needsAttention === null) return run;
+        return needsAttention.reasonOf(run) === null ? undefined : run;
       },
       attributesOf: (run) => attributesOf(overlay, run),
     };
@@ -244,7 +244,7 @@ export class RunReader {
   async #runSearch<T>(
     search: Search<T>,
     {
-      needsAttention: look,
+      needsAttention,
       isOver,
     }: { readonly needsAttention: NeedsAttention | null; readonly isOver: () => boolean },
   ): Promise<T> {
@@ -254,7 +254,7 @@ export class RunReader {
       const scan = next.value;
       const { range, limit } = scan;
       const rows: StateRow[] = [];
-      const known = isOver() ? [] : (look?.rowsOf(scan) ?? runningRows(machine, scan));
+      const known = isOver() ? [] : (needsAttention?.rowsOf(scan) ?? runningRows(machine, scan));
       if (known) rows.push(...known);
       else {
         for await (const page of overlay.scan(range, { limit, reverse: true })) rows.push(...page);
@@ -284,11 +284,11 @@ export class RunReader {
     return new NeedsAttention({ machine: host.machine, runStatus, lastCommand });
   }
 
-  #summary(run: RunView, look: NeedsAttention): RunSummary {
+  #summary(run: RunView, needsAttention: NeedsAttention): RunSummary {
     const { group, runStatus, leaderNodeId } = this.#options;
     const { workflowId, runNumber, workflowName, workflowVersion, status } = run;
     const { startedAt, closedAt, historyLength, historyBytes } = run;
-    const needsLook = look.reasonOf(run);
+    const needsLook = needsAttention.reasonOf(run);
     const pause = this.#pauseOf(run);
     return {
       workflowId,
@@ -300,7 +300,7 @@ export class RunReader {
       pausedAt: pause?.machineTime ?? null,
       pauseReason: pause?.reason ?? null,
       needsLook,
-      rootCause: look.rootCauseOf(run, needsLook),
+      rootCause: needsAttention.rootCauseOf(run, needsLook),
       startedAt,
       closedAt,
       historyLength,
@@ -389,7 +389,7 @@ export class RunReader {
 }
 
 /** Returns the queue entry of an active run, whether it is waiting or admitted. */
-function placeOf(run: ActiveRun | undefined, runNumber: number): QueueEntry | undefined {
+function queueEntryOf(run: ActiveRun | undefined, runNumber: number): QueueEntry | undefined {
   if (run?.runNumber !== runNumber) return undefined;
   return waitingQueueEntry(run) ?? run.pending(QUEUE_SLOT_KEY)?.place;
 }

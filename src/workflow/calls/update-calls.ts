@@ -185,7 +185,7 @@ export class UpdateGate {
    * is about to continue as new.
    */
   async #validated(update: Update): Promise<"free" | "checked" | "late"> {
-    const { host, query: ask } = this.#options;
+    const { host, query } = this.#options;
     try {
       await host.caughtUp();
     } catch {
@@ -198,7 +198,7 @@ export class UpdateGate {
       return "free";
     const isOther = update.workflowName !== undefined && update.workflowName !== run.workflowName;
     if (isOther) return "free";
-    const asked = ask(run, { type: "validation", name, input }, VALIDATION_MS);
+    const asked = query(run, { type: "validation", name, input }, VALIDATION_MS);
     const answer = await this.#withTimeout(asked);
     if (answer === null || answer.length === 0) return "late";
     return decodePayload(answer, "the answer of a validator") === true ? "checked" : "free";

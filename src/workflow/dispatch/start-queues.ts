@@ -216,28 +216,28 @@ export class StartQueues {
     view: QueueView,
     limits: QueueLimits,
   ): { readonly runs: ActiveRun[]; readonly usedUp: string[] } {
-    const { waiting: line } = queue;
+    const { waiting } = queue;
     const now = this.#options.machineTimeNow();
-    const { available: room, dueAt } = queueCapacity(view, limits, now);
+    const { available, dueAt } = queueCapacity(view, limits, now);
     queue.dueAt = dueAt;
     // A run that was paused may be queued twice.
     const runs = new Set<ActiveRun>();
     const usedUp: string[] = [];
     const ofKeys = new Map<string, number>();
-    while (runs.size < Math.min(room, ADMIT_RUNS_MAX)) {
+    while (runs.size < Math.min(available, ADMIT_RUNS_MAX)) {
       const isOldest = queue.starts % OLDEST_EVERY === OLDEST_EVERY - 1;
-      const next = line.next(isOldest);
+      const next = waiting.next(isOldest);
       if (next === undefined) break;
       const { run, key } = next;
       const chosen = ofKeys.get(key) ?? 0;
       const ofKey = keyCapacity(view.countsOf(key), { limits, now, starts: view.startsOf(key) });
       if (ofKey.available <= chosen) {
-        line.hold(key);
+        waiting.hold(key);
         if (chosen > 0) usedUp.push(key);
         else if (ofKey.dueAt < Infinity) queue.dueKeys.add(ofKey.dueAt, key);
         continue;
       }
-      line.take(isOldest);
+      waiting.take(isOldest);
       if (runs.has(run)) continue;
       if (this.#options.registry.get(run.workflowName, run.workflowVersion) === undefined) {
         queue.homeless.push(run);
@@ -314,11 +314,11 @@ export class StartQueues {
       at = this.#delayed.lowest ?? Infinity;
     }
     for (const queue of this.#queues.values()) {
-      const { name, waiting: line, dueKeys } = queue;
+      const { name, waiting, dueKeys } = queue;
       if (queue.dueAt <= now) this.#changed.add(name);
       while ((dueKeys.lowest ?? Infinity) <= now) {
         const key = dueKeys.take();
-        if (key !== undefined) line.release(key);
+        if (key !== undefined) waiting.release(key);
         this.#changed.add(name);
       }
     }
@@ -358,7 +358,7 @@ function keyCapacity(
 }
 
 function capacityFor(
-  places: number,
+  freeSlots: number,
   given: {
     readonly rate: QueueRate | undefined;
     readonly now: number;
@@ -367,9 +367,9 @@ function capacityFor(
 ): StartCapacity {
   const { rate, now, starts } = given;
   // No timer is needed: the end of a run triggers a check.
-  if (rate === undefined || places <= 0) return { available: places, dueAt: Infinity };
-  const room = Math.min(places, starts.capacityAt(now, rate));
-  return { available: room, dueAt: room > 0 ? Infinity : starts.nextAt(rate) };
+  if (rate === undefined || freeSlots <= 0) return { available: freeSlots, dueAt: Infinity };
+  const available = Math.min(freeSlots, starts.capacityAt(now, rate));
+  return { available, dueAt: available > 0 ? Infinity : starts.nextAt(rate) };
 }
 
 /** Returns how long start times must be retained, in ms; 0 if not at all. */
@@ -413,30 +413,30 @@ export class WaitingRuns {
     run: ActiveRun,
     { key, priority }: { readonly key: string; readonly priority: number },
   ): void {
-    const line = this.#keyQueueOf(key, priority);
-    line.add(run);
+    const keyQueue = this.#keyQueueOf(key, priority);
+    keyQueue.add(run);
     const held = this.#held.get(key);
-    if (held === undefined) this.#enter(line);
-    else if (!held.includes(line)) held.push(line);
+    if (held === undefined) this.#enter(keyQueue);
+    else if (!held.includes(keyQueue)) held.push(keyQueue);
   }
 
   /** Returns the next run in order, or the oldest, without removing it; undefined if there is none. */
   next(isOldest: boolean): NextStart | undefined {
-    const line = isOldest ? this.#oldest() : this.#inTurn();
-    const run = line?.first;
-    return line === undefined || run === undefined ? undefined : { run, key: line.key };
+    const keyQueue = isOldest ? this.#oldest() : this.#inTurn();
+    const run = keyQueue?.first;
+    return keyQueue === undefined || run === undefined ? undefined : { run, key: keyQueue.key };
   }
 
   /** Removes the run that `next` returned. Unless it was taken as the oldest, its key moves to the back. */
   take(isOldest: boolean): void {
-    const line = isOldest ? this.#oldest() : this.#inTurn();
-    if (line === undefined) return;
-    line.take();
+    const keyQueue = isOldest ? this.#oldest() : this.#inTurn();
+    if (keyQueue === undefined) return;
+    keyQueue.take();
     if (isOldest) return;
-    line.level.turns.take();
-    line.isInTurn = false;
-    if (line.first !== undefined) this.#enter(line);
-    else this.#maybeForget(line);
+    keyQueue.level.turns.take();
+    keyQueue.isInTurn = false;
+    if (keyQueue.first !== undefined) this.#enter(keyQueue);
+    else this.#maybeForget(keyQueue);
   }
 
   /** Skips the runs of a key that has no capacity. */
@@ -446,10 +446,10 @@ export class WaitingRuns {
 
   /** Stops skipping the runs of a key. */
   release(key: string): void {
-    const lines = this.#held.get(key);
-    if (lines === undefined) return;
+    const keyQueues = this.#held.get(key);
+    if (keyQueues === undefined) return;
     this.#held.delete(key);
-    for (const line of lines) this.#enter(line);
+    for (const keyQueue of keyQueues) this.#enter(keyQueue);
   }
 
   /** Releases all keys. */
@@ -467,33 +467,33 @@ export class WaitingRuns {
     this.#byPriority.set(priority, level);
     const known = level.byKey.get(key);
     if (known !== undefined) return known;
-    const line = new KeyQueue(key, level);
-    level.byKey.set(key, line);
-    return line;
+    const keyQueue = new KeyQueue(key, level);
+    level.byKey.set(key, keyQueue);
+    return keyQueue;
   }
 
   /** Adds a key's queue to the round-robin order and the heaps. */
-  #enter(line: KeyQueue): void {
-    const { level, first } = line;
+  #enter(keyQueue: KeyQueue): void {
+    const { level, first } = keyQueue;
     if (first === undefined) {
-      this.#maybeForget(line);
+      this.#maybeForget(keyQueue);
       return;
     }
-    if (!line.isInTurn) level.turns.add(line);
-    line.isInTurn = true;
-    if (!line.isInAges) this.#ages.add(first.startedAt, line);
-    line.isInAges = true;
+    if (!keyQueue.isInTurn) level.turns.add(keyQueue);
+    keyQueue.isInTurn = true;
+    if (!keyQueue.isInAges) this.#ages.add(first.startedAt, keyQueue);
+    keyQueue.isInAges = true;
     if (!level.isInLevels) this.#levels.add(-level.priority, level);
     level.isInLevels = true;
   }
 
   #inTurn(): KeyQueue | undefined {
     for (let level = this.#levels.first; level !== undefined; level = this.#levels.first) {
-      for (let line = level.turns.first; line !== undefined; line = level.turns.first) {
-        if (this.#isReady(line)) return line;
+      for (let keyQueue = level.turns.first; keyQueue !== undefined; keyQueue = level.turns.first) {
+        if (this.#isReady(keyQueue)) return keyQueue;
         level.turns.take();
-        line.isInTurn = false;
-        this.#maybeForget(line);
+        keyQueue.isInTurn = false;
+        this.#maybeForget(keyQueue);
       }
       this.#levels.take();
       level.isInLevels = false;
@@ -503,15 +503,15 @@ export class WaitingRuns {
   }
 
   #oldest(): KeyQueue | undefined {
-    for (let line = this.#ages.first; line !== undefined; line = this.#ages.first) {
-      const isReady = this.#isReady(line);
-      const { startedAt } = line.first ?? {};
-      if (isReady && startedAt === this.#ages.lowest) return line;
+    for (let keyQueue = this.#ages.first; keyQueue !== undefined; keyQueue = this.#ages.first) {
+      const isReady = this.#isReady(keyQueue);
+      const { startedAt } = keyQueue.first ?? {};
+      if (isReady && startedAt === this.#ages.lowest) return keyQueue;
       this.#ages.take();
       // Its oldest run has been removed since.
-      if (isReady && startedAt !== undefined) this.#ages.add(startedAt, line);
-      else line.isInAges = false;
-      this.#maybeForget(line);
+      if (isReady && startedAt !== undefined) this.#ages.add(startedAt, keyQueue);
+      else keyQueue.isInAges = false;
+      this.#maybeForget(keyQueue);
     }
     return undefined;
   }
@@ -520,19 +520,19 @@ export class WaitingRuns {
    * Returns true if the first run of the key's queue can start. Drops runs that no longer wait, and sets the queue aside if its key is
    * held.
    */
-  #isReady(line: KeyQueue): boolean {
-    const { key } = line;
-    while (line.first !== undefined && !this.#waits(line.first)) line.take();
+  #isReady(keyQueue: KeyQueue): boolean {
+    const { key } = keyQueue;
+    while (keyQueue.first !== undefined && !this.#waits(keyQueue.first)) keyQueue.take();
     const held = this.#held.get(key);
-    if (held === undefined) return line.first !== undefined;
-    if (!held.includes(line)) held.push(line);
+    if (held === undefined) return keyQueue.first !== undefined;
+    if (!held.includes(keyQueue)) held.push(keyQueue);
     return false;
   }
 
-  #maybeForget(line: KeyQueue): void {
-    const { key, level, first, isInTurn, isInAges } = line;
+  #maybeForget(keyQueue: KeyQueue): void {
+    const { key, level, first, isInTurn, isInAges } = keyQueue;
     if (first !== undefined || isInTurn || isInAges || this.#held.has(key)) return;
-    if (level.byKey.get(key) === line) level.byKey.delete(key);
+    if (level.byKey.get(key) === keyQueue) level.byKey.delete(key);
     this.#maybeForgetLevel(level);
   }
 

@@ -268,8 +268,8 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
 
   /** The worker did not start the attempt: offer the same attempt again. */
   #notStarted({ number, isStartRecorded }: RemoteAttempt, why: NotStartedReason): void {
-    const { workers: places } = this.#host;
-    if (this.#placement !== null) places.refused(this.#placement, why);
+    const { workers } = this.#host;
+    if (this.#placement !== null) workers.refused(this.#placement, why);
     this.#state = "ready";
     this.#newest = isStartRecorded ? number : null;
     this.#recordedAttempt = isStartRecorded ? number : null;

@@ -104,7 +104,7 @@ export class Workers {
   end(): void {
     this.#term = null;
     this.#inherited.end();
-    for (const place of this.#others.values()) place.end();
+    for (const worker of this.#others.values()) worker.end();
     this.#others.clear();
     this.#own?.end();
     this.#own = null;
@@ -125,16 +125,16 @@ export class Workers {
     const { members } = steps.members();
     const others = members.filter(({ nodeId }) => nodeId !== self.nodeId);
     const memberIds = new Set(others.map(({ replicaId }) => replicaId));
-    for (const [replicaId, place] of this.#others) {
+    for (const [replicaId, worker] of this.#others) {
       if (memberIds.has(replicaId)) continue;
       this.#others.delete(replicaId);
-      place.lose();
-      place.end();
+      worker.lose();
+      worker.end();
     }
     for (const { nodeId, replicaId } of others) {
       if (this.#others.has(replicaId)) continue;
-      const place = this.#createWorker(steps, { nodeId, replicaId, term: this.#term });
-      this.#others.set(replicaId, place);
+      const worker = this.#createWorker(steps, { nodeId, replicaId, term: this.#term });
+      this.#others.set(replicaId, worker);
     }
     this.#check();
   }
@@ -147,9 +147,9 @@ export class Workers {
 
   /** Handles a worker's reports on its attempts. */
   reported({ replicaId, reports }: StepReports): void {
-    const place = this.#others.get(replicaId) ?? this.#own;
+    const worker = this.#others.get(replicaId) ?? this.#own;
     for (const report of reports) {
-      if (report.term === this.#term) place?.attempts.get(attemptId(report))?.reported(report);
+      if (report.term === this.#term) worker?.attempts.get(attemptId(report))?.reported(report);
     }
   }
 
@@ -197,9 +197,9 @@ export class Workers {
     const { steps } = this.#options;
     if (this.#term === null || steps === null) return false;
     const isHere = replicaId === steps.replicaId();
-    const place = isHere ? this.#ownWorker(steps, this.#term) : this.#others.get(replicaId);
-    if (place?.replicaId !== replicaId) return false;
-    this.#sit(placement, place);
+    const worker = isHere ? this.#ownWorker(steps, this.#term) : this.#others.get(replicaId);
+    if (worker?.replicaId !== replicaId) return false;
+    this.#sit(placement, worker);
     return true;
   }
 
@@ -207,12 +207,12 @@ export class Workers {
   detachAttempt(placement: StepPlacement, own: OwnAttempt): RemoteWorker | null {
     const { steps, detachAttempt: detachAttempt } = this.#options;
     if (this.#term === null || steps === null || this.#others.size === 0) return null;
-    const place = this.#ownWorker(steps, this.#term);
+    const worker = this.#ownWorker(steps, this.#term);
     if (placement.worker !== null) placement.worker.count -= 1;
-    placement.worker = place;
-    place.count += 1;
+    placement.worker = worker;
+    worker.count += 1;
     detachAttempt(own);
-    return place;
+    return worker;
   }
 
   /** Releases the placement when the attempt or the step has ended. */
@@ -228,19 +228,19 @@ export class Workers {
 
   /** Called when the worker did not start the step, which is then offered to another. */
   refused(placement: StepPlacement, why: NotStartedReason): void {
-    const { worker: place } = placement;
-    if (place === null) return;
+    const { worker } = placement;
+    if (worker === null) return;
     // A worker that was only too busy stays eligible, because there may be no other that can run the step.
     if (why !== "late" || placement.runOn === "any") {
       placement.refusedBy ??= new Map();
-      placement.refusedBy.set(place, why);
+      placement.refusedBy.set(worker, why);
     }
     this.#release(placement);
   }
 
   /** Called on a drain: marks the waiting steps as not started for the next leader. */
   markNotStarted(): void {
-    for (const line of this.#queued) for (const { task } of line) task.markNotStarted();
+    for (const waiting of this.#queued) for (const { task } of waiting) task.markNotStarted();
     for (const { task } of this.#deferred) task.markNotStarted();
   }
 
@@ -291,10 +291,10 @@ export class Workers {
   }
 
   #release(placement: StepPlacement): void {
-    const { worker: place } = placement;
-    if (place === null) return;
+    const { worker } = placement;
+    if (worker === null) return;
     placement.worker = null;
-    place.count -= 1;
+    worker.count -= 1;
     this.#queues.leave(placement.queues);
     if (!this.#queued.isEmpty) this.#assignWaiting();
   }
@@ -304,33 +304,34 @@ export class Workers {
     if (queues.length > 0 && !this.#inherited.isEmpty) return false;
     if (queues.length > 0 && !this.#queues.hasCapacity(queues, this.#options.scheduler.now()))
       return false;
-    const place = this.#choose(placement);
-    if (place === null) return false;
-    this.#sit(placement, place);
+    const worker = this.#choose(placement);
+    if (worker === null) return false;
+    this.#sit(placement, worker);
     return true;
   }
 
-  #sit(placement: StepPlacement, place: StepWorker): void {
-    place.count += 1;
-    placement.worker = place;
+  #sit(placement: StepPlacement, worker: StepWorker): void {
+    worker.count += 1;
+    placement.worker = worker;
     if (placement.queues.length > 0)
       this.#queues.enter(placement.queues, this.#options.scheduler.now());
-    if (!place.isHere) this.#scheduleCheck();
+    if (!worker.isHere) this.#scheduleCheck();
   }
 
   #choose({ runOn, refusedBy }: StepPlacement): StepWorker | null {
     const local = this.#local;
-    const mayTake = (place: StepWorker): boolean => refusedBy?.has(place) !== true;
+    const mayTake = (worker: StepWorker): boolean => refusedBy?.has(worker) !== true;
     if (runOn === "leader") return local.hasCapacity ? local : null;
     const others = [...this.#others.values()];
     if (runOn === "any") return leastBusy([local, ...others].filter(mayTake));
     if (runOn !== "others") {
-      const labelled = [local, ...others].filter((place) => place.hasLabel(runOn.label));
+      const labelled = [local, ...others].filter((worker) => worker.hasLabel(runOn.label));
       return leastBusy(labelled.filter(mayTake));
     }
     // A worker that has not answered yet may be able to run the step, and a busy one will be.
-    const isAble = (place: RemoteWorker): boolean =>
-      place.isUnknown || (place.isOpen && !place.isPaused && refusedBy?.get(place) !== "unable");
+    const isAble = (worker: RemoteWorker): boolean =>
+      worker.isUnknown ||
+      (worker.isOpen && !worker.isPaused && refusedBy?.get(worker) !== "unable");
     if (others.some(isAble)) return leastBusy(others.filter(mayTake));
     return local.hasCapacity ? local : null;
   }
@@ -365,9 +366,9 @@ export class Workers {
 
   /** Polls the workers and checks the waiting steps. */
   #check(): void {
-    const polled = [...this.#others.values()].filter((place) => place.poll());
+    const polled = [...this.#others.values()].filter((worker) => worker.poll());
     const now = this.#options.scheduler.now();
-    for (const line of this.#queued) this.#maybeWarn(line, now);
+    for (const waiting of this.#queued) this.#maybeWarn(waiting, now);
     // Some capacity returns just because time has passed.
     this.#assignWaiting();
     if (polled.length > 0 || !this.#queued.isEmpty) this.#scheduleCheck();
@@ -381,21 +382,21 @@ export class Workers {
     }, CHECK_INTERVAL_MS);
   }
 
-  #maybeWarn(line: WaitingStepQueue, now: number): void {
-    const { oldest } = line;
+  #maybeWarn(waiting: WaitingStepQueue, now: number): void {
+    const { oldest } = waiting;
     if (oldest === undefined || typeof oldest.runOn === "string") return;
     const { runOn, task } = oldest;
-    const places = [this.#local, ...this.#others.values()];
-    if (places.some((place) => place.hasLabel(runOn.label))) {
-      line.hopelessSince = null;
+    const workers = [this.#local, ...this.#others.values()];
+    if (workers.some((worker) => worker.hasLabel(runOn.label))) {
+      waiting.hopelessSince = null;
       return;
     }
-    line.hopelessSince ??= now;
-    if (line.isWarned || now - line.hopelessSince < WARN_MS) return;
-    line.isWarned = true;
+    waiting.hopelessSince ??= now;
+    if (waiting.isWarned || now - waiting.hopelessSince < WARN_MS) return;
+    waiting.isWarned = true;
     const first = { workflowId: task.slot.run.workflowId, key: task.operation.key };
     this.#options.logger.warn(
-      { label: runOn.label, steps: line.size, ...first },
+      { label: runOn.label, steps: waiting.size, ...first },
       "steps wait for a node with a label that no node has",
     );
   }
@@ -420,13 +421,13 @@ export interface StepWorker {
 const LOCAL_STEPS = 16;
 
 /** Returns the least loaded worker that has capacity, or null. */
-function leastBusy<P extends StepWorker>(places: Iterable<P>): P | null {
+function leastBusy<P extends StepWorker>(workers: Iterable<P>): P | null {
   let best: P | null = null;
   let least = Infinity;
-  for (const place of places) {
-    const { load } = place;
-    if (load >= least || !place.hasCapacity) continue;
-    best = place;
+  for (const worker of workers) {
+    const { load } = worker;
+    if (load >= least || !worker.hasCapacity) continue;
+    best = worker;
     least = load;
   }
   return best;
@@ -481,8 +482,10 @@ export class StepPlacement {
   /** Key of its wait queue. Steps with the same requirements share a queue. */
   get waitKey(): string {
     const { runOn, queues } = this;
-    const place = typeof runOn === "string" ? runOn : `label:${runOn.label}`;
-    return queues.length === 0 ? place : JSON.stringify([place, ...queues.map(({ name }) => name)]);
+    const worker = typeof runOn === "string" ? runOn : `label:${runOn.label}`;
+    return queues.length === 0
+      ? worker
+      : JSON.stringify([worker, ...queues.map(({ name }) => name)]);
   }
 }
 
@@ -562,20 +565,20 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
   }
 
   /** Whether other steps with the same requirements are waiting. */
-  hasOthers({ waitKey: line }: StepPlacement): boolean {
-    return this.#queued.has(line);
+  hasOthers({ waitKey }: StepPlacement): boolean {
+    return this.#queued.has(waitKey);
   }
 
   add(placement: StepPlacement): void {
-    const line = this.#queued.get(placement.waitKey) ?? new WaitingStepQueue();
-    this.#queued.set(placement.waitKey, line);
-    line.add(placement);
+    const waiting = this.#queued.get(placement.waitKey) ?? new WaitingStepQueue();
+    this.#queued.set(placement.waitKey, waiting);
+    waiting.add(placement);
   }
 
   remove(placement: StepPlacement): void {
-    const line = this.#queued.get(placement.waitKey);
-    line?.remove(placement);
-    if (line?.size === 0) this.#queued.delete(placement.waitKey);
+    const waiting = this.#queued.get(placement.waitKey);
+    waiting?.remove(placement);
+    if (waiting?.size === 0) this.#queued.delete(placement.waitKey);
   }
 
   clear(): void {
@@ -601,8 +604,8 @@ export class WaitingSteps implements Iterable<WaitingStepQueue> {
 
   #first(blocked: ReadonlySet<string>, isOldest: boolean): StepPlacement | null {
     let first: StepPlacement | null = null;
-    for (const [name, line] of this.#queued) {
-      const placement = blocked.has(name) ? undefined : isOldest ? line.oldest : line.next;
+    for (const [name, waiting] of this.#queued) {
+      const placement = blocked.has(name) ? undefined : isOldest ? waiting.oldest : waiting.next;
       if (placement === undefined) continue;
       const isBefore =
         first === null ||

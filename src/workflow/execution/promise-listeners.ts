@@ -73,7 +73,7 @@ type Reaction = ((given: unknown) => unknown) | null | undefined;
 export function trackListeners<P extends Promise<unknown>>(promise: P): P {
   if (known.has(promise)) return promise;
   known.set(promise, new Listeners());
-  return Object.setPrototypeOf(promise, HEARD) as P;
+  return Object.setPrototypeOf(promise, TRACKED) as P;
 }
 
 /** Suppresses the unhandled rejection of a promise without counting as a listener. */
@@ -99,7 +99,7 @@ export function whenObservedAgain(promise: Promise<unknown>, callback: () => voi
   if (listeners !== undefined) listeners.observedAgain = callback;
 }
 
-const HEARD: object = Object.create(Promise.prototype, {
+const TRACKED: object = Object.create(Promise.prototype, {
   constructor: {
     get(this: object) {
       const listeners = known.get(this);

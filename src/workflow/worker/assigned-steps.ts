@@ -102,10 +102,10 @@ export class AssignedSteps {
     const assignments = decodeStepAssignments(payload);
     const untilMs = this.#leaseTokens.untilOf(assignments);
     for (const step of assignments.steps) this.#take(step, assignments, untilMs);
-    const { self, bootId: life } = this.#options;
+    const { self, bootId } = this.#options;
     return encodeAssignmentsAnswer({
       quote: this.#leaseTokens.next(),
-      life,
+      life: bootId,
       labels: self.labels,
       concurrency: self.stepConcurrency === Infinity ? null : self.stepConcurrency,
       isDraining: this.#drains > 0,
@@ -457,8 +457,8 @@ class LeaseTokens {
   readonly #scheduler: Scheduler;
 
   /** `life` is this process's boot id, so that another process's token is never accepted. */
-  constructor(life: Uint8Array, scheduler: Scheduler) {
-    this.#bootId = life;
+  constructor(bootId: Uint8Array, scheduler: Scheduler) {
+    this.#bootId = bootId;
     this.#scheduler = scheduler;
   }
 

@@ -262,10 +262,10 @@ export const HOST_MUTANTS: readonly Mutant[] = [
       "a queue is filled twice after a failover",
       {
         file: "src/workflow/dispatch/workers.ts",
-        original: `    if (place?.replicaId !== replicaId) return false;
-    this.#sit(placement, place);`,
-        replacement: `    if (place?.replicaId !== replicaId) return false;
-    this.#sit(Object.assign(placement, { queues: [] }), place);`,
+        original: `    if (worker?.replicaId !== replicaId) return false;
+    this.#sit(placement, worker);`,
+        replacement: `    if (worker?.replicaId !== replicaId) return false;
+    this.#sit(Object.assign(placement, { queues: [] }), worker);`,
         scenario: "a queue takes no more steps when its leader dies",
       },
     ),
@@ -280,7 +280,7 @@ export const HOST_MUTANTS: readonly Mutant[] = [
     ...mutant("host: room of a lost node kept", "a dead node's steps hold their queue up", {
       file: "src/workflow/dispatch/workers.ts",
       original: "    this.#queues.leave(placement.queues);",
-      replacement: "    if (place.hasCapacity) this.#queues.leave(placement.queues);",
+      replacement: "    if (worker.hasCapacity) this.#queues.leave(placement.queues);",
       scenario: "a queue has room again when the node of its step has died",
     }),
     simulator: "host",
