@@ -86,7 +86,7 @@ runtime.events.on("runBlocked", ({ workflowId, error }) =>
   tell({ type: "wrong", text: `${workflowId} is blocked: ${error.message}` }),
 );
 runtime.events.on("determinismMismatch", ({ workflowId, difference }) =>
-  tell({ type: "wrong", text: `${workflowId} computes something else: ${difference}` }),
+  tell({ type: "wrong", text: `${workflowId} computed a different value: ${difference}` }),
 );
 
 const calls: NodeCalls = {
@@ -100,7 +100,7 @@ const calls: NodeCalls = {
   },
   async measure(workload, seconds) {
     const run = workloads[workload];
-    if (run === undefined) throw new Error(`no workload ${workload}`);
+    if (run === undefined) throw new Error(`unknown workload ${workload}`);
     const put = await SyncedPut.open(join(directory, `${nodeId}-put`));
     const peers = await FloorPeers.start(directory);
     const bare = await BareEngine.open(join(directory, `${nodeId}-bare`), peers);

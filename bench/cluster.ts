@@ -41,7 +41,7 @@ class NodeProcess {
     });
     this.#exit = once(this.#child, "exit").then(() => {
       for (const waiting of this.#waiting.values())
-        waiting.reject(new Error(`${this.nodeId} is gone`));
+        waiting.reject(new Error(`${this.nodeId} has exited`));
       this.#waiting.clear();
     });
     this.#child.on("message", (message: NodeMessage) => {
@@ -67,7 +67,7 @@ class NodeProcess {
     this.#asked += 1;
     const id = this.#asked;
     return new Promise((resolve, reject) => {
-      if (!this.#child.connected) throw new Error(`${this.nodeId} is gone`);
+      if (!this.#child.connected) throw new Error(`${this.nodeId} has exited`);
       this.#waiting.set(id, { resolve, reject });
       this.#child.send({ id, call, args });
     });
@@ -201,7 +201,9 @@ export class BenchCluster {
         return first.leaderNodeId ?? "";
       }
       if (performance.now() > end) {
-        throw new Error(`not whole within ${WHOLE_WITHIN_MS} ms: ${JSON.stringify(infos)}`);
+        throw new Error(
+          `the cluster did not form within ${WHOLE_WITHIN_MS} ms: ${JSON.stringify(infos)}`,
+        );
       }
       await delay(ASK_EVERY_MS);
     }

@@ -60,7 +60,7 @@ class Newsroom {
       };
       const timer = setTimeout(() => {
         this.#waits.delete(wait);
-        reject(new Error(`${what} did not come within ${NEXT_WITHIN_MS} ms`));
+        reject(new Error(`${what} did not arrive within ${NEXT_WITHIN_MS} ms`));
       }, NEXT_WITHIN_MS);
       this.#waits.add(wait);
     });
@@ -188,7 +188,7 @@ export function countAgain(
   let expected = 0;
   for (const values of committed.values()) expected += values.length;
   if (done.size !== expected) {
-    throw new Error(`${done.size} of ${expected} committed steps have their line outside`);
+    throw new Error(`${done.size} of ${expected} committed steps recorded their side effect`);
   }
   return { steps, committedSteps };
 }

@@ -28,7 +28,7 @@ export interface LeadersOptions {
 export function measureLeaders(options: LeadersOptions): Promise<Figure[]> {
   const { disturbance, seconds, tree } = options;
   const disturb = DISTURBANCES[disturbance];
-  if (disturb === undefined) throw new Error(`no disturbance ${disturbance}`);
+  if (disturb === undefined) throw new Error(`unknown disturbance ${disturbance}`);
   return BenchCluster.with(async (cluster) => {
     const committed = new Map<string, readonly string[]>();
     const terms = new Set<number>();

@@ -28,7 +28,7 @@ Benchmarks (default: --workload L1 --nodes 1):
   --runs 100000                               listing that many runs
   --queued 100000                             that many runs in a queue
   --opening 10000                             opening a node with that many runs
-  --page 50                                   opening a run of that many MiB on the page
+  --page 50                                   opening a run of that many MiB in the dashboard
 
 Options:
   --seconds 3                  duration of a workload

@@ -99,11 +99,11 @@ runtime.events.on("checkpointSet", ({ workflowId, key }) => {
   console.log(`  ${workflowId}  ${key}`);
 });
 runtime.events.on("stepFailed", ({ workflowId, key, error }) => {
-  console.log(`! ${workflowId}  ${key} failed and is tried again: ${error.message}`);
+  console.log(`! ${workflowId}  ${key} failed and will be retried: ${error.message}`);
 });
 // The dashboard of this process; see docs/guide/dashboard.md.
 const { url } = await serve(runtime);
-console.log(`Look at the runs: ${url}`);
+console.log(`Dashboard: ${url}`);
 
 const lines = (await readFile(new URL("orders.jsonl", import.meta.url), "utf8")).trim().split("\n");
 const orders = lines.map((line): Order => JSON.parse(line));
@@ -124,7 +124,7 @@ for (const [at, run] of runs.entries()) {
 
 printTable(await Promise.all(runs.map((run) => run.waitForCompletion())));
 if (process.argv.includes("--stay")) {
-  console.log(`\nThe runs are shown at ${url} until you press Ctrl-C`);
+  console.log(`\nThe dashboard stays at ${url} until you press Ctrl-C`);
   await Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
 }
 await runtime.close();

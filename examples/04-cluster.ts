@@ -95,7 +95,7 @@ async function parent(): Promise<void> {
   const directory = await mkdtemp(join(tmpdir(), "raftwork-cluster-"));
   const world = new World(directory, await freeAddresses(["amber", "birch", "cedar"]));
   try {
-    console.log("Three nodes start, and form a cluster.");
+    console.log("Three nodes start and form a cluster.");
     for (const id of world.ids) world.start(id);
     await world.ready();
 
@@ -113,7 +113,7 @@ async function parent(): Promise<void> {
     const again = second.filter(({ runs }) => runs !== 1);
     const [plane] = again;
     if (again.length !== 1 || plane?.step !== "plane" || plane.runs !== 2 || plane.keys !== 1) {
-      throw new Error("another step than the one in flight ran again, or with another key");
+      throw new Error("a step other than the one in flight ran again, or its key changed");
     }
     console.log("Only the step in flight ran again, with the same idempotency key.");
   } finally {
@@ -224,7 +224,7 @@ class World {
   async #until(holds: () => boolean): Promise<void> {
     const deadline = performance.now() + 60_000;
     while (!holds()) {
-      if (performance.now() > deadline) throw new Error("the cluster did not come together");
+      if (performance.now() > deadline) throw new Error("the cluster did not form");
       await delay(20);
     }
   }

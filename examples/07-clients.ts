@@ -66,7 +66,7 @@ const runs = await Promise.all(
 );
 if (runs.some((run) => run.started)) {
   await areWritten;
-  console.log("Both orders wait for their parcels. Run this again, and they are shipped.");
+  console.log("Both orders are waiting for their parcels. Run this again to ship them.");
   await runtime.close();
 } else {
   for (const run of runs) await run.signal("shipped", { parcel: "parcel 1" });

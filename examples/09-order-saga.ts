@@ -53,7 +53,7 @@ const checkout = defineWorkflow(
       return saga.step(
         "ship",
         () => {
-          if (order.country !== "DE") throw new Error(`nobody ships to ${order.country}`);
+          if (order.country !== "DE") throw new Error(`no carrier ships to ${order.country}`);
           return `${order.id}: shipped`;
         },
         { retry: { maximumAttempts: 1 } },

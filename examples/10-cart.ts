@@ -44,7 +44,7 @@ const cart = defineWorkflow(
         const cents = total();
         receipt = await scoped.step("charge", () => {
           console.log(`charged ${cents} cents`);
-          return `receipt over ${cents} cents`;
+          return `receipt for ${cents} cents`;
         });
         return receipt;
       },

@@ -85,7 +85,7 @@ await day(async (runtime) => {
   }
   const { runNumber, historyLength } = await run.describe();
   console.log(
-    `run ${runNumber}, with a history of ${historyLength < 300 ? "less" : "more"} than 300 events`,
+    `run ${runNumber}, with a history of ${historyLength < 300 ? "fewer" : "more"} than 300 events`,
   );
 });
 

@@ -26,12 +26,12 @@ const expense = defineWorkflow({ name: "expense", version: 1 }, async (ctx, what
     mailbox.emit("mail", link);
   });
   const isApproved = await approval.value;
-  if (isApproved === undefined) return `${what}: nobody has answered for a week`;
+  if (isApproved === undefined) return `${what}: no answer within a week`;
   if (!isApproved) return `${what}: refused`;
   return ctx.step("buy", () => `${what}: bought`);
 });
 
-const page = `<!doctype html><title>Approval</title><form method="post"><p>May it be bought?</p>
+const page = `<!doctype html><title>Approval</title><form method="post"><p>Approve this purchase?</p>
 <button name="answer" value="yes">Yes</button> <button name="answer" value="no">No</button></form>`;
 
 /** Programs that check mails open every link in them. So a link only shows the page, and its buttons decide. */
@@ -45,10 +45,10 @@ async function answerTo(request: IncomingMessage): Promise<{ status: number; bod
     return { status: 200, body: "Thank you." };
   } catch (error) {
     if (matchesError(error, "PromiseSettledError") || matchesError(error, "RunEndedError")) {
-      return { status: 409, body: "Somebody has answered already." };
+      return { status: 409, body: "This request has already been answered." };
     }
     if (!(error instanceof RaftworkError) || error.retryable) throw error;
-    return { status: 404, body: "This link is not complete, or very old." };
+    return { status: 404, body: "This link is incomplete or has expired." };
   }
 }
 

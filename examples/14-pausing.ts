@@ -13,7 +13,7 @@ let isMailServerUp = false;
 const invoice = defineWorkflow({ name: "invoice", version: 1 }, async (ctx, customer: string) => {
   const total = await ctx.step("add up", () => 42);
   const send = (): void => {
-    if (!isMailServerUp) throw new Error("the mail server does not answer");
+    if (!isMailServerUp) throw new Error("the mail server is not responding");
     console.log(`mail to ${customer}: please pay ${total}`);
   };
   const retry = { maximumAttempts: 2, initialInterval: 50, whenExhausted: "pause" } as const;

@@ -19,7 +19,7 @@ function orderWith(centsOf: (price: string) => number): WorkflowDefinition<strin
     });
     const charge = (): string => {
       const cents = centsOf(price);
-      if (Number.isNaN(cents)) throw new RangeError(`${price} is no price`);
+      if (Number.isNaN(cents)) throw new RangeError(`${price} is not a price`);
       return `${cents} cents`;
     };
     return ctx.step("charge", charge, { retry: { maximumAttempts: 1 } });
@@ -46,12 +46,12 @@ await using after = await openWith(mended);
 const { done, failures } = await after.forEachRun({ status: "failed" }, (run) =>
   run.fork({ queued: true }),
 );
-console.log(`${done} go on, ${failures.length} cannot`);
+console.log(`${done} resumed, ${failures.length} could not be resumed`);
 
 console.log(`order-1 is charged: ${await after.getRun(mended, "order-1").waitForCompletion()}`);
 const { runs } = await after.listRuns({ status: "running" });
 await Promise.all(runs.map(({ workflowId }) => after.getRun(workflowId).waitForCompletion()));
 const { all } = await after.countNeedsLook();
-console.log(`${all} need a look, ${reservations} reservations for ${orders.length} orders`);
+console.log(`${all} need attention, ${reservations} reservations for ${orders.length} orders`);
 await after.close();
 await rm(dataDir, { recursive: true });

@@ -53,7 +53,7 @@ const show = async (
   const { runs } = await runtime.listRuns(filter);
   console.log(`${what}: ${runs.map(({ workflowId }) => workflowId).join(", ")}`);
 };
-await show("of ada", { attributes: { customer: "ada" } });
+await show("for ada", { attributes: { customer: "ada" } });
 await show("large", largeOrders);
 await show("from 10 to 80", { attributes: { cents: { from: 1000, below: 8000 } } });
 await show("shipped", { status: "completed", attributes: { stage: "shipped" } });

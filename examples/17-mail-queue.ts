@@ -35,7 +35,7 @@ runs.push(await runtime.startWorkflow(send, "tea: a letter", { queueKey: "tea" }
 const urgent = { queueKey: "tea", priority: 1 };
 runs.push(await runtime.startWorkflow(send, "tea: an urgent letter", urgent));
 const { waiting, keys } = await queue.describe();
-console.log(`${waiting} letters of ${keys?.length} shops wait`);
+console.log(`${waiting} letters from ${keys?.length} shops are waiting`);
 
 await queue.resume();
 const from = Date.now();

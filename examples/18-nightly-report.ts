@@ -26,7 +26,7 @@ const report = defineWorkflow({ name: "report", version: 1 }, async (ctx, reader
   });
   const total = await ctx.step("add up", () => SALES.get(day) ?? 0);
   await ctx.step("send", () => {
-    console.log(`to ${reader}: ${day} has sold for ${total}`);
+    console.log(`to ${reader}: sales on ${day} were ${total}`);
   });
 });
 
@@ -51,7 +51,7 @@ async function main(): Promise<void> {
 await main();
 await runtime.sleep("1d");
 
-console.log("nobody is there for two days");
+console.log("the process is down for two days");
 await runtime.restart({ downtime: "2d" });
 await runtime.sleep("1m");
 await main();

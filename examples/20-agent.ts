@@ -92,7 +92,7 @@ console.log(`asked: may I call ${toolName} with ${JSON.stringify(input)}?`);
 await runtime.close();
 
 runtime = await open();
-console.log("the next process says yes");
+console.log("the next process approves");
 await runtime.getRun("tea").signal("approval", { id, approved: true } satisfies Approval);
 console.log(await runtime.getRun(research, "tea").waitForCompletion());
 await runtime.close();

@@ -14,7 +14,7 @@ test("20: the agent asks for approval before it buys, and repeats no paid call a
     "search: market for tea",
     "model: call 2",
     'asked: may I call buyReport with {"id":"tea-2030","dollars":40}?',
-    "the next process says yes",
+    "the next process approves",
     "shop: sold tea-2030, once",
     "model: call 3",
     "{ text: 'People drink 300 billion litres a year.', tokens: 360 }",

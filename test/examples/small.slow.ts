@@ -71,7 +71,7 @@ test("09: failed and cancelled orders are refunded, and their goods restocked", 
     "order-1: shipped",
     "order-2: refunded charge-order-2",
     "order-2: released tea",
-    "order-2: nobody ships to AQ",
+    "order-2: no carrier ships to AQ",
     "order-3: refunded charge-order-3",
     "order-3: released tea",
     "order-3: WorkflowCancelledError",
@@ -85,7 +85,7 @@ test("11: a customer's points survive a thousand purchases, several runs and a r
     "2000 points after 1000 purchases",
     "voucher 1 for 1500 points",
     "refused: there are 500 points",
-    expect.stringMatching(/^run \d+, with a history of less than 300 events$/),
+    expect.stringMatching(/^run \d+, with a history of fewer than 300 events$/),
   ]);
 });
 
@@ -97,7 +97,7 @@ test("10: a cart is changed by updates and read by queries, across a restart", a
     "refused: a cart holds 100.00 at most",
     "in the cart: tea, pot",
     "charged 4320 cents",
-    "receipt over 4320 cents",
+    "receipt for 4320 cents",
     "paid for: tea, pot",
   ]);
 });
@@ -108,9 +108,9 @@ test("13: expenses wait for a click on an emailed link, across a restart; the fi
     "mail: May I buy a chair?",
     "mail: May I buy a yacht?",
     "clicked on yes: 200 Thank you.",
-    "clicked on no: 409 Somebody has answered already.",
+    "clicked on no: 409 This request has already been answered.",
     "clicked on no: 200 Thank you.",
-    "clicked on yes: 404 This link is not complete, or very old.",
+    "clicked on yes: 404 This link is incomplete or has expired.",
     "a chair: bought",
     "a yacht: refused",
   ]);
@@ -120,12 +120,12 @@ test("18: each night gets its report, including nights when the program was down
   const output = await example("18-nightly-report.ts");
   expect(output.trim().split("\n")).toEqual([
     "next: 2026-03-28T01:30:00.000Z",
-    "to Ada: 2026-03-27 has sold for 1200",
-    "nobody is there for two days",
-    "to Ada: 2026-03-28 has sold for 1900",
-    "to Ada: 2026-03-29 has sold for 800",
+    "to Ada: sales on 2026-03-27 were 1200",
+    "the process is down for two days",
+    "to Ada: sales on 2026-03-28 were 1900",
+    "to Ada: sales on 2026-03-29 were 800",
     "next: 2026-03-31T00:30:00.000Z",
-    "to Ada: 2026-03-30 has sold for 1100",
+    "to Ada: sales on 2026-03-30 were 1100",
     "nightly/2026-03-31T00:30:00Z",
     "nightly/2026-03-30T00:30:00Z",
     "nightly/2026-03-29T01:00:00Z",
@@ -137,16 +137,16 @@ test("15: failed orders resume at the failed step after the program is fixed", a
   const output = await example("15-repair.ts");
   expect(output.trim().split("\n")).toEqual([
     "12 of 20 orders have failed",
-    "12 go on, 0 cannot",
+    "12 resumed, 0 could not be resumed",
     "order-1 is charged: 150 cents",
-    "0 need a look, 20 reservations for 20 orders",
+    "0 need attention, 20 reservations for 20 orders",
   ]);
 });
 
 test("14: a run whose step has exhausted its attempts is paused, and continues when it is resumed", async () => {
   const output = await example("14-pausing.ts");
   expect(output.trim().split("\n")).toEqual([
-    "invoice-1 is paused: Error: the mail server does not answer",
+    "invoice-1 is paused: Error: the mail server is not responding",
     "mail to Ada: please pay 42",
   ]);
 });
@@ -154,7 +154,7 @@ test("14: a run whose step has exhausted its attempts is paused, and continues w
 test("16: orders are searched and counted by their attributes", async () => {
   const output = await example("16-search.ts");
   expect(output.trim().split("\n")).toEqual([
-    "of ada: order-3, order-1",
+    "for ada: order-3, order-1",
     "large: order-3, order-2",
     "from 10 to 80: order-3, order-1",
     "shipped: order-4, order-1",
@@ -183,7 +183,7 @@ test("21: a letter is read while another server writes it, also when the writer 
 
 test("17: each shop sends letters up to its limit, and none waits for another", async () => {
   const output = (await example("17-mail-queue.ts")).trim().split("\n");
-  expect(output[0]).toBe("6 letters of 2 shops wait");
+  expect(output[0]).toBe("6 letters from 2 shops are waiting");
   expect(output[1]).toBe("tea: an urgent letter");
   expect(output.slice(2, 5).toSorted()).toEqual([
     "books: letter 1",
