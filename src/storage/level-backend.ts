@@ -168,7 +168,7 @@ async function openDatabase(
 async function check(directory: DataPaths): Promise<LevelState> {
   const state = await checkLevelDirectory(directory.databasePath);
   if (state === "missing" && (await new WatermarkOnDisk(directory).read()) !== undefined) {
-    throw new LevelDamage("the database is missing beside the file WITNESS");
+    throw new LevelDamage("the database is missing, but the WITNESS file exists");
   }
   return state;
 }

@@ -343,8 +343,11 @@ class DiskProcess implements StorageBackend {
   async #write(batch: WriteBatch): Promise<void> {
     this.#liveTable();
     if (this.#failure !== null) throw this.#failure;
-    invariant(this.#writing === null, "a second write began before the first was durable");
-    invariant(batch.keys.length === batch.values.length, "a batch has as many values as keys");
+    invariant(this.#writing === null, "a second write started before the first was durable");
+    invariant(
+      batch.keys.length === batch.values.length,
+      "a batch must have as many values as keys",
+    );
     const writing = this.#actions.writeTable(batch);
     this.#writing = writing;
     try {
@@ -604,10 +607,10 @@ class MemoryJournal implements JournalFiles {
     const files = this.#files();
     invariant(
       this.#creating === null,
-      "a second file of the journal is made before the first is there",
+      "a journal file is created while another is still being created",
     );
     invariant(Number.isSafeInteger(bytes) && bytes >= 0, () => `a file of ${bytes} bytes`);
-    invariant(!files.has(file), () => `the journal has a file ${file} already`);
+    invariant(!files.has(file), () => `journal file ${file} already exists`);
     const making = this.#disk.make(this.#disk.files.making(file, bytes));
     this.#creating = making;
     await making;
@@ -626,7 +629,7 @@ class MemoryJournal implements JournalFiles {
   async write(file: number, at: number, bytes: Uint8Array): Promise<void> {
     const files = this.#files();
     if (this.#failure !== null) throw this.#failure;
-    invariant(this.#writing === null, "a second write began before the first was durable");
+    invariant(this.#writing === null, "a second write started before the first was durable");
     invariant(Number.isSafeInteger(at) && at >= 0, () => `a write at ${at}`);
     if (!files.has(file)) throw this.#fail(missing(file));
     const landed = this.#disk.write(this.#disk.files.writing(file, at, bytes));

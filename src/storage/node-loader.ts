@@ -95,7 +95,7 @@ function checkConsistency(
   const flushNumber = journal?.number ?? 0;
   if (watermark === null && Math.max(saveNumber, flushNumber) > 1) {
     throw damaged(
-      `the file WITNESS is missing beside ${flushNumber} flushes and ${saveNumber} batches`,
+      `the file WITNESS is missing, but there are ${flushNumber} flushes and ${saveNumber} batches`,
     );
   }
   if (watermark !== null && watermark.flushNumber > flushNumber) {
@@ -145,7 +145,7 @@ async function readNewestSave(store: KeyValueStore, damaged: Damaged): Promise<n
   for await (const page of store.scan(SAVE_RANGE)) {
     for (const { key } of page) {
       const number = decodeNumber(key.slice(prefixLength));
-      if (number === undefined) throw damaged(`row ${JSON.stringify(key)} is no record of a batch`);
+      if (number === undefined) throw damaged(`row ${JSON.stringify(key)} is not a batch record`);
       if (first === 0) first = number;
       else if (number !== last + 1) throw damaged(`batch ${last + 1} is missing before ${number}`);
       last = number;
@@ -154,7 +154,7 @@ async function readNewestSave(store: KeyValueStore, damaged: Damaged): Promise<n
   const expected = Math.max(1, last - SAVE_RECORDS_KEPT + 1);
   if (last === 0) throw damaged("the database has a node record, but no record of a batch");
   if (first !== expected) {
-    throw damaged(`the records of batches begin at ${first}, expected ${expected} before ${last}`);
+    throw damaged(`the batch records start at ${first}, expected ${expected} before ${last}`);
   }
   return last;
 }

@@ -123,7 +123,7 @@ export class NodeStore {
    * crash in between, the next `open` creates the missing parts.
    */
   async initialise(identity: NodeIdentity): Promise<void> {
-    invariant(this.#identity === null, "the node store has an identity already");
+    invariant(this.#identity === null, "the node store already has an identity");
     invariant(
       identity.formatVersion === STORAGE_FORMAT_VERSION,
       `format version ${identity.formatVersion}, this version writes ${STORAGE_FORMAT_VERSION}`,
@@ -149,7 +149,7 @@ export class NodeStore {
     const origin = confState === null ? NO_LOG : LOG_ORIGIN;
     const identity = this.#identity;
     invariant(identity !== null, "a group needs a node store with an identity");
-    invariant(!this.#groups.has(group), `group ${group} exists already`);
+    invariant(!this.#groups.has(group), `group ${group} already exists`);
     invariant(Number.isSafeInteger(replicaId) && replicaId > 0, `replica id ${replicaId}`);
     return this.#withoutOtherWrites(async () => {
       const record: GroupRecord = {
@@ -445,7 +445,7 @@ class NodeWrites {
 
   /** Reads an entry's data without verifying its checksum. */
   readEntry(place: EntryPosition): Uint8Array {
-    invariant(this.#journal !== null, "entries are read from a journal");
+    invariant(this.#journal !== null, "entries are read, but there is no journal");
     return this.#journal.read(place);
   }
 
@@ -467,7 +467,7 @@ class NodeWrites {
     if (this.#failure !== null) throw this.#failure;
     invariant(
       this.#running[kind] === null,
-      () => `a second ${kind} began before the first was durable`,
+      () => `a second ${kind} started before the first was durable`,
     );
     const running = run();
     this.#running[kind] = running.then(

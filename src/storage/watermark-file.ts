@@ -224,7 +224,7 @@ export class WatermarkOnDisk implements WatermarkFile {
 async function writeAll(file: FileHandle, bytes: Uint8Array, at: number): Promise<void> {
   for (let done = 0; done < bytes.length; ) {
     const { bytesWritten } = await file.write(bytes, done, bytes.length - done, at + done);
-    if (bytesWritten === 0) throw new Error("the file takes no more bytes");
+    if (bytesWritten === 0) throw new Error("no bytes could be written to the file");
     done += bytesWritten;
   }
 }

@@ -220,7 +220,7 @@ describe("a missing file is refused", () => {
       (files) => {
         for (const name of files.keys()) if (name.startsWith("db/")) files.delete(name);
       },
-      /database is missing beside the file WITNESS/,
+      /database is missing, but the WITNESS file exists/,
     );
   });
 

@@ -136,7 +136,7 @@ describe("a journal file", () => {
         await expectRefused(
           behind,
           (files) => void files.set(name, bytesIn(files, name).subarray(0, keep)),
-          /has no beginning|is missing before|and the file before it at/,
+          /has no valid|is missing before|but the previous file ends at/,
         );
       }
     }
@@ -159,7 +159,7 @@ describe("a journal file", () => {
   test("that is the last one is detected as lost by the records of its flushes", async () => {
     const drop = (files: Files): void => void files.delete(filesOf(files).at(-1) ?? "");
     await expectRefused(closed, drop, /WITNESS says that flush/);
-    await expectRefused(killed, drop, /has no beginning behind file/);
+    await expectRefused(killed, drop, /has no valid file after file/);
   });
 
   test("in another one's place is refused", async () => {
@@ -169,7 +169,7 @@ describe("a journal file", () => {
         const [first = "", second = ""] = filesOf(files);
         files.set(second, Buffer.from(bytesIn(files, first)));
       },
-      /has no beginning/,
+      /has no valid/,
     );
   });
 
@@ -198,7 +198,11 @@ test("a database without its journal is refused, also without a WITNESS", async 
     for (const name of files.keys()) if (!kept.test(name)) files.delete(name);
   };
   await expectRefused(closed, (files) => drop(files, /^db|WITNESS/), /journal ends at flush 0/);
-  await expectRefused(closed, (files) => drop(files, /^db/), /WITNESS is missing beside 0 flushes/);
+  await expectRefused(
+    closed,
+    (files) => drop(files, /^db/),
+    /WITNESS is missing, but there are 0 flushes/,
+  );
 });
 
 describe("one part that is out of date", () => {

@@ -121,7 +121,7 @@ describe("on disk", () => {
 
   test.each([
     { what: "fails", error: new Error("no space"), count: 0, says: "no space" },
-    { what: "takes nothing", error: null, count: 0, says: "the file takes no more bytes" },
+    { what: "takes nothing", error: null, count: 0, says: "no bytes could be written to the file" },
   ])("no write is accepted after one that $what", async ({ error, count, says }) => {
     const directory = directoryOf();
     const journal = openOnDisk(directory);

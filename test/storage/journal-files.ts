@@ -179,9 +179,9 @@ export function journalConformance(name: string, makePlace: () => JournalPlace):
     test("files are created one at a time, and each only once", async () => {
       await using journal = await makePlace().open();
       const making = journal.create(1, 10);
-      await expect(journal.create(2, 10)).rejects.toThrow(/second file/);
+      await expect(journal.create(2, 10)).rejects.toThrow(/another is still being created/);
       await making;
-      await expect(journal.create(1, 10)).rejects.toThrow(/has a file 1 already/);
+      await expect(journal.create(1, 10)).rejects.toThrow(/file 1 already exists/);
       await journal.create(2, 10);
       expect(await journal.list()).toEqual([1, 2]);
     });

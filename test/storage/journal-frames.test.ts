@@ -29,7 +29,7 @@ describe("intact frames that are inconsistent are reported as corruption:", () =
     {
       name: "a batch that is older than one before",
       change: { saved: 1 },
-      message: /flush 4 knows of batch 1, an earlier one of 2/,
+      message: /flush 4 refers to batch 1, but an earlier flush to batch 2/,
     },
     {
       name: "a batch that never was",
@@ -39,7 +39,7 @@ describe("intact frames that are inconsistent are reported as corruption:", () =
     {
       name: "a group that begins nowhere",
       change: { parts: [written({ group: 2 })] },
-      message: /flush 4 writes group 2, which begins nowhere/,
+      message: /flush 4 writes group 2, whose log has no start/,
     },
     {
       name: "a group that the database does not know",
@@ -49,7 +49,7 @@ describe("intact frames that are inconsistent are reported as corruption:", () =
     {
       name: "a term that runs backwards",
       change: { parts: [written({ hardState: { ...hardState, term: 1 } })] },
-      message: /term of group 1 ran backwards from 2 to 1/,
+      message: /term of group 1 went backwards from 2 to 1/,
     },
     {
       name: "an entry behind a gap",
@@ -88,27 +88,28 @@ describe("intact frames that are inconsistent are reported as corruption:", () =
     {
       name: "a base behind the end of the file before",
       change: { base: base({ last: { index: 6, term: 2 } }) },
-      message: /file 2 of the journal begins where group 1 ends at 6, and the file before it at 5/,
+      message:
+        /file 2 of the journal starts with group 1 at index 6, but the previous file ends at 5/,
     },
     {
       name: "a base before the end of the file before",
       change: { base: base({ last: { index: 4, term: 2 } }) },
-      message: /group 1 ends at 4, and the file before it at 5/,
+      message: /group 1 at index 4, but the previous file ends at 5/,
     },
     {
       name: "a base with another term",
       change: { base: base({ last: { index: 5, term: 1 } }) },
-      message: /file 2 of the journal begins where group 1/,
+      message: /file 2 of the journal starts with group 1/,
     },
     {
       name: "a base with another vote",
       change: { base: base({ hardState: { ...hardState, vote: 8 } }) },
-      message: /file 2 of the journal begins where group 1/,
+      message: /file 2 of the journal starts with group 1/,
     },
     {
       name: "a base with less that is committed",
       change: { base: base({ hardState: { ...hardState, commit: 2 } }) },
-      message: /file 2 of the journal begins where group 1/,
+      message: /file 2 of the journal starts with group 1/,
     },
   ];
   test.each(files)("$name", async ({ change, message }) => {

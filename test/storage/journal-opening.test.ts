@@ -108,8 +108,8 @@ describe("a flipped bit", () => {
           const says = [
             `flush ${number} in file ${file} of the journal is damaged`,
             `flush ${number} is missing before ${number + 1}`,
-            `file ${file} of the journal has no beginning`,
-            `file ${file + 1} of the journal begins where group 1 ends`,
+            `file ${file} of the journal has no valid first record`,
+            `file ${file + 1} of the journal starts with group 1 at index`,
           ];
           expect(
             says.some((text) => message.includes(text)),
@@ -208,7 +208,10 @@ describe("files", () => {
     const { file } = lastOf(disk);
     disk.journal.set(file + 1, new Uint8Array(64));
     disk.journal.set(file + 2, new Uint8Array(64));
-    await expectRefused(disk, new RegExp(`file ${file + 1} of the journal has no beginning`));
+    await expectRefused(
+      disk,
+      new RegExp(`file ${file + 1} of the journal has no valid first record`),
+    );
   });
 
   test("removed files that reappear after a crash, before a gap, are removed again", async () => {

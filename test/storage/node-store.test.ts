@@ -324,12 +324,12 @@ describe("a flush", () => {
     {
       name: "an older term",
       flush: { hardState: { term: 2, vote: 0, commit: 4 } },
-      message: /term ran backwards/,
+      message: /term went backwards/,
     },
     {
       name: "an older commit",
       flush: { hardState: { term: 3, vote: 7, commit: 3 } },
-      message: /commit ran backwards/,
+      message: /commit went backwards/,
     },
     {
       name: "a commit beyond the log",

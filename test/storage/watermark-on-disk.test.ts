@@ -91,7 +91,7 @@ test("short writes are continued to the end, and a write of zero bytes fails", a
   await witness.write(bytesOf(long));
   expect(textOf(await witness.read())).toBe(long);
   parts.bytesMax = 0;
-  await expect(witness.write(bytesOf("three"))).rejects.toThrow(/no more bytes/);
+  await expect(witness.write(bytesOf("three"))).rejects.toThrow(/no bytes could be written/);
   expect(textOf(await witness.read())).toBe(long);
   await witness.close();
 });

@@ -210,7 +210,7 @@ describe("opening", () => {
   test.each([1, 5, 9])("refuses when the record of batch %d of 10 is missing", async (number) => {
     const disk = await filled(10);
     await put(disk, saveKey(number), null);
-    await expectDamage(disk, /records of batches begin at 2|batch \d+ is missing/);
+    await expectDamage(disk, /batch records start at 2|batch \d+ is missing/);
   });
 
   test("refuses when the record of the newest batch is missing", async () => {
@@ -222,7 +222,7 @@ describe("opening", () => {
   test("refuses a foreign row among the batch records", async () => {
     const disk = await filled(10);
     await put(disk, "save/x", new Uint8Array(0));
-    await expectDamage(disk, /row "save\/x" is no record of a batch/);
+    await expectDamage(disk, /row "save\/x" is not a batch record/);
   });
 
   test("refuses a journal that ends before the flush of the WITNESS", async () => {

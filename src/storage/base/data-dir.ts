@@ -133,7 +133,7 @@ export class DataDir extends DataPaths {
       throw new InvalidArgumentError(
         {
           field: "dataDir",
-          expected: "a directory that is there or can be made, and may be written to",
+          expected: "a writable directory, or a path where one can be created",
           found: `${JSON.stringify(options.dataDir)}: ${cause.code ?? cause.message}`,
         },
         { cause },

@@ -69,8 +69,8 @@ class Damage extends Error {}
 function checkNumbers(record: GroupRecord, { saveNumber, flushNumber }: GroupSource): void {
   expectOrder({ "the record's batch": record.saveNumber }, { "the newest batch": saveNumber });
   expectOrder({ "the record's flush": record.flushNumber }, { "the newest flush": flushNumber });
-  expectOrder({ "the least": 1 }, { generation: record.generation });
-  expectOrder({ "the least": 1 }, { "replica id": record.replicaId });
+  expectOrder({ "the minimum": 1 }, { generation: record.generation });
+  expectOrder({ "the minimum": 1 }, { "replica id": record.replicaId });
 }
 
 /**
@@ -111,10 +111,10 @@ function checkLog(record: GroupRecord, { index, hardState }: LoadedLog): void {
   expectOrder({ commit: hardState.commit }, { last: lastIndex });
   expectOrder({ "the last entry's term": lastTerm }, { term: hardState.term });
   // A replica that waits for its first snapshot has neither entries nor state.
-  expectOrder({ "the least": appliedIndex === 0 ? 0 : 1 }, { "applied term": appliedTerm });
+  expectOrder({ "the minimum": appliedIndex === 0 ? 0 : 1 }, { "applied term": appliedTerm });
   if (index.term(appliedIndex) !== appliedTerm) {
     throw new Damage(
-      `entry ${appliedIndex} has term ${index.term(appliedIndex)}, the state was applied through one of ${appliedTerm}`,
+      `entry ${appliedIndex} has term ${index.term(appliedIndex)}, but the state was applied through term ${appliedTerm}`,
     );
   }
 }

@@ -73,7 +73,7 @@ export class Overlay implements StateReader {
   apply(changes: AppliedChanges, appliedIndex: number): void {
     invariant(
       appliedIndex >= this.#appliedIndex,
-      () => `applied index ran backwards from ${this.#appliedIndex} to ${appliedIndex}`,
+      () => `applied index went backwards from ${this.#appliedIndex} to ${appliedIndex}`,
     );
     this.#appliedIndex = appliedIndex;
     const { keys, values, tails } = changes;

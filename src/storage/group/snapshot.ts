@@ -112,7 +112,7 @@ export class GroupSnapshot {
 
   async #trackedRead(number: number): Promise<Uint8Array> {
     if (this.#closing !== null) {
-      throw new SnapshotFailedError({ group: this.group, reason: "it was given up by its sender" });
+      throw new SnapshotFailedError({ group: this.group, reason: "its sender abandoned it" });
     }
     const reading = this.#read(number);
     this.#reading.add(reading);

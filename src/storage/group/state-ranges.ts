@@ -83,7 +83,7 @@ export class StateRanges {
 
   /** Starts staging a new range and returns its generation. */
   startStaging(): number {
-    invariant(this.#staged === null, () => `generation ${this.#staged} is being filled already`);
+    invariant(this.#staged === null, () => `generation ${this.#staged} is already being filled`);
     this.#newest += 1;
     this.#staged = this.#newest;
     return this.#newest;

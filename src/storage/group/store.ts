@@ -478,13 +478,13 @@ function checkSave({ state, staged }: GroupSave, base: SaveBase): void {
       staged.generation === ranges.staged,
       () => `rows for generation ${staged.generation}, ${ranges.staged} is being filled`,
     );
-    invariant(staged.keys.length === staged.values.length, "rows have as many values as keys");
+    invariant(staged.keys.length === staged.values.length, "rows must have as many values as keys");
   }
   if (state === null) return;
   const { appliedIndex, generation, changes } = state;
   invariant(
     appliedIndex >= record.appliedIndex,
-    () => `applied ran backwards from ${record.appliedIndex} to ${appliedIndex}`,
+    () => `applied went backwards from ${record.appliedIndex} to ${appliedIndex}`,
   );
   invariant(
     appliedIndex <= index.lastIndex,
@@ -496,7 +496,7 @@ function checkSave({ state, staged }: GroupSave, base: SaveBase): void {
   );
   invariant(
     changes.keys.length === changes.values.length,
-    "state changes have as many values as keys",
+    "state changes must have as many values as keys",
   );
 }
 
@@ -510,7 +510,7 @@ function checkEntries(
   const committed = installed?.index ?? logState.hardState.commit;
   invariant(
     first.index <= lastIndex + 1,
-    () => `entry ${first.index} leaves a gap behind ${lastIndex}`,
+    () => `entry ${first.index} leaves a gap after ${lastIndex}`,
   );
   invariant(
     first.index > committed,
@@ -533,10 +533,10 @@ function checkEntries(
 }
 
 function checkHardState(old: HardState, { term, vote, commit }: HardState): void {
-  invariant(term >= old.term, () => `term ran backwards from ${old.term} to ${term}`);
+  invariant(term >= old.term, () => `term went backwards from ${old.term} to ${term}`);
   invariant(
     term > old.term || vote === old.vote || old.vote === NO_PEER,
     () => `the vote of term ${term} changed from ${old.vote} to ${vote}`,
   );
-  invariant(commit >= old.commit, () => `commit ran backwards from ${old.commit} to ${commit}`);
+  invariant(commit >= old.commit, () => `commit went backwards from ${old.commit} to ${commit}`);
 }

@@ -90,7 +90,7 @@ export class JournalOnDisk implements JournalFiles {
 
   async create(file: number, bytes: number): Promise<void> {
     this.#expectOpen();
-    invariant(!this.#isCreating, "a second file of the journal is made before the first is there");
+    invariant(!this.#isCreating, "a journal file is created while another is still being created");
     invariant(Number.isSafeInteger(bytes) && bytes >= 0, () => `a file of ${bytes} bytes`);
     this.#isCreating = true;
     try {
@@ -130,7 +130,7 @@ export class JournalOnDisk implements JournalFiles {
     return new Promise((resolve, reject) => {
       this.#expectOpen();
       if (this.#failure !== null) throw this.#failure;
-      invariant(this.#pending === null, "a second write began before the first was durable");
+      invariant(this.#pending === null, "a second write started before the first was durable");
       invariant(Number.isSafeInteger(at) && at >= 0, () => `a write at ${at}`);
       const descriptor = this.#openToWrite(file);
       const pending: PendingWrite = { file, descriptor, at, bytes, done: 0, resolve, reject };
@@ -164,7 +164,7 @@ export class JournalOnDisk implements JournalFiles {
       while (pending.done < bytes.length) {
         const { done } = pending;
         const count = writeSync(descriptor, bytes, done, bytes.length - done, at + done);
-        if (count === 0) throw new Error("the file takes no more bytes");
+        if (count === 0) throw new Error("no bytes could be written to the file");
         pending.done += count;
       }
       if (!WRITES_ARE_SYNCED) fdatasyncSync(descriptor);
@@ -181,7 +181,7 @@ export class JournalOnDisk implements JournalFiles {
     if (error !== null) return this.#finishWrite(error);
     pending.done += count;
     if (pending.done < pending.bytes.length) {
-      if (count === 0) return this.#finishWrite(new Error("the file takes no more bytes"));
+      if (count === 0) return this.#finishWrite(new Error("no bytes could be written to the file"));
       return this.#writeRest(pending);
     }
     if (WRITES_ARE_SYNCED) return this.#finishWrite(null);
@@ -248,7 +248,7 @@ export class JournalOnDisk implements JournalFiles {
 
   async #create(file: number, bytes: number): Promise<void> {
     const path = this.#pathOf(file);
-    invariant(!(await exists(path)), () => `the journal has a file ${file} already`);
+    invariant(!(await exists(path)), () => `journal file ${file} already exists`);
     await this.#makeDirectory();
     const spare = join(this.#directory, SPARE_NAME);
     const spareBytes = (await exists(spare)) ? (await stat(spare)).size : -1;

@@ -295,7 +295,7 @@ function foundBase(record: raftwork.IJournalBase | null | undefined): JournalBas
     if (origin === null) {
       throw new MalformedBytesError({
         field: "journal.base",
-        expected: `where group ${group} stands`,
+        expected: `the log position of group ${group}`,
         found: "none",
       });
     }

@@ -133,7 +133,7 @@ export class Journal {
    * @throws {StorageFailedError} when the write failed; all later appends fail too.
    */
   async append(flush: JournalFlush): Promise<readonly (readonly EntryPosition[])[]> {
-    invariant(!this.#isAppending, "a second append began before the first was durable");
+    invariant(!this.#isAppending, "a second append started before the first was durable");
     this.#isAppending = true;
     const { parts, saved } = flush;
     const position = this.#position;

@@ -66,7 +66,7 @@ export async function loadJournal(files: JournalFiles): Promise<LoadedJournal | 
     if (found === null) {
       // Only the last file can have been created but not yet written.
       if (file !== numbers.at(-1))
-        throw new JournalDamage(`file ${file} of the journal has no beginning`);
+        throw new JournalDamage(`file ${file} of the journal has no valid first record`);
       hasNext = end !== null;
     } else {
       end = { file, size, ...found };
@@ -74,7 +74,7 @@ export async function loadJournal(files: JournalFiles): Promise<LoadedJournal | 
   }
   if (end === null) {
     if (leftOver.length === 0) return null;
-    throw new JournalDamage(`the journal has no beginning behind file ${leftOver.at(-1)}`);
+    throw new JournalDamage(`the journal has no valid file after file ${leftOver.at(-1)}`);
   }
   const [firstFile = end.file] = numbers;
   return { ...reader.result(), ...end, firstFile, leftOver, hasNext };
@@ -120,7 +120,7 @@ class JournalReader {
   }
 
   result(): Pick<LoadedJournal, "identity" | "number" | "saved" | "groups" | "pins"> {
-    if (this.#identity === null) throw new JournalDamage("the journal says not whose it is");
+    if (this.#identity === null) throw new JournalDamage("the journal has no node identity");
     return {
       identity: this.#identity,
       number: this.#number,
@@ -163,8 +163,8 @@ class JournalReader {
       found.hardState.commit <= hardState.commit;
     if (!isSame) {
       throw new JournalDamage(
-        `file ${file} of the journal begins where group ${group} ends at ${last.index}, ` +
-          `and the file before it at ${index.lastIndex}`,
+        `file ${file} of the journal starts with group ${group} at index ${last.index}, ` +
+          `but the previous file ends at ${index.lastIndex}`,
       );
     }
   }
@@ -175,7 +175,7 @@ class JournalReader {
     }
     if (saved < this.#saved) {
       throw new JournalDamage(
-        `flush ${number} knows of batch ${saved}, an earlier one of ${this.#saved}`,
+        `flush ${number} refers to batch ${saved}, but an earlier flush to batch ${this.#saved}`,
       );
     }
     this.#number = number;
@@ -189,13 +189,15 @@ class JournalReader {
     const log: LoadedLog | undefined =
       origin === null ? known : { hardState, toldIndex, ...emptyLog(origin) };
     if (log === undefined) {
-      throw new JournalDamage(`flush ${this.#number} writes group ${group}, which begins nowhere`);
+      throw new JournalDamage(
+        `flush ${this.#number} writes group ${group}, whose log has no start`,
+      );
     }
     if (origin !== null) this.#pins.forget(group);
     const before = known?.hardState ?? { term: 0, commit: 0 };
     if (hardState.term < before.term) {
       throw new JournalDamage(
-        `the term of group ${group} ran backwards from ${before.term} to ${hardState.term}`,
+        `the term of group ${group} went backwards from ${before.term} to ${hardState.term}`,
       );
     }
     const committed = origin?.index ?? before.commit;

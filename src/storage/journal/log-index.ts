@@ -82,9 +82,9 @@ export class LogIndex {
     const { index, term, bytes } = entry;
     invariant(
       index === this.#lastIndex + 1,
-      () => `entry ${index} appended behind ${this.#lastIndex}`,
+      () => `entry ${index} appended after ${this.#lastIndex}`,
     );
-    invariant(term >= this.lastTerm, () => `term ${term} appended behind ${this.lastTerm}`);
+    invariant(term >= this.lastTerm, () => `term ${term} appended after ${this.lastTerm}`);
     if (term > this.lastTerm) {
       this.#runStarts.push(index);
       this.#runTerms.push(term);

@@ -26,7 +26,7 @@ export async function checkLevelDirectory(directory: string): Promise<LevelState
   if (!names.includes("CURRENT")) {
     const orphan = names.find((name) => /^\d+\.(?:log|ldb|sst)$/.test(name));
     if (orphan === undefined) return "missing";
-    throw new LevelDamage(`the file CURRENT is missing beside ${orphan}`);
+    throw new LevelDamage(`the file CURRENT is missing, but ${orphan} exists`);
   }
   const manifest = await readLevelManifest(directory);
   await checkTables(directory, names, manifest);
@@ -102,7 +102,7 @@ async function checkWriteAheadFiles(
         },
       );
       if (records > 0 && torn !== null) {
-        throw new LevelDamage(`it has ${records} records behind the incomplete one in ${torn}`);
+        throw new LevelDamage(`it has ${records} records after the incomplete one in ${torn}`);
       }
       if (tornAt !== null) torn = name;
     });
@@ -353,7 +353,7 @@ async function readBlock(
 ): Promise<Uint8Array> {
   const bytes = handle.size + TRAILER_BYTES;
   if (handle.offset + bytes > fileBytes) {
-    throw new LevelDamage(`the block at ${handle.offset} ends behind the file`);
+    throw new LevelDamage(`the block at ${handle.offset} extends past the end of the file`);
   }
   const block = await readAt(file, handle.offset, bytes);
   checkBlock(block, 0, handle);

@@ -128,7 +128,7 @@ export class LevelStore implements KeyValueStore {
   async write(batch: WriteBatch): Promise<void> {
     this.#expectOpen();
     if (this.#failure !== null) throw this.#failure;
-    invariant(this.#writing === null, "a second write began before the first was durable");
+    invariant(this.#writing === null, "a second write started before the first was durable");
     const writing = this.#write(batch);
     this.#writing = writing;
     try {
@@ -147,7 +147,7 @@ export class LevelStore implements KeyValueStore {
   }
 
   async #write({ keys, values, seal }: WriteBatch): Promise<void> {
-    invariant(keys.length === values.length, "a batch has as many values as keys");
+    invariant(keys.length === values.length, "a batch must have as many values as keys");
     const batch = this.#database.batch();
     for (let row = 0; row < keys.length; row += 1) {
       if (row > 0 && row % ROWS_AT_ONCE === 0) await nextTurn();

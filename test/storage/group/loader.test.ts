@@ -75,12 +75,12 @@ describe("opening refuses a group whose", () => {
     {
       name: "applied entry is of another term",
       change: { appliedTerm: 1 },
-      message: /entry 3 has term 2, the state was applied through one of 1/,
+      message: /entry 3 has term 2, but the state was applied through term 1/,
     },
     {
       name: "applied entry has no term",
       change: { appliedTerm: 0 },
-      message: /the least 1 is above applied term 0/,
+      message: /the minimum 1 is above applied term 0/,
     },
     {
       name: "record is of a batch that never was",

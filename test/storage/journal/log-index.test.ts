@@ -53,7 +53,7 @@ describe("LogIndex refuses", () => {
   const index = new LogIndex({ index: 5, term: 2 });
   index.append({ index: 6, term: 3, bytes: 1 });
   test.each([
-    ["a gap", () => index.append({ index: 8, term: 3, bytes: 1 }), /8 appended behind 6/],
+    ["a gap", () => index.append({ index: 8, term: 3, bytes: 1 }), /8 appended after 6/],
     ["a falling term", () => index.append({ index: 7, term: 2, bytes: 1 }), /term 2/],
     ["the term of what is gone", () => index.term(4), /outside of \[5, 6\]/],
     ["the term of what is not there", () => index.term(7), /outside of \[5, 6\]/],
