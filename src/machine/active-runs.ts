@@ -269,7 +269,7 @@ export class ActiveRuns {
   add(run: NewRun): MachineRun {
     invariant(
       !this.#byWorkflowId.has(run.workflowId),
-      () => `workflow id ${run.workflowId} has an active run already`,
+      () => `workflow id ${run.workflowId} already has an active run`,
     );
     const added = new MachineRun(run, this.#workflow(run));
     this.#byWorkflowId.set(added.workflowId, added);

@@ -71,7 +71,10 @@ export function notifyParent(
   changes: BatchChanges,
 ): void {
   const link = parentOf(run, changes);
-  invariant(link !== undefined, () => `${run.workflowId} has a parent, and no row says which`);
+  invariant(
+    link !== undefined,
+    () => `${run.workflowId} is a child, but its parent row is missing`,
+  );
   changes.removeReadable(parentKey(run));
   if (status === "continuedAsNew") return;
   const parent = changes.runs.get(link.workflowId);

@@ -259,7 +259,7 @@ export class Machine {
     this.#endedRuns = changes.endedRuns;
     changes.put(MACHINE_KEY, encodeMachineRecord({ machineTime, endedRuns: this.#endedRuns }));
     this.#isApplying = false;
-    invariant(changes.results.length === entries.length, "each command has one result");
+    invariant(changes.results.length === entries.length, "expected one result per command");
     return changes.done(batch.index);
   }
 
@@ -282,7 +282,10 @@ export class Machine {
       case "Resume":
         return applyCall({ ...entry, command }, changes);
       case "Terminate":
-        invariant("requestId" in command, "a terminate without a request id is the run's own");
+        invariant(
+          "requestId" in command,
+          "a Terminate without a request id must come from the run itself",
+        );
         return applyCall({ ...entry, command }, changes);
       case "Deliver":
         return applyDeliver(command, changes);
@@ -297,7 +300,7 @@ export class Machine {
       case "MemberPublish":
         return applyMemberChange(command, changes);
       default:
-        throw new InvariantError(`${command.type} is a command of a run's own`);
+        throw new InvariantError(`${command.type} must come from the run itself`);
     }
   }
 

@@ -163,7 +163,10 @@ export function recordAttemptWorker(
   if (attempt <= (before?.attempt ?? 0) || isBefore(attempt, before)) return REPEATED;
   startAttempt(run, command, changes);
   const started = run.pending(key);
-  invariant(started?.progress?.startedAttempt === attempt, () => `attempt ${attempt} has begun`);
+  invariant(
+    started?.progress?.startedAttempt === attempt,
+    () => `attempt ${attempt} has already started`,
+  );
   const details = storedDetails(run, started, changes);
   const progress = { ...started.progress, replicaId };
   putOperation(run, { ...started, progress }, { details, changes });

@@ -61,7 +61,10 @@ export function holdRequest(
   changes: BatchChanges,
 ): void {
   const run = changes.runs.get(workflowId);
-  invariant(run?.runNumber === record.runNumber, () => `${workflowId} has not taken the request`);
+  invariant(
+    run?.runNumber === record.runNumber,
+    () => `${workflowId} has not accepted the request`,
+  );
   changes.putReadable(
     requestKey(workflowId, requestId),
     encodeRequestRecord({ ...record, kept: true }),

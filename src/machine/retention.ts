@@ -165,7 +165,7 @@ export class RetentionPlan {
   #takeHeld(rows: readonly StateRow[]): void {
     const { state } = this.#input;
     const run = this.#selected?.find(({ holdsRequests }) => holdsRequests);
-    invariant(run !== undefined, "requests were scanned for no run");
+    invariant(run !== undefined, "requests were scanned without a run");
     const capacity = RETIRE_REQUESTS_MAX - this.#heldCount;
     const requestIds = rows
       .slice(0, capacity)

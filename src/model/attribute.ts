@@ -209,7 +209,7 @@ export function parseAttributeKey(key: string): { value: SingleValue; place: str
   if (value !== undefined && begin > 0) return { value, place: key.slice(end + 1) };
   throw new MalformedBytesError({
     field: "state key",
-    expected: "a key as model/attribute.ts makes it",
+    expected: "a key in the format of model/attribute.ts",
     found: JSON.stringify(key.slice(0, 200)),
   });
 }

@@ -11,7 +11,7 @@ const LOW = 16 ** LOW_DIGITS;
 
 /** Encodes a number so that the strings sort like the numbers: 0 is "10", 255 is "2ff", 2^53 - 1 is "e1fff…". */
 export function orderedNumber(value: number): string {
-  invariant(Number.isSafeInteger(value), `${value} is no safe integer`);
+  invariant(Number.isSafeInteger(value), `${value} is not a safe integer`);
   invariant(value >= 0, `${value} is negative`);
   if (value < LOW) {
     const digits = value.toString(16);
@@ -59,7 +59,7 @@ export function parseNumber(text: string | undefined, key: string): number {
 export function malformedKey(key: string): MalformedBytesError {
   return new MalformedBytesError({
     field: "state key",
-    expected: "a key as model/state-keys.ts makes it",
+    expected: "a key in the format of model/state-keys.ts",
     found: JSON.stringify(key.slice(0, 200)),
   });
 }

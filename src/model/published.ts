@@ -77,7 +77,9 @@ export function publishedFromWire(
     name: name(one.name, `${field}.name`),
     versions: (one.versions ?? []).map((version) => {
       const checked = uint32(version, `${field}.versions`);
-      return checked === 0 ? malformed(`${field}.versions`, "a version from 1 on", "0") : checked;
+      return checked === 0
+        ? malformed(`${field}.versions`, "a version of at least 1", "0")
+        : checked;
     }),
   }));
 }

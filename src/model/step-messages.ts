@@ -259,7 +259,8 @@ function endFromWire(wire: raftwork.StepReport.$Properties): ReportedEnd {
     return { type: "gone", why: choice(GONE, gone - 1, "StepReport.gone") };
   }
   if (lasts === true) return { type: "lasts" };
-  if (!isPresent(heartbeat)) malformed("StepReport.what", "what has become of it", "nothing");
+  if (!isPresent(heartbeat))
+    malformed("StepReport.what", "the attempt's status or outcome", "nothing");
   return { type: "heartbeat", details: bytes(heartbeat, "StepReport.heartbeat").slice() };
 }
 

@@ -110,14 +110,14 @@ function learnCommit(peer: Peer, response: Message): boolean {
   }
   peer.logger?.info(
     { id: peer.id, term: peer.term, commit },
-    "gave up election: learned of a change",
+    "abandoned election: learned of a configuration change",
   );
   peer.becomeFollower(peer.term, NO_PEER);
   return true;
 }
 
 function campaign(peer: Peer, kind: CampaignKind): void {
-  invariant(peer.isPromotable(), `${peer.id} campaigns and may not`);
+  invariant(peer.isPromotable(), `${peer.id} campaigns but is not promotable`);
   if (kind === "preVote") peer.becomePreCandidate();
   else peer.becomeCandidate();
   const term = kind === "preVote" ? peer.term + 1 : peer.term;

@@ -61,7 +61,7 @@ export function followLeader(peer: Peer, message: Message): void {
       handleSnapshot(peer, message);
       break;
     default:
-      invariant(false, `${message.type} is no word of a leader`);
+      invariant(false, `${message.type} is not a leader's message`);
   }
 }
 
@@ -90,7 +90,7 @@ function handleAppend(peer: Peer, message: Message): void {
   // The hint skips the part of this log that cannot be in the leader's: entries with a greater term than the leader has at this index. The
   // leader does the same on its side.
   const hint = log.findConflictByTerm(Math.min(index, log.lastIndex()), logTerm);
-  peer.logger?.debug({ id: peer.id, index, logTerm, hint: hint.index }, "refused entries");
+  peer.logger?.debug({ id: peer.id, index, logTerm, hint: hint.index }, "rejected entries");
   peer.send({
     type: "appendResponse",
     to: from,
@@ -105,7 +105,7 @@ function handleSnapshot(peer: Peer, message: Message): void {
   const { snapshot, from } = message;
   invariant(snapshot !== null, "a snapshot message without a snapshot");
   const restored = restoreSnapshot(peer, snapshot);
-  peer.logger?.info({ id: peer.id, index: snapshot.index, restored }, "took snapshot message");
+  peer.logger?.info({ id: peer.id, index: snapshot.index, restored }, "handled snapshot message");
   const index = restored ? peer.log.lastIndex() : peer.log.committed;
   peer.send({ type: "appendResponse", to: from, index });
 }

@@ -24,7 +24,7 @@ export function applyConfChange(peer: Peer, change: ConfChange): ConfState {
   const { configuration, progress } = peer.tracker;
   const outcome = changeConfiguration({ configuration, progress }, change, changeBase(peer));
   invariant(!("refused" in outcome), () =>
-    "refused" in outcome ? `a committed configuration change is wrong: ${outcome.refused}` : "",
+    "refused" in outcome ? `a committed configuration change is invalid: ${outcome.refused}` : "",
   );
   return switchConfiguration(peer, outcome);
 }

@@ -123,7 +123,7 @@ export class Progress {
 
   /** Records that an append message with `entries` entries of `bytes` bytes was sent. */
   sentEntries(entries: number, bytes: number): void {
-    invariant(this.#state !== "snapshot", "append message sent while a snapshot is on its way");
+    invariant(this.#state !== "snapshot", "append message sent while a snapshot is in flight");
     if (this.#state === "probe") {
       if (entries > 0) this.#paused = true;
       return;

@@ -185,11 +185,11 @@ export function assertConfiguration(configuration: Configuration, progress: Prog
   }
   for (const id of progress.keys()) {
     const isMember = incoming.includes(id) || outgoing.includes(id) || learners.includes(id);
-    invariant(isMember, `progress of ${id}, which is no member`);
+    invariant(isMember, `progress of ${id}, which is not a member`);
   }
   for (const id of learnersNext) {
-    invariant(outgoing.includes(id), `next learner ${id} is no outgoing voter`);
-    invariant(!learners.includes(id), `next learner ${id} is a learner already`);
+    invariant(outgoing.includes(id), `next learner ${id} is not an outgoing voter`);
+    invariant(!learners.includes(id), `next learner ${id} is already a learner`);
   }
   for (const id of learners) {
     invariant(!incoming.includes(id), `learner ${id} is a voter`);

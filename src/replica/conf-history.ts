@@ -52,7 +52,7 @@ export class ConfHistory {
   /** The core's current configuration. */
   get newest(): ConfState {
     const last = this.#states.at(-1);
-    invariant(last !== undefined, "a group has a configuration");
+    invariant(last !== undefined, "the group has no configuration");
     return last.confState;
   }
 

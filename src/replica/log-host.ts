@@ -219,7 +219,7 @@ export class LogHost implements ReplicaHost<Replica> {
   fail(error: unknown): void {
     if (this.#isClosed) return;
     this.#stop();
-    this.#logger.error({ err: error }, "the log host stopped: nothing is acknowledged any more");
+    this.#logger.error({ err: error }, "the log host stopped: no more writes are acknowledged");
     this.#options.onFatal?.(error);
   }
 

@@ -139,7 +139,7 @@ export class ProposalQueue {
       this.#placed.set(entry.index, { term: entry.term, tickets: mine.tickets, bytes: mine.bytes });
       next += 1;
     }
-    invariant(next === this.#unplaced.length, "an entry that the core took is not in its log");
+    invariant(next === this.#unplaced.length, "an entry that the core accepted is not in its log");
     this.#unplaced = [];
   }
 

@@ -117,7 +117,7 @@ export class Replica implements ReplicatedLog {
   }
 
   open(sink: LogSink, loaded: { machineTime: number }): void {
-    invariant(this.#sink === null, "the stream of a group is opened once");
+    invariant(this.#sink === null, "the stream of a group was opened twice");
     invariant(!this.#isClosed, "the log is closed");
     this.#sink = sink;
     const machineTime = Math.max(loaded.machineTime, newestMachineTime(this.#store));
@@ -307,7 +307,7 @@ export class Replica implements ReplicatedLog {
   }
 
   #exclusively(work: () => void): void {
-    invariant(!this.#isWorking, "a replica was entered while it worked");
+    invariant(!this.#isWorking, "reentrant call into a replica");
     this.#isWorking = true;
     work();
     // Not in a finally: after an exception the node stops, this replica must not be entered again.

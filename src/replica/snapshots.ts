@@ -91,7 +91,7 @@ export class Snapshots<R> {
 
   /** Aborts outgoing snapshots when leadership is lost: no peer would accept them. */
   lostLeadership(): void {
-    this.#sender.abort("this node leads no more");
+    this.#sender.abort("this node is no longer the leader");
   }
 
   /**
@@ -110,7 +110,7 @@ export class Snapshots<R> {
       throw new MalformedBytesError({ field: "message", expected, found: `${type} to ${to}` });
     }
     if (message.term < term) {
-      const reason = `it is of term ${message.term}, this is term ${term}`;
+      const reason = `it is from term ${message.term}, the current term is ${term}`;
       throw new SnapshotFailedError({ group, reason });
     }
     if ((message.snapshot?.index ?? Infinity) <= commit) return;
@@ -178,7 +178,7 @@ export class Snapshots<R> {
 
   /** Aborts all transfers when the node closes. */
   close(): void {
-    this.#sender.abort("the node closes");
+    this.#sender.abort("the node is closing");
     this.#receiver.close();
   }
 }
@@ -283,7 +283,7 @@ class SnapshotSender<R> {
     for (const transfer of this.#transfers.values()) {
       transfer.quietTicks += ticks;
       if (transfer.quietTicks < this.#stallTicks) continue;
-      transfer.abort.abort(this.#failed("nobody has taken a chunk for too long"));
+      transfer.abort.abort(this.#failed("timed out waiting for the receiver to read a chunk"));
     }
     if (this.#holds.size === 0) return;
     const { progress } = node.status();
@@ -316,12 +316,14 @@ class SnapshotSender<R> {
     let ok = false;
     try {
       signal.throwIfAborted();
-      const sending = host.sendSnapshot?.(outgoing) ?? Promise.reject(this.#failed("no way"));
+      const sending =
+        host.sendSnapshot?.(outgoing) ??
+        Promise.reject(this.#failed("this node has no transport for snapshots"));
       await settledUnless(signal, sending);
       ok = true;
       logger.info({ to, index: snapshot.index }, "sent a snapshot");
     } catch (error) {
-      logger.warn({ to, index: snapshot.index, err: error }, "a snapshot was not sent");
+      logger.warn({ to, index: snapshot.index, err: error }, "failed to send a snapshot");
     } finally {
       await snapshot.close();
     }
@@ -492,7 +494,7 @@ export class SnapshotReceiver {
       incoming !== null &&
         incoming.phase === "handed" &&
         incoming.snapshot.index === snapshot.index,
-      () => `the core installs a snapshot at ${snapshot.index} whose state is not here`,
+      () => `the core installs a snapshot at ${snapshot.index} whose state was not received`,
     );
     incoming.phase = "switching";
     const { index, term, confState } = snapshot;
@@ -502,13 +504,16 @@ export class SnapshotReceiver {
   /** Abandons the snapshot if its message is among those that the core has stepped without accepting it: the core has something newer. */
   maybeRefused(messages: readonly Message[]): void {
     if (this.#incoming?.phase !== "handed" || !messages.includes(this.#incoming.message)) return;
-    this.#abandon("the group went on without it");
+    this.#abandon("the group no longer needs it");
   }
 
   /** Called when the switch is durable. Returns the snapshot's header. */
   switched(): SnapshotHeader {
     const incoming = this.#incoming;
-    invariant(incoming?.phase === "switching", "a switch that nobody had asked for");
+    invariant(
+      incoming?.phase === "switching",
+      "a snapshot switch completed that was not requested",
+    );
     this.#incoming = null;
     return incoming.header;
   }
@@ -521,13 +526,13 @@ export class SnapshotReceiver {
     if (incoming === null || incoming.phase !== "receiving") return;
     incoming.quietTicks += ticks;
     if (incoming.quietTicks >= this.#options.stallTicks)
-      this.#abandon("no chunk came for too long");
+      this.#abandon("timed out waiting for a chunk");
   }
 
   /** Fails the current snapshot and accepts no more. */
   close(): void {
     this.#isClosed = true;
-    const error = this.#failed("the node closes");
+    const error = this.#failed("the node is closing");
     this.#incoming?.fail?.(error);
     this.#waiting?.reject(error);
     this.#writing?.reject(error);
@@ -539,7 +544,7 @@ export class SnapshotReceiver {
   #startOrResume(message: Message): Incoming {
     const { store } = this.#options;
     const { snapshot, from } = message;
-    if (this.#isClosed) throw this.#failed("the node closes");
+    if (this.#isClosed) throw this.#failed("the node is closing");
     if (snapshot === null) {
       const field = "message.snapshot";
       throw new MalformedBytesError({ field, expected: "a snapshot", found: "none" });
@@ -560,8 +565,8 @@ export class SnapshotReceiver {
       const isNewer =
         message.term > known.message.term ||
         (message.term === known.message.term && snapshot.index > known.snapshot.index);
-      if (known.isRunning && !isNewer) throw this.#failed("one is on its way already");
-      this.#abandon("another one is preferred");
+      if (known.isRunning && !isNewer) throw this.#failed("another one is already being received");
+      this.#abandon("another one replaced it");
     }
     const incoming: Incoming = {
       message,
@@ -612,12 +617,12 @@ export class SnapshotReceiver {
 
   /** Must be checked after each `await`: other code may run between the end of a wait and its continuation. */
   #throwIfAbandoned(incoming: Incoming): void {
-    if (this.#incoming !== incoming || this.#isClosed) throw this.#failed("it was given up");
+    if (this.#incoming !== incoming || this.#isClosed) throw this.#failed("it was abandoned");
   }
 
   #stage({ generation }: Incoming, { keys, values }: SnapshotChunk): Promise<void> {
     if (keys.length === 0) return Promise.resolve();
-    invariant(this.#waiting === null, "a chunk came while another one waits for the disk");
+    invariant(this.#waiting === null, "a chunk arrived while another one is being written");
     return new Promise((resolve, reject) => {
       this.#waiting = { rows: { generation, keys, values }, resolve, reject };
       this.#options.onWork();
@@ -628,7 +633,7 @@ export class SnapshotReceiver {
     const incoming = this.#incoming;
     if (incoming === null) return;
     const { from, snapshot } = incoming;
-    this.#options.logger.warn({ from, index: snapshot.index, reason }, "gave up a snapshot");
+    this.#options.logger.warn({ from, index: snapshot.index, reason }, "abandoned a snapshot");
     this.#incoming = null;
     // Rows that are already being written are removed with the rest afterwards.
     this.#waiting = null;

@@ -102,10 +102,7 @@ export class StorageWork {
   /** Queues a storage-append message of the core. `installed` is the switch to its snapshot, if it has one. */
   append(message: Message, installed: SnapshotSwitch | null = null): void {
     const hasSnapshot = message.snapshot !== null;
-    invariant(
-      hasSnapshot === (installed !== null),
-      "a switch comes with its snapshot, and with no other",
-    );
+    invariant(hasSnapshot === (installed !== null), "a switch and its snapshot must come together");
     if (installed !== null) {
       // The snapshot replaces log and state, so pending writes can be dropped.
       this.#entries = [];

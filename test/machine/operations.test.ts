@@ -345,6 +345,6 @@ describe("a machine that was loaded from the state", () => {
     const run = bench.machine.activeRun("order-1");
     expect(run).toBeDefined();
     if (run !== undefined)
-      expect(() => bench.machine.restoreRun(run)).toThrow("active run already");
+      expect(() => bench.machine.restoreRun(run)).toThrow("already has an active run");
   });
 });
