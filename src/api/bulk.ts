@@ -85,7 +85,7 @@ export async function forEachRun(
   checkFunction("forEachRun: action", action);
   if (onProgress !== undefined) checkFunction("forEachRun.onProgress", onProgress);
   if (!(Number.isInteger(concurrency) && concurrency >= 1 && concurrency <= CONCURRENCY_MAX)) {
-    const expected = `a whole number of 1 to ${CONCURRENCY_MAX}`;
+    const expected = `a whole number from 1 to ${CONCURRENCY_MAX}`;
     const found = describeValue(concurrency);
     throw new InvalidArgumentError({ field: "forEachRun.concurrency", expected, found });
   }

@@ -195,7 +195,7 @@ export function checkVersion(version: unknown, field: string): asserts version i
   if (Number.isInteger(version) && Number(version) >= 1 && Number(version) <= VERSION_MAX) return;
   throw new InvalidArgumentError({
     field,
-    expected: `a whole number of 1 to ${VERSION_MAX}`,
+    expected: `a whole number from 1 to ${VERSION_MAX}`,
     found: describeValue(version),
   });
 }
@@ -204,7 +204,8 @@ function checkFunction<Fn>(name: string, fn: Fn): Fn {
   if (typeof fn === "function" && fn.constructor === AsyncFunction) return fn;
   throw new InvalidArgumentError({
     field: `the function of workflow ${JSON.stringify(name)}`,
-    expected: "a native async function: with the word async, compiled to ES2017 or later",
+    expected:
+      "a native async function: declared with the async keyword and compiled to ES2017 or later",
     found: typeof fn === "function" ? `a ${fn.constructor.name}` : describeValue(fn),
   });
 }
@@ -228,7 +229,7 @@ function checkMessages<T extends Record<string, { readonly type: string }>>(
     if ((message as { type?: unknown } | null)?.type === type) continue;
     throw new InvalidArgumentError({
       field: `${where}.${name}`,
-      expected: `what ${type}() returned`,
+      expected: `a value returned by ${type}()`,
       found: describeValue(message),
     });
   }

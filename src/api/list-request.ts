@@ -107,7 +107,7 @@ function checkLimit(limit: number = LIST_RUNS_DEFAULT): number {
   if (Number.isInteger(limit) && limit >= 1 && limit <= LIST_RUNS_MAX) return limit;
   throw new InvalidArgumentError({
     field: "listRuns.limit",
-    expected: `a whole number of 1 to ${LIST_RUNS_MAX}`,
+    expected: `a whole number from 1 to ${LIST_RUNS_MAX}`,
     found: describeValue(limit),
   });
 }
@@ -116,7 +116,7 @@ function checkCursor(cursor: string | undefined): string | null {
   if (cursor === undefined || typeof cursor === "string") return cursor ?? null;
   throw new InvalidArgumentError({
     field: "listRuns.cursor",
-    expected: "a text",
+    expected: "a string",
     found: describeValue(cursor),
   });
 }
@@ -150,7 +150,7 @@ function conditionOf(field: string, name: string, wanted: WantedAttribute): Attr
       return { name, anyOf: values.map((value) => checkValue(field, value)) };
     }
     const expected = `a list of 1 to ${VALUES_MAX} values`;
-    throw new InvalidArgumentError({ field, expected, found: `${values.length} of them` });
+    throw new InvalidArgumentError({ field, expected, found: `${values.length} values` });
   }
   if (typeof wanted !== "object" || wanted instanceof Date) {
     return { name, anyOf: [checkValue(field, wanted)] };
@@ -181,7 +181,7 @@ function rangeOf(field: string, name: string, { from, below }: WantedRange): Att
     throw new InvalidArgumentError({ field, expected, found: "an object without any of these" });
   }
   if (start !== undefined && kindOf(start) !== kindOf(end)) {
-    const expected = `${kindOf(start)}, as from is`;
+    const expected = `${kindOf(start)}, the same type as from`;
     throw new InvalidArgumentError({ field: `${field}.below`, expected, found: kindOf(end) });
   }
   return { name, within: { from: start, below: end } };
@@ -198,7 +198,7 @@ function checkBound(field: string, value: unknown): SingleValue {
 function checkValue(field: string, value: WantedValue): SingleValue {
   if (!Array.isArray(value)) return checkAttribute(field, value) as SingleValue;
   const expected = "a string, a finite number, a boolean or a Date";
-  throw new InvalidArgumentError({ field, expected, found: "a list in a list" });
+  throw new InvalidArgumentError({ field, expected, found: "a nested list" });
 }
 
 function kindOf(value: SingleValue): string {

@@ -92,7 +92,7 @@ export function checkLimits(options: QueueLimitOptions, field: string): QueueLim
       : { keyRate: checkRate(keyLimits.rate, `${field}.perKey.rate`) }),
   };
   if (Object.keys(limits).length > 0) return limits;
-  const expected = "a limit: this one, rate or perKey";
+  const expected = "set, unless rate or perKey is";
   throw new InvalidArgumentError({ field: `${field}.concurrency`, expected, found: "none" });
 }
 

@@ -335,7 +335,7 @@ async function* readStream<T>(
 /** Validates a position in a history or a stream. @throws {InvalidArgumentError} */
 function offsetFrom(field: string, from: number = 0): number {
   if (Number.isSafeInteger(from) && from >= 0) return from;
-  const expected = "a whole number from 0 on";
+  const expected = "a whole number of at least 0";
   throw new InvalidArgumentError({ field, expected, found: describeValue(from) });
 }
 
@@ -409,11 +409,11 @@ export function resultOf(workflowId: string, ending: RunEnding): unknown {
   const { status, outcome, reason, runNumber = 0 } = ending;
   switch (status) {
     case "completed":
-      invariant(outcome?.type === "value", "a completed run has a result");
+      invariant(outcome?.type === "value", "a completed run has no result");
       return decodePayload(outcome.payload, "result");
     case "failed":
     case "cancelled": {
-      invariant(outcome?.type === "failure", () => `a run that is ${status} has a failure`);
+      invariant(outcome?.type === "failure", () => `a run that is ${status} has no failure`);
       const cause = errorOf(outcome.failure);
       if (status === "cancelled") throw new WorkflowCancelledError({ workflowId, cause });
       throw new WorkflowFailedError({ workflowId, cause });
@@ -425,7 +425,7 @@ export function resultOf(workflowId: string, ending: RunEnding): unknown {
     case "continuedAsNew":
       throw new WorkflowContinuedError({ workflowId, runNumber });
     case "running":
-      invariant(false, "a run that has ended is running");
+      invariant(false, "an ended run has the status running");
       return undefined;
     default:
       return unreachable(status);

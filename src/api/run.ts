@@ -431,7 +431,7 @@ export function forkOptions(options: ForkOptions | undefined): ForkOptions {
   if (from !== undefined && !isIndex && (typeof from !== "string" || from === "")) {
     throw new InvalidArgumentError({
       field: "fork.from",
-      expected: "the key of an operation, such as step:charge#0, or a whole number from 0 on",
+      expected: "the key of an operation, such as step:charge#0, or a whole number of at least 0",
       found: describeValue(from),
     });
   }

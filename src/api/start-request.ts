@@ -73,9 +73,9 @@ function startTiming(
   const { wait, maxWait } = optionsObject(at, debounce, { known: ["wait", "maxWait"] });
   const debounceMs = parseDuration(wait, `${at}.wait`);
   if (debounceMs === 0) refuse(`${at}.wait`, "at least 1 ms", "0 ms");
-  if (hasDelay) refuse(`${field}.startDelay`, "absent beside debounce, which says when", "a delay");
+  if (hasDelay) refuse(`${field}.startDelay`, "omitted when debounce is set", "a delay");
   if (!hasId && queueKey === undefined) {
-    refuse(at, "a workflowId or a queueKey beside it, by which the run is found", "neither");
+    refuse(at, "used with a workflowId or a queueKey that identifies the run", "neither");
   }
   if (maxWait === undefined) return { queueKey, priority, debounce: { debounceMs } };
   const debounceMaxMs = parseDuration(maxWait, `${at}.maxWait`);
@@ -284,7 +284,7 @@ export function checkCallTimeout(timeoutMs: number, call: string): number {
   if (timeoutMs <= DEDUPE_WINDOW_MS) return timeoutMs;
   throw new InvalidArgumentError({
     field: `${call}.callTimeout`,
-    expected: `at most ${DEDUPE_WINDOW_MS} ms, for which a repeated call is known again`,
+    expected: `at most ${DEDUPE_WINDOW_MS} ms, the window in which a retried call is deduplicated`,
     found: `${timeoutMs} ms`,
   });
 }

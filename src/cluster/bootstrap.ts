@@ -81,7 +81,7 @@ export async function findCluster(options: BootstrapOptions): Promise<void> {
     const discovered = options.candidates?.addresses() ?? [];
     const asked = [...join, ...initialNodes.map(({ address }) => address), ...discovered];
     const answers = Object.fromEntries(bootstrap.answers);
-    const text = "the node still waits for its cluster";
+    const text = "still waiting to join or bootstrap a cluster";
     logger.warn({ asked, founds: join.length === 0, answers }, text);
   }
 }
@@ -157,7 +157,7 @@ class Bootstrap {
     } catch (error) {
       if (abortSignal.aborted) throw error;
       this.answers.set(address, reasonOf(error));
-      logger.debug({ address, err: error }, "a node that was asked for a cluster did not answer");
+      logger.debug({ address, err: error }, "no response to a bootstrap request");
       return null;
     }
   }
@@ -166,11 +166,13 @@ class Bootstrap {
     const { initialNodes, store } = this.#options;
     const listed = initialNodes.find((node) => node.address === address)?.nodeId ?? nodeId;
     if (listed !== nodeId) {
-      return `it is node ${JSON.stringify(nodeId)}, and listed as ${JSON.stringify(listed)}`;
+      return `it is node ${JSON.stringify(nodeId)}, but is listed as ${JSON.stringify(listed)}`;
     }
-    if (clusterId === "") return "it waits for its cluster, too";
+    if (clusterId === "") return "it is also waiting for a cluster";
     const own = store.identity?.clusterId ?? clusterId;
-    return own === clusterId ? "it has a cluster" : "it is of another cluster than this directory";
+    return own === clusterId
+      ? "it is already in a cluster"
+      : "it belongs to a different cluster than this data directory";
   }
 
   async #join(address: string): Promise<boolean> {
@@ -188,7 +190,7 @@ class Bootstrap {
     } catch (error) {
       if (abortSignal.aborted) throw error;
       this.answers.set(target, reasonOf(error));
-      logger.debug({ address: target, err: error }, "a node that was asked to join did not answer");
+      logger.debug({ address: target, err: error }, "no response to a join request");
       return false;
     }
     if (answer.outcome === "refused") {
@@ -201,10 +203,7 @@ class Bootstrap {
       return false;
     }
     if (answer.outcome === "again") {
-      this.answers.set(
-        target,
-        "it has a cluster, and nobody leads there who could take this node in",
-      );
+      this.answers.set(target, "its cluster has no leader to accept this node");
       this.#leaderAddress = answer.leaderAddress;
       return false;
     }

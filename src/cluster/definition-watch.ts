@@ -105,7 +105,7 @@ export class DefinitionWatch {
     this.#isBusy = true;
     this.#transferToVoter(successor, own)
       .catch((error: unknown) => {
-        logger.error({ err: error }, "leadership was not handed over");
+        logger.error({ err: error }, "leadership transfer failed");
       })
       .finally(() => {
         this.#isBusy = false;
@@ -166,7 +166,10 @@ export class DefinitionWatch {
     workflows: readonly PublishedWorkflow[],
   ): Promise<void> {
     const { group, replica, scheduler, logger, nodeId, incarnation } = this.#options;
-    logger.info({ successor }, "leadership goes to a node that has the definitions of more runs");
+    logger.info(
+      { successor },
+      "transferring leadership to a node that has the missing workflow definitions",
+    );
     const command = { type: "MemberPublish", nodeId, incarnation, workflows } as const;
     const recorded = await group.proposeMember({ ...command, handsOver: true });
     if (recorded?.outcome !== "published" || this.#isStopped) return;
@@ -185,7 +188,7 @@ export class DefinitionWatch {
       const { name: workflowName, version: workflowVersion, runs } = workflow;
       this.#options.logger.warn(
         { workflowName, workflowVersion, runs },
-        "runs wait for their definition: no other voter has it and all that is in use here",
+        "runs are blocked by a missing definition: no other voter has both it and all definitions in use on this node",
       );
     }
   }

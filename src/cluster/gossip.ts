@@ -64,7 +64,7 @@ export class Gossip {
   }
 
   stop(): void {
-    this.#stopping.abort(new Error("the node closes"));
+    this.#stopping.abort(new Error("the node is closing"));
     if (this.#timer !== null) this.#options.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
@@ -172,7 +172,7 @@ export class Gossip {
       if (changed.some(({ nodeId }) => nodeId !== self.nodeId)) this.onNews();
     } catch (error) {
       this.#missing.failed(address, error);
-      logger.debug({ address, err: error }, "a node did not answer a hello");
+      logger.debug({ address, err: error }, "no response to a gossip request");
     } finally {
       this.#inFlight.delete(address);
     }
@@ -380,7 +380,7 @@ class MissingMembers {
 
   /** Records an answered hello. If a member at that address is still missing, it sends no frames. */
   answered(address: string): void {
-    this.#answers.set(address, "it answers, and sends nothing");
+    this.#answers.set(address, "it responds to gossip but sends no Raft messages");
   }
 
   /** Updates the set of missing members, and warns about those that have been missing for too long. */
@@ -400,10 +400,10 @@ class MissingMembers {
       entry.isReported = true;
       const outcomes = addresses.map((address) => [
         address,
-        answers.get(address) ?? "no answer yet",
+        answers.get(address) ?? "no response yet",
       ]);
       const fields = { nodeId, answers: Object.fromEntries(outcomes) };
-      this.#logger.warn(fields, "a member has not been reached for a while");
+      this.#logger.warn(fields, "a member is unreachable");
     }
     this.#answers = answers;
   }
@@ -447,7 +447,7 @@ export class PeersFile {
       this.#written = text;
       return found.clusterId === clusterId ? found.nodes : [];
     } catch (error) {
-      logger.warn({ err: error }, "the file PEERS cannot be read and is ignored");
+      logger.warn({ err: error }, "cannot read the PEERS file; ignoring it");
       return [];
     }
   }
@@ -476,7 +476,7 @@ export class PeersFile {
     this.#writing = this.#writing
       .then(() => file.write(new TextEncoder().encode(text)))
       .catch((error: unknown) => {
-        logger.warn({ err: error }, "the file PEERS was not written");
+        logger.warn({ err: error }, "failed to write the PEERS file");
       });
   }
 }

@@ -120,7 +120,7 @@ export class HostWatch {
       this.#transferredAt = now;
       logger.warn(
         { silentForMs: unresponsiveForMs, successor },
-        "the host is silent: leadership goes to another node",
+        "the main thread is unresponsive; transferring leadership",
       );
       replica.steer((node) => {
         node.transferLeader(successor);
@@ -131,7 +131,7 @@ export class HostWatch {
     if (this.#checksWithoutSuccessor === CHECKS_BEFORE_WARNING) {
       logger.warn(
         { silentForMs: unresponsiveForMs },
-        "the host is silent and leadership stays: no other voter is known to be able to take it",
+        "the main thread is unresponsive, but no other voter is known to be ready for leadership",
       );
     }
   }

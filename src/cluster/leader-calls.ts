@@ -40,7 +40,7 @@ export async function forwardTo(nodeId: string, options: LeaderCall): Promise<Fo
     const call = { payload, abortSignal, timeoutMs: Infinity };
     return decodeForwarded(await transport.call(nodeId, METHODS.call, call));
   } catch (error) {
-    logger.debug({ nodeId, err: error }, "a call did not come back from the leader");
+    logger.debug({ nodeId, err: error }, "no response from the leader to a forwarded call");
     return isUndelivered(error) ? { type: "refused" } : { type: "unknown" };
   }
 }
@@ -76,7 +76,7 @@ export async function sendStepRequest(
     const call = { payload, timeoutMs: STEP_MESSAGE_TIMEOUT_MS };
     return { type: "answered", payload: await transport.call(nodeId, METHODS[method], call) };
   } catch (error) {
-    logger.debug({ nodeId, method, err: error }, "a message about steps was not answered");
+    logger.debug({ nodeId, method, err: error }, "no response to a step message");
     if (error instanceof RemoteCallError && error.reason === "unknownMethod") {
       return { type: "tooOld" };
     }

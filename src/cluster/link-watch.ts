@@ -119,7 +119,7 @@ export class LinkWatch {
       if (link.rounds < BROKEN_ROUNDS || this.#down.has(key) || !isRunning(link)) continue;
       // The node that reported it may only have become unreachable itself.
       if (!reports.some(([nodeId]) => nodeId === link.from || nodeId === link.to)) continue;
-      this.#options.logger.info({ from: link.from, to: link.to }, "a broken link works again");
+      this.#options.logger.info({ from: link.from, to: link.to }, "a broken link has recovered");
     }
   }
 

@@ -168,7 +168,7 @@ async function waitUntilOutOfConfiguration(
     if (isOut() || (conf !== null && !isConfigured(replicaId, conf))) return;
     if (scheduler.now() >= deadline) {
       const found =
-        "has removed this node from its members, and not from its configuration in time; call leave again, when no new node is being added";
+        "removed this node from its members, but its Raft configuration did not change in time; call leave again when no node is being added";
       throw new NoQuorumError({ group: ONLY_GROUP, found });
     }
     queryPeers();

@@ -72,7 +72,7 @@ export class Publisher {
   }
 
   stop(): void {
-    this.#stopping.abort(new Error("the node closes"));
+    this.#stopping.abort(new Error("the node is closing"));
     this.#checks.stop();
   }
 

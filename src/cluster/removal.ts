@@ -80,7 +80,7 @@ export async function removeMember(
   for (;;) {
     const left = deadline - scheduler.now();
     if (left <= 0) {
-      const found = `did not say in time whether node ${JSON.stringify(nodeId)} is removed; it may be, call again`;
+      const found = `did not confirm in time that node ${JSON.stringify(nodeId)} was removed; it may have been, so retry the call`;
       throw new NoQuorumError({ group: ONLY_GROUP, found: mayHaveLeft ? found : undefined });
     }
     const answer = await requestRemoval(nodeId, left, dependencies);

@@ -147,7 +147,7 @@ export class RequestHandlers {
       known: () => [...book.all(), self],
       duplicateIdCheck,
     });
-    logger.info({ nodeId: request.nodeId, outcome: answer.outcome }, "a node asked to join");
+    logger.info({ nodeId: request.nodeId, outcome: answer.outcome }, "received a join request");
     return encodeJoinAnswer(answer);
   }
 }
@@ -181,7 +181,7 @@ export async function handleJoin(
   if (duplicate === "unsure") return { outcome: "again", leaderAddress: "" };
   if (duplicate !== null) {
     return refused(
-      `a living node at ${duplicate.address} has this id; give each node one of its own`,
+      `a running node at ${duplicate.address} has this id; give each node a unique id`,
     );
   }
   const command = { ...request, type: "MemberJoin", replicaId: 0 } as const;
@@ -194,7 +194,10 @@ export async function handleJoin(
       return { outcome: "joined", clusterId, replicaId: result.replicaId, known: others };
     }
     case "stale":
-      return refused("a newer directory of this node is a member", newestOf(request, group));
+      return refused(
+        "this node is already a member with a newer data directory",
+        newestOf(request, group),
+      );
     case "removed": {
       const reason = "the node was removed; its directory must be emptied";
       return refused(reason, newestOf(request, group));
@@ -234,7 +237,7 @@ export function tooOldRefusal(node: {
 /** Returns the reason for refusing a node of this command level. */
 function tooOld(commandLevel: number, members: readonly Member[]): string {
   const inUse = levelOfAll(members);
-  return `its version knows commands up to level ${commandLevel}, and the cluster uses those of level ${inUse}; install a newer version`;
+  return `its version supports commands up to level ${commandLevel}, but the cluster uses level ${inUse}; install a newer version`;
 }
 
 function knownNodeOf({ nodeId, address }: Member, byId: ReadonlyMap<string, KnownNode>): KnownNode {

@@ -47,7 +47,7 @@ export async function receiveSnapshot(
   const { group, message } = decodeOffer(incoming.header);
   const replica = replicaOf(group);
   if (replica === null) {
-    throw new SnapshotFailedError({ group, reason: "the node has no replica of it" });
+    throw new SnapshotFailedError({ group, reason: "the node has no replica of this group" });
   }
   await replica.receiveSnapshot(message, (from) => chunksOf(incoming.chunks, from));
 }

@@ -27,7 +27,7 @@ export function aloneAdmin(store: NodeStore, leads: () => boolean): HostAdmin {
       const { nodeId: to } = transferBounds(options);
       if (to === nodeId) return nodeId;
       if (to !== "") throw new MemberNotFoundError({ nodeId: to });
-      throw new TransferRefusedError({ nodeId: null, reason: "this node is alone" });
+      throw new TransferRefusedError({ nodeId: null, reason: "this node is standalone" });
     },
     leave: async (options) => {
       await Promise.resolve();

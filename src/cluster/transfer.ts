@@ -47,7 +47,7 @@ const RETRY_DELAY_MS = 50;
  * election and each quorum check.
  */
 const SUCCESSOR_WAIT_MS = 500;
-const NO_SUCCESSOR = "no other voter answers and has caught up";
+const NO_SUCCESSOR = "no other voter is reachable and up to date";
 
 /** Handles a transfer request if this node leads. Drains the steps in flight first. */
 export async function handleTransfer(
@@ -109,7 +109,7 @@ export async function transferLeadership(
     if (nodeId === "" && leader !== null && leader !== first) return leader;
     const leftMs = deadline - scheduler.now();
     if (leftMs <= 0) {
-      const found = "did not hand its leadership over in time";
+      const found = "did not transfer leadership in time";
       throw new NoQuorumError({ group: ONLY_GROUP, found });
     }
     const answer = await requestTransfer(request, leftMs, dependencies);
@@ -145,10 +145,10 @@ async function requestTransfer(
 /** Returns why a replica cannot take over leadership now; null if it can. */
 function refusalReason(replicaId: number, status: Status): string | null {
   const progress = status.progress.find(({ id }) => id === replicaId);
-  if (progress === undefined) return "it is no voter yet";
+  if (progress === undefined) return "it is not a voter yet";
   if (canLead(progress, status)) return null;
-  if (!status.confState.voters.includes(replicaId)) return "it is no voter";
-  return progress.recentlyActive ? "it has not caught up" : "it does not answer";
+  if (!status.confState.voters.includes(replicaId)) return "it is not a voter";
+  return progress.recentlyActive ? "it has not caught up" : "it does not respond";
 }
 
 // ---- choosing a successor, and the transfer itself

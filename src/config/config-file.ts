@@ -39,11 +39,11 @@ const FILE_BYTES_MAX = 1024 * 1024;
 export async function readConfigFile(path: string, options: FoundOptions): Promise<void> {
   if (MODULES.has(extname(path).toLowerCase())) return readModule(path, options);
   const bytes = await readFile(path).catch((cause: unknown) =>
-    refuse(path, { expected: "a file that can be read", found: String(cause), cause }),
+    refuse(path, { expected: "a readable file", found: String(cause), cause }),
   );
   if (bytes.length > FILE_BYTES_MAX) {
     const found = `${bytes.length} bytes`;
-    refuse(path, { expected: `a file of options, ${FILE_BYTES_MAX} bytes at most`, found });
+    refuse(path, { expected: `a configuration file of at most ${FILE_BYTES_MAX} bytes`, found });
   }
   const text = yamlText(bytes);
   const isJson = extname(path).toLowerCase() === ".json";
@@ -82,7 +82,8 @@ function readText(text: string, name: string, options: FoundOptions): void {
   }
   const { contents } = document;
   if (contents === null || (isScalar(contents) && contents.value === null)) return;
-  if (!isMap(contents)) refuse(name, { expected: "options by their names", found: "a value" });
+  if (!isMap(contents))
+    refuse(name, { expected: "a mapping of option names to values", found: "a value" });
   const lineOf = (path: readonly string[]): string => {
     const node = document.getIn(path, true) as Node | undefined;
     const offset = node?.range?.[0];

@@ -100,7 +100,7 @@ export class NotLeaderError extends RaftworkError {
   readonly retryable = true;
 
   constructor({ group, term }: { group: number; term: number }) {
-    super(`This node does not lead group ${group} in term ${term}`);
+    super(`This node is not the leader of group ${group} in term ${term}`);
   }
 }
 
@@ -141,7 +141,7 @@ export class OutcomeUnknownError extends RaftworkError {
 
   constructor({ call, requestId }: { call: string; requestId: string }) {
     super(
-      `${call} did not answer within callTimeout; it may have taken effect (request id ${requestId}). Repeat a start with the same workflowId, a signal with the same signalId`,
+      `${call} got no response within callTimeout; it may have taken effect (request id ${requestId}). Retry a start with the same workflowId, a signal with the same signalId`,
     );
     this.requestId = requestId;
   }
@@ -163,7 +163,7 @@ export class WorkflowAlreadyRegisteredError extends RaftworkError {
   readonly retryable = false;
 
   constructor({ name, version }: { name: string; version: number }) {
-    super(`Workflow ${JSON.stringify(name)} version ${version} is registered already`);
+    super(`Workflow ${JSON.stringify(name)} version ${version} is already registered`);
   }
 }
 
@@ -297,7 +297,10 @@ export class WaitTimeoutError extends RaftworkError {
   /** `standstill` is the error that blocks the run on this node, or null. It becomes the `cause`. */
   constructor(given: { workflowId: string; timeoutMs: number; standstill?: Error | null }) {
     const { workflowId, timeoutMs, standstill = null } = given;
-    const how = standstill === null ? "it goes on" : `it stands still here${textOf(standstill)}`;
+    const how =
+      standstill === null
+        ? "it is still running"
+        : `it is blocked on this node${textOf(standstill)}`;
     const message = `Workflow ${JSON.stringify(workflowId)} did not end within ${timeoutMs} ms; ${how}`;
     super(message, standstill === null ? {} : { cause: standstill });
   }
@@ -309,7 +312,7 @@ export class TestStalledError extends RaftworkError {
   readonly retryable = false;
 
   constructor({ waiting }: { waiting: string }) {
-    super(`Nothing more can happen in this test runtime, and something is awaited. ${waiting}`);
+    super(`The test is awaiting a call, but the test runtime cannot make progress. ${waiting}`);
   }
 }
 
@@ -321,24 +324,24 @@ export class UpgradeInProgressError extends RaftworkError {
   constructor(options: { call: string; commandLevel: number; knownLevel: number }) {
     const { call, commandLevel, knownLevel } = options;
     super(
-      `${call} needs commands of level ${commandLevel}, and all members of the cluster know level ${knownLevel} only; upgrade all nodes`,
+      `${call} needs commands of level ${commandLevel}, but some members of the cluster only support level ${knownLevel}; upgrade all nodes`,
     );
   }
 }
 
 const BUNDLER_HINT =
-  "If a bundler has made the program, keep raftwork out of the bundle: `--external:raftwork` for esbuild, " +
+  "If the program is bundled, keep raftwork out of the bundle: `--external:raftwork` for esbuild, " +
   '`externals: { raftwork: "commonjs raftwork" }` for webpack, `serverExternalPackages: ["raftwork"]` for Next.js. ' +
-  "If not, install the packages again on this machine";
+  "Otherwise, reinstall the packages on this machine";
 const JEST_HINT =
   "Jest has to transform it, because it is an ES module: " +
   '`transformIgnorePatterns: ["/node_modules/(?!(superjson|copy-anything|is-what)/)"]`, and a `transform` for .js files';
 
 /** For each part that may be missing: its description and the remedy. */
 const PARTS = {
-  thread: ["the file of the Raft host's thread", BUNDLER_HINT],
-  level: ["the native part of classic-level for this kind of machine", BUNDLER_HINT],
-  superjson: ["the package superjson, for a value that is more than JSON", JEST_HINT],
+  thread: ["the script of the Raft thread", BUNDLER_HINT],
+  level: ["the native module of classic-level for this platform", BUNDLER_HINT],
+  superjson: ["the package superjson, for a value that is not plain JSON", JEST_HINT],
 } as const;
 
 /** A file that a node needs at run time is missing or cannot be loaded. */
@@ -348,7 +351,7 @@ export class PackageIncompleteError extends RaftworkError {
 
   constructor({ missing, cause }: { missing: "thread" | "level" | "superjson"; cause: unknown }) {
     const [expected, help] = PARTS[missing];
-    super(`Expected ${expected}, and could not load it. ${help}`, { cause });
+    super(`Expected ${expected}, but could not load it. ${help}`, { cause });
   }
 }
 
@@ -385,7 +388,7 @@ export class ForkRefusedError extends RaftworkError {
     super(
       "events" in why
         ? `Expected ${from} to copy at most ${why.eventsMax} events, found ${why.events}`
-        : `Expected the children to have ended that were open at ${from}, found none of the ends of ${named}${more}`,
+        : `Expected all children that were open at ${from} to have ended, found no recorded end for ${named}${more}`,
     );
     this.workflowId = workflowId;
     this.openChildren = openChildren;

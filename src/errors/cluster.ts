@@ -34,7 +34,7 @@ export class MemberNotFoundError extends RaftworkError {
   readonly nodeId: string;
 
   constructor({ nodeId }: { nodeId: string }) {
-    super(`Node ${JSON.stringify(nodeId)} is no member of the cluster`);
+    super(`Node ${JSON.stringify(nodeId)} is not a member of the cluster`);
     this.nodeId = nodeId;
   }
 }
@@ -49,7 +49,7 @@ export class TransferRefusedError extends RaftworkError {
 
   constructor({ nodeId, reason }: { nodeId: string | null; reason: string }) {
     const to = nodeId === null ? "another node" : `node ${JSON.stringify(nodeId)}`;
-    super(`Leadership was not handed to ${to}: ${reason}`);
+    super(`Leadership was not transferred to ${to}: ${reason}`);
     this.nodeId = nodeId;
     this.reason = reason;
   }
@@ -81,7 +81,7 @@ export class CallTimeoutError extends RaftworkError {
   readonly peer: string;
 
   constructor({ peer, method, timeoutMs }: { peer: string; method: string; timeoutMs: number }) {
-    super(`Node ${JSON.stringify(peer)} did not answer ${method} within ${timeoutMs} ms`);
+    super(`Node ${JSON.stringify(peer)} did not respond to ${method} within ${timeoutMs} ms`);
     this.peer = peer;
   }
 }
@@ -135,7 +135,7 @@ export class RemoteCallError extends RaftworkError {
     detail: string;
   }) {
     super(
-      `Node ${JSON.stringify(found.peer)} could not answer ${found.method} (${found.reason}): ${found.detail}`,
+      `Node ${JSON.stringify(found.peer)} could not handle ${found.method} (${found.reason}): ${found.detail}`,
     );
     this.peer = found.peer;
     this.reason = found.reason;
@@ -152,6 +152,6 @@ export class ListenFailedError extends RaftworkError {
     { address, reason }: { address: string; reason: string },
     options: RaftworkErrorOptions = {},
   ) {
-    super(`Expected ${address} to be free to listen at, got: ${reason}`, options);
+    super(`Cannot listen on ${address}: ${reason}`, options);
   }
 }

@@ -20,8 +20,8 @@ export class UnknownCommandError extends RaftworkError {
 
   constructor({ group, index }: { group: number; index: number }) {
     super(
-      `Expected commands that this version knows, got an unknown one in group ${group} at index ${index}. ` +
-        "A newer node wrote it. Nothing was changed here: upgrade this node and start it again.",
+      `Expected commands that this version supports, got an unknown one in group ${group} at index ${index}. ` +
+        "A newer node wrote it. Nothing was changed here: upgrade this node and restart it.",
     );
   }
 }
@@ -34,9 +34,9 @@ export class StorageCorruptedError extends RaftworkError {
 
   constructor({ dataDir, found, cause }: { dataDir: string; found: string; cause?: unknown }) {
     super(
-      `The data in ${dataDir} is damaged: ${found}. It is not repaired, because that would forget what was ` +
+      `The data in ${dataDir} is damaged: ${found}. It is not repaired automatically, because that could lose writes that were ` +
         "acknowledged. In a cluster: remove this node, empty its directory and add it again; it becomes a new " +
-        "replica. Alone: restore the directory from a backup.",
+        "replica. On a single node: restore the directory from a backup.",
       cause === undefined ? {} : { cause },
     );
     this.dataDir = dataDir;
@@ -49,7 +49,7 @@ export class StorageFailedError extends RaftworkError {
   readonly retryable = false;
 
   constructor({ operation, cause }: { operation: string; cause: unknown }) {
-    super(`Storage failed at ${operation}; the node stops and must be started again`, { cause });
+    super(`Storage failed at ${operation}; the node stops and must be restarted`, { cause });
   }
 }
 

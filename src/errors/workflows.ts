@@ -32,7 +32,7 @@ export class StreamLimitError extends RaftworkError {
 
   constructor({ workflowId, limitBytes }: { workflowId: string; limitBytes: number }) {
     super(
-      `Expected the streams of workflow ${JSON.stringify(workflowId)} to stay within ${limitBytes} bytes in all, got more`,
+      `Expected the streams of workflow ${JSON.stringify(workflowId)} to stay within ${limitBytes} bytes in total, got more`,
     );
     this.workflowId = workflowId;
     this.limitBytes = limitBytes;
@@ -110,7 +110,7 @@ export class StepInterruptedError extends RaftworkError {
   constructor({ stepName, interruptions }: { stepName: string; interruptions: number }) {
     const often = interruptions === 1 ? "" : ` ${interruptions} times in a row`;
     super(
-      `Step ${JSON.stringify(stepName)} was interrupted${often}; it may or may not have been carried out`,
+      `Step ${JSON.stringify(stepName)} was interrupted${often}; it may or may not have taken effect`,
     );
     this.stepName = stepName;
   }
@@ -187,9 +187,9 @@ export class NonDeterminismError extends RaftworkError {
     lastCall?: string | null;
   }) {
     super(
-      `Workflow ${JSON.stringify(found.workflowId)} (${found.definition}) took another path than its history: ` +
+      `Workflow ${JSON.stringify(found.workflowId)} (${found.definition}) diverged from its history: ` +
         `expected operation ${found.expectedKey} at history index ${found.historyIndex}, ` +
-        `the function has created [${found.createdKeys.join(", ")}]${lastCallOf(found.lastCall)}`,
+        `but the function created [${found.createdKeys.join(", ")}]${lastCallOf(found.lastCall)}`,
     );
     this.expectedKey = found.expectedKey;
     this.createdKeys = found.createdKeys;
@@ -226,7 +226,7 @@ export class WorkflowStuckError extends RaftworkError {
   constructor({ workflowId, suspicion }: { workflowId: string; suspicion: string }) {
     super(
       `Workflow ${JSON.stringify(workflowId)} is not executed on this node: ${suspicion}. ` +
-        "Correct its code and retry() the run, or terminate() it",
+        "Fix its code and retry() the run, or terminate() it",
     );
     this.workflowId = workflowId;
   }
@@ -262,7 +262,7 @@ export class HandlerNotFoundError extends RaftworkError {
     known,
     hasBegun = true,
   }: { workflowId: string; call: string; known: readonly string[]; hasBegun?: boolean }) {
-    const found = hasBegun ? `it handles ${namesOf(known)}` : "it has not begun";
+    const found = hasBegun ? `it handles ${namesOf(known)}` : "it has not started";
     super(`Workflow ${JSON.stringify(workflowId)} has no handler for ${call}: ${found}`);
     this.workflowId = workflowId;
     this.known = known;
@@ -344,7 +344,7 @@ export class UpdateNotFoundError extends RaftworkError {
 
   constructor({ workflowId, updateId }: { workflowId: string; updateId: string }) {
     super(
-      `Workflow ${JSON.stringify(workflowId)} has taken no update with the id ${JSON.stringify(updateId)}`,
+      `Workflow ${JSON.stringify(workflowId)} has accepted no update with the id ${JSON.stringify(updateId)}`,
     );
     this.workflowId = workflowId;
     this.updateId = updateId;

@@ -96,7 +96,7 @@ function checkedInput(value: AnyGraphInput | undefined, plan: GraphPlan): Checke
   }
   const isText =
     isPlain(metadata) && Object.values(metadata).every((one) => typeof one === "string");
-  if (!isText) refuse("metadata", "an object whose values are texts", metadata);
+  if (!isText) refuse("metadata", "an object whose values are strings", metadata);
   const choice = oneOf("onNodeFailure", onNodeFailure, [plan.onNodeFailure, "fail", "deadLetter"]);
   return { format: 1, state, first, metadata, keepsDeadLetters: choice === "deadLetter" };
 }

@@ -78,7 +78,7 @@ export function planOf<State, C>(options: GraphOptions<State, C>): GraphPlan {
   for (const [name, joined] of joins) {
     assertNode(name, "joins: a key");
     if (!Array.isArray(joined) || joined.length === 0) {
-      refuse(`defineGraph.joins.${name}`, "an array with at least one name of a node", joined);
+      refuse(`defineGraph.joins.${name}`, "an array with at least one node name", joined);
     }
     for (const one of joined) assertNode(one, `joins.${name}`);
   }
@@ -139,7 +139,11 @@ export function nodeOf(input: unknown, field: string): AnyGraphNode {
   checkStepOptions(stepOptions, field);
   if (flow !== undefined && (options.length > 0 || compensate !== undefined)) {
     const name = options[0]?.[0] ?? "compensate";
-    refuse(`${field}.${name}`, "nothing beside flow, whose steps have their own", input);
+    refuse(
+      `${field}.${name}`,
+      "omitted when flow is set (its steps have their own options)",
+      input,
+    );
   }
   const concurrency = limitOf(node["concurrency"], `${field}.concurrency`);
   return {
@@ -161,7 +165,7 @@ function withNonRetryableErrors(options: StepOptions): StepOptions {
 function limitOf(limit: unknown, field: string): number {
   if (limit === undefined || limit === Number.POSITIVE_INFINITY) return Number.POSITIVE_INFINITY;
   if (!Number.isSafeInteger(limit) || Number(limit) < 1) {
-    refuse(field, "a whole number from 1 on", limit);
+    refuse(field, "a whole number of at least 1", limit);
   }
   return Number(limit);
 }

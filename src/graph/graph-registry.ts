@@ -123,7 +123,10 @@ export class GraphNodeRegistry implements GraphRegistry {
       execute: async (ctx, state, config) => {
         const { abortSignal, logger } = ctx as StepContext;
         if (!this.#nodes.has(name)) {
-          logger.warn({ graphNode: name }, "a graph node waits to be registered here");
+          logger.warn(
+            { graphNode: name },
+            "waiting for a graph node to be registered on this node",
+          );
         }
         const node = await this.#registered(name, abortSignal);
         return node.execute?.(ctx, state, config);

@@ -366,7 +366,7 @@ export class Interpreter {
       item.state = "dead";
       this.#ctx.logger.warn(
         { id: item.id, err: error },
-        "a graph node has failed and waits for retryNode",
+        "a graph node failed; waiting for retryNode",
       );
     } else {
       this.#failure = { error };
@@ -381,7 +381,7 @@ export class Interpreter {
       this.#makeReady(item);
       this.#advance();
     } else {
-      this.#ctx.logger.warn({ id }, "there is no graph node to be retried");
+      this.#ctx.logger.warn({ id }, "no graph node to retry");
     }
   }
 
@@ -389,7 +389,7 @@ export class Interpreter {
   #discard(id: string): void {
     const item = this.#items.get(id);
     if (item === undefined || !DISCARDABLE.has(item.state)) {
-      this.#ctx.logger.warn({ id }, "there is no graph node to be discarded");
+      this.#ctx.logger.warn({ id }, "no graph node to discard");
       return;
     }
     if (item.state === "ready") this.#ready.remove(item);
@@ -421,7 +421,7 @@ async function undo(ctx: GraphRunContext, done: readonly Done[], logger: Logger)
             await node.compensate?.(step, { config, data });
           });
         } catch (error) {
-          logger.error({ err: error, nodeName }, "a graph node could not be undone");
+          logger.error({ err: error, nodeName }, "compensation of a graph node failed");
         }
       }
     },

@@ -284,7 +284,7 @@ export class NodeCore {
       if (this.registry.get(name, version) !== undefined) continue;
       this.logger.warn(
         { workflowName: name, workflowVersion: version, runs },
-        "runs wait for their workflow to be registered",
+        "runs are waiting for their workflow to be registered",
       );
     }
   }
@@ -356,7 +356,7 @@ export class NodeCore {
     if (this.#failure !== null) return;
     const failure = error instanceof Error ? error : new Error(String(error));
     this.#failure = failure;
-    this.logger.error({ err: failure }, "the node cannot go on and closes itself");
+    this.logger.error({ err: failure }, "fatal error; closing the node");
     this.events.emit("fatal", { error: failure });
     void this.#closeAfterFailure();
   }
@@ -365,7 +365,7 @@ export class NodeCore {
     try {
       await this.close({ drainMs: 0 });
     } catch (error) {
-      this.logger.error({ err: error }, "closing after a failure failed too");
+      this.logger.error({ err: error }, "failed to close the node after a fatal error");
     }
   }
 

@@ -351,7 +351,7 @@ function checkCount(field: string, value: number, min: number = 0): number {
   if (Number.isSafeInteger(value) && value >= min) return value;
   throw new InvalidArgumentError({
     field,
-    expected: `a whole number from ${min} on`,
+    expected: `a whole number of at least ${min}`,
     found: describeValue(value),
   });
 }
@@ -430,7 +430,7 @@ function checkLogFormat(
 ): LogFormat {
   if (logger !== undefined) {
     if (logFormat === undefined) return "json";
-    const expected = "absent beside logger, which has a format of its own";
+    const expected = "omitted when logger is set (the logger has its own format)";
     throw new InvalidArgumentError({
       field: "logFormat",
       expected,
@@ -453,7 +453,7 @@ function checkLogger(
   if (logLevel !== undefined) {
     throw new InvalidArgumentError({
       field: "logLevel",
-      expected: "absent beside logger, which has a level of its own",
+      expected: "omitted when logger is set (the logger has its own level)",
       found: describeValue(logLevel),
     });
   }
@@ -522,7 +522,7 @@ function checkRaftHost(
   // A custom transport is user code, which runs in the main thread.
   if (cluster?.transport !== undefined) {
     if (raftHost !== "thread") return oneOf("raftHost", raftHost, ["inline"]);
-    const expected = '"inline" beside cluster.transport, which runs in the main thread';
+    const expected = '"inline" when cluster.transport is set, because it runs in the main thread';
     throw new InvalidArgumentError({ field: "raftHost", expected, found: '"thread"' });
   }
   if (raftHost !== undefined) return oneOf("raftHost", raftHost, hosts);
@@ -540,7 +540,9 @@ function checkWatchdog(given: Duration | undefined, raftHost: HostChoice["raftHo
   };
   if (watchdogMs < WATCHDOG_MIN_MS) refuse(`at least ${WATCHDOG_MIN_MS} ms`);
   if (raftHost === "inline" && given !== undefined) {
-    refuse('absent beside raftHost "inline": nobody would notice a silent main thread');
+    refuse(
+      'omitted when raftHost is "inline" (no other thread could detect an unresponsive main thread)',
+    );
   }
   return watchdogMs;
 }

@@ -155,7 +155,7 @@ export class RunClient implements WorkflowClient {
     const [name, ...input] = update;
     assertWellFormed(name, "updateWithStart: name");
     if ((start as Partial<typeof start> | undefined)?.workflowId === undefined) {
-      const expected = "a workflowId: by it the run is found";
+      const expected = "a workflowId, which identifies the run";
       const found = describeValue(start);
       throw new InvalidArgumentError({ field: "updateWithStart: start", expected, found });
     }
@@ -194,7 +194,7 @@ export class RunClient implements WorkflowClient {
     if (runNumber !== null && !(Number.isSafeInteger(runNumber) && runNumber > 0)) {
       throw new InvalidArgumentError({
         field: "getRun.runNumber",
-        expected: "a whole number from 1 on",
+        expected: "a whole number of at least 1",
         found: describeValue(runNumber),
       });
     }
@@ -396,7 +396,7 @@ function startable(
   if (version !== undefined) {
     throw new InvalidArgumentError({
       field: "startWorkflow.version",
-      expected: "absent for a workflow that is given by its definition",
+      expected: "omitted when the workflow is passed as a definition",
       found: `${version}`,
     });
   }

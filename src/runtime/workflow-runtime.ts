@@ -313,7 +313,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
       try {
         await this.close();
       } catch (error) {
-        logger.error({ err: error, signal }, "closing on a signal failed");
+        logger.error({ err: error, signal }, "failed to close on a signal");
         process.exitCode = 1;
       }
     };

@@ -78,7 +78,7 @@ export async function cronProblem(expression: string): Promise<string | null> {
   if (!expression.startsWith("@") && fields !== 5 && fields !== 6) return `${fields} fields`;
   try {
     const parsed = await parse(expression, "UTC");
-    return parsed.nextRun(SOME_DAY) === null ? "no day is ever like that" : null;
+    return parsed.nextRun(SOME_DAY) === null ? "it never matches a date" : null;
   } catch (error) {
     return error instanceof Error ? error.message.replace(/^CronPattern: /, "") : String(error);
   }

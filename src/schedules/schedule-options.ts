@@ -78,10 +78,14 @@ export async function specOf(
 function timingOf(choices: ScheduleChoices): ScheduleTiming {
   const { cron, every, timeZone, jitter = 0 } = choices;
   if ((cron === undefined) === (every === undefined)) {
-    refuse("schedule", "given either cron or every", cron === undefined ? "neither" : "both");
+    refuse(
+      "schedule",
+      "given exactly one of cron and every",
+      cron === undefined ? "neither" : "both",
+    );
   }
   if (every !== undefined && timeZone !== undefined) {
-    const expected = "absent beside every, which knows no time of day";
+    const expected = "omitted when every is set (an interval has no time zone)";
     refuse("schedule.timeZone", expected, describeValue(timeZone));
   }
   const startAt = timeOf("schedule.startAt", choices.startAt);
@@ -120,7 +124,7 @@ function expressionsOf(cron: unknown): readonly string[] {
 
 function zoneOf(timeZone: unknown = "UTC"): string {
   try {
-    if (typeof timeZone !== "string") throw new TypeError("no text");
+    if (typeof timeZone !== "string") throw new TypeError("not a string");
     new Intl.DateTimeFormat("en", { timeZone }).format(0);
     return timeZone;
   } catch {
@@ -163,14 +167,18 @@ async function checkTimes(spec: ScheduleSpec): Promise<void> {
   for (const expression of spec.cron) {
     const problem = await cronProblem(expression);
     if (problem === null) continue;
-    const expected = "a cron expression of 5 fields, or 6 with seconds in front";
+    const expected = "a cron expression of 5 fields, or 6 with seconds first";
     refuse("schedule.cron", expected, `${JSON.stringify(expression)}: ${problem}`);
   }
   const { startAt, endAt } = spec;
   if (endAt === null) return;
   const times = await nextTimes(spec, { after: (startAt ?? 1) - 1, count: 1 });
   if (times.length > 0) return;
-  refuse("schedule.endAt", "no earlier than the first time", new Date(endAt).toISOString());
+  refuse(
+    "schedule.endAt",
+    "no earlier than the first scheduled time",
+    new Date(endAt).toISOString(),
+  );
 }
 
 function refuse(field: string, expected: string, found: string): never {

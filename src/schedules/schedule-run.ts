@@ -375,7 +375,7 @@ export class ScheduleRun {
     if (blockedBy !== null && skipped !== null) {
       this.#ctx.logger.warn(
         { scheduleId: this.#scheduleId, blockedBy, skipped: skipped.count, since: skipped.since },
-        "schedule skips its times because a run has not ended",
+        "schedule is skipping runs because an earlier run has not ended",
       );
     }
     this.#reported = blockedBy;

@@ -259,7 +259,7 @@ class MemoryWire implements Wire {
     const address = this.#network.bind(this, options);
     if (address === null) {
       const { host, port } = options;
-      throw new ListenFailedError({ address: `${host}:${port}`, reason: "it is taken" });
+      throw new ListenFailedError({ address: `${host}:${port}`, reason: "address already in use" });
     }
     this.#accept = accept;
     return address;
@@ -417,7 +417,7 @@ class MemoryStream {
     const target = this.network.listenerAt(this.#address);
     if (opener.isOver) return;
     if (target === undefined) {
-      opener.refused("nobody listens there");
+      opener.refused("connection refused");
       return;
     }
     const acceptor = new MemoryEnd(this, target, NO_HANDLER);
@@ -429,7 +429,7 @@ class MemoryStream {
 
   #refuseLater(opener: MemoryEnd): void {
     const { scheduler, dialTimeoutMs } = this.network;
-    opener.timer = scheduler.setTimeout(() => opener.refused("no answer"), dialTimeoutMs);
+    opener.timer = scheduler.setTimeout(() => opener.refused("no response"), dialTimeoutMs);
   }
 
   #isCutBetween(opener: string, acceptor: string): boolean {
@@ -529,7 +529,7 @@ export class MemoryEnd implements WireStream {
 
   /** @internal Notes that nothing has passed for the stall time. */
   stalled(): void {
-    this.closed(new Error("no sign of life"));
+    this.closed(new Error("keepalive timed out"));
   }
 
   /** @internal Notes that the opening side writes no more. */

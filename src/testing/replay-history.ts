@@ -54,7 +54,7 @@ export async function replayHistory(
   if (details === undefined) {
     throw new InvalidArgumentError({
       field: "replayHistory: definition",
-      expected: "what defineWorkflow() of this package returned",
+      expected: "a definition from this package's defineWorkflow()",
       found: typeof definition,
     });
   }
@@ -178,12 +178,12 @@ export async function recordHistory(history: ShownHistory): Promise<string> {
 async function eventsOf(history: ShownHistory | string): Promise<RunEvent[]> {
   if (typeof history === "string") return parse(history);
   if (!isIterable(history))
-    throw invalidHistory("what run.history() gives", describeValue(history));
+    throw invalidHistory("the result of run.history()", describeValue(history));
   const events: RunEvent[] = [];
   for await (const shown of history) {
     const event = originalOf(shown);
     if (event === undefined)
-      throw invalidHistory("an event that run.history() gave in this process", "a copy");
+      throw invalidHistory("an event that run.history() returned in this process", "a copy");
     events.push(event);
   }
   return checked(events);
@@ -230,7 +230,7 @@ function eventOf({ fields, number }: { fields: string[]; number: number }, seq: 
 function checked(events: RunEvent[]): RunEvent[] {
   if (events[0]?.command.type !== "RunStart") {
     throw invalidHistory(
-      "a history from its first event on",
+      "a history that starts at its first event",
       `${events[0]?.command.type ?? "nothing"} first`,
     );
   }

@@ -365,7 +365,7 @@ function describeWait({ waitingFor, standstill, keys }: WaitingRun): string {
   if (waitingFor === "blocked") return `is blocked: ${standstill?.name}: ${standstill?.message}`;
   if (waitingFor === "definition") return "waits for its definition to be registered";
   if (waitingFor === "queue") return "waits for its turn in its queue";
-  return `waits for ${keys.length === 0 ? "nothing that the log brings" : keys.join(", ")}`;
+  return `waits for ${keys.length === 0 ? "no pending operation" : keys.join(", ")}`;
 }
 
 function startMs(startTime: Date | number | undefined): number {

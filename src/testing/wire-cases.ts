@@ -80,7 +80,7 @@ class Side implements WireHandler {
 
   #received(what: string): void {
     this.#pair.heard();
-    if (this.closed !== undefined) this.#pair.complain(`${what} came after onClose`);
+    if (this.closed !== undefined) this.#pair.complain(`${what} arrived after onClose`);
   }
 }
 
@@ -107,7 +107,7 @@ class Pair {
     const accepted: Side[] = [];
     let pair: Pair | null = null;
     const accept: WireAcceptor = (method, stream) => {
-      if (pair === null) throw new Error("a stream came before anybody knew the address");
+      if (pair === null) throw new Error("a stream arrived before the address was known");
       const side = new Side(pair, method);
       side.stream = stream;
       accepted.push(side);
@@ -130,7 +130,8 @@ class Pair {
   }
 
   heard(): void {
-    if (this.#isCalling) this.complain("a handler was called from inside of a method of the wire");
+    if (this.#isCalling)
+      this.complain("a handler was called synchronously from a method of the wire");
     this.#wake();
   }
 
@@ -160,7 +161,7 @@ class Pair {
     const end = performance.now() + TIMEOUT_MS;
     while (!holds()) {
       const left = end - performance.now();
-      assert(left > 0, `${what} did not come within ${TIMEOUT_MS} ms`);
+      assert(left > 0, `${what} did not arrive within ${TIMEOUT_MS} ms`);
       await new Promise<void>((resolve) => {
         const timer = setTimeout(resolve, left);
         this.#wake = () => {
@@ -199,7 +200,7 @@ const CASES: Readonly<Record<string, (pair: Pair) => Promise<void>>> = {
       );
     }
   },
-  "streams of each method are told apart, and do not mix": async (pair) => {
+  "streams of different methods do not mix": async (pair) => {
     const streams = [
       await pair.stream("Frames"),
       await pair.stream("Call"),
@@ -212,9 +213,7 @@ const CASES: Readonly<Record<string, (pair: Pair) => Promise<void>>> = {
       assert.equal(accepting.method, opening.method);
     }
   },
-  "an accepting side that ends closes the stream in good order, behind its messages": async (
-    pair,
-  ) => {
+  "ending the accepting side closes the stream cleanly, after its messages": async (pair) => {
     const { opening, accepting } = await pair.stream();
     accepting.stream?.write(Uint8Array.of(1));
     accepting.stream?.write(Uint8Array.of(2));
@@ -223,7 +222,7 @@ const CASES: Readonly<Record<string, (pair: Pair) => Promise<void>>> = {
     assert.equal(opening.closed, null);
     assert.equal(opening.messages.length, 2);
   },
-  "an opening side that ends is heard, and still gets an answer": async (pair) => {
+  "ending the opening side is reported, and it still receives a response": async (pair) => {
     const { opening, accepting } = await pair.stream();
     opening.stream?.write(Uint8Array.of(1));
     pair.calling(() => opening.stream?.end());
@@ -234,22 +233,24 @@ const CASES: Readonly<Record<string, (pair: Pair) => Promise<void>>> = {
     await pair.until("the end", () => opening.closed !== undefined);
     assert.deepEqual([opening.closed, opening.messages], [null, [Uint8Array.of(2)]]);
   },
-  "a cancelled stream breaks at its other side, and its own hears nothing more": async (pair) => {
+  "cancelling a stream fails the other side, and the cancelling side receives nothing more": async (
+    pair,
+  ) => {
     for (const canceller of ["opening", "accepting"] as const) {
       const { opening, accepting } = await pair.stream();
       const [own, other] = canceller === "opening" ? [opening, accepting] : [accepting, opening];
       other.stream?.write(Uint8Array.of(1));
       pair.calling(() => own.stream?.cancel());
-      await pair.until("the break", () => other.closed !== undefined);
+      await pair.until("the failure", () => other.closed !== undefined);
       assert(other.closed instanceof Error);
       assert.deepEqual([own.closed, own.messages], [undefined, []]);
     }
   },
-  "a wire that closes breaks its streams, and may be closed again": async (pair) => {
+  "closing a wire fails its streams, and is idempotent": async (pair) => {
     const { opening, accepting } = await pair.stream();
     await pair.far.close();
     await pair.far.close();
-    await pair.until("the break", () => opening.closed !== undefined);
+    await pair.until("the failure", () => opening.closed !== undefined);
     assert(opening.closed instanceof Error);
     // Calls on a closed stream do nothing.
     for (const { stream } of [opening, accepting]) {
@@ -258,22 +259,22 @@ const CASES: Readonly<Record<string, (pair: Pair) => Promise<void>>> = {
       stream?.cancel();
     }
   },
-  "a stream to nobody breaks, and says that nothing has left": async (pair) => {
+  "a stream to an unused address fails, and reports that nothing was sent": async (pair) => {
     const { near, far, address } = pair;
     await far.close();
     const side = new Side(pair, "Call");
     const stream = pair.calling(() => near.connect(address).open("Call", side));
     stream.write(Uint8Array.of(1));
-    await pair.until("the break", () => side.closed !== undefined);
+    await pair.until("the failure", () => side.closed !== undefined);
     assert(side.closed instanceof NeverConnectedError, String(side.closed));
   },
-  "an address that is taken is refused": async (pair) => {
+  "listening on an address in use fails": async (pair) => {
     const port = Number(pair.address.slice(pair.address.lastIndexOf(":") + 1));
     const options = { host: "127.0.0.1", port };
     const taken = pair.near.listen(options, () => new Side(pair, "Call"));
     await assert.rejects(taken, ListenFailedError);
   },
-  "who sends is told when a message has left": async (pair) => {
+  "the sender is notified when a message has been sent": async (pair) => {
     const { opening } = await pair.stream();
     let sent = 0;
     for (let at = 0; at < 3; at += 1) {
@@ -282,6 +283,6 @@ const CASES: Readonly<Record<string, (pair: Pair) => Promise<void>>> = {
         pair.heard();
       });
     }
-    await pair.until("word of all three", () => sent === 3);
+    await pair.until("all three notifications", () => sent === 3);
   },
 };

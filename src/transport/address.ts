@@ -51,7 +51,7 @@ export function parseAddress(address: string, field: string): HostPort {
   if (isHost(host) && port > 0 && port <= 65_535) return { host, port };
   throw new InvalidArgumentError({
     field,
-    expected: "host:port with a port of 1 to 65535, an IPv6 address in brackets",
+    expected: "host:port with a port from 1 to 65535 and any IPv6 address in brackets",
     found: JSON.stringify(input)?.slice(0, 300) ?? typeof input,
   });
 }

@@ -166,7 +166,7 @@ export class CallClient {
       pending.settle(() =>
         pending.reject(
           new PeerUnreachableError(
-            { peer, maybeDelivered: true, reason: "its answer could not be read" },
+            { peer, maybeDelivered: true, reason: "its response could not be read" },
             { cause: error },
           ),
         ),
@@ -222,7 +222,7 @@ export class CallClient {
     pending.shared.isRetired = true;
     const { address, peer } = pending.destination;
     if (this.#connections.get(address) === pending.shared) this.#connections.delete(address);
-    const reason = error?.message ?? "the stream ended without an answer";
+    const reason = error?.message ?? "the stream ended without a response";
     const maybeDelivered = !(error instanceof NeverConnectedError);
     pending.settle(() =>
       pending.reject(
@@ -291,7 +291,7 @@ export class CallServer {
   constructor(common: TransportCommon) {
     this.#common = common;
     this.#tasks = new TaskGroup((error, method) => {
-      common.logger.error({ err: error, method }, "a call could not be answered");
+      common.logger.error({ err: error, method }, "failed to respond to a call");
     });
   }
 
@@ -303,12 +303,12 @@ export class CallServer {
   accept(opening: Opening, stream: WireStream): () => void {
     const handler = this.#handlers.get(opening.method);
     if (handler === undefined) {
-      this.#answer(stream, { status: "unknownMethod", found: "no such method there" });
+      this.#answer(stream, { status: "unknownMethod", found: "the node has no such method" });
       return () => {};
     }
     const { callsMax } = this.#common.settings;
     if (this.#running.size >= callsMax || this.#tasks.closed) {
-      const found = `${callsMax} calls are being answered (callsMax)`;
+      const found = `${callsMax} calls are already in progress (callsMax)`;
       this.#answer(stream, { status: "overloaded", found });
       return () => {};
     }
@@ -355,7 +355,7 @@ export class CallServer {
         return;
       }
       if (!controller.signal.aborted) {
-        this.#common.logger.warn({ err: error, method }, "handler of a call failed");
+        this.#common.logger.warn({ err: error, method }, "call handler failed");
       }
       const found = error instanceof Error ? error.message : String(error);
       this.#answer(stream, { status: "failed", found });

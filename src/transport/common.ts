@@ -54,7 +54,7 @@ export class TransportCommon {
     const key = `${peer}/${field}/${expected}/${found}`;
     if (this.#logged.has(key) || this.#logged.size > 1000) return;
     this.#logged.add(key);
-    const text = "node refused: not the one that was meant";
+    const text = "node refused: unexpected identity";
     // During bootstrap, nodes learn of the cluster at different times, so these refusals are expected.
     const isBootstrapping = found === NO_CLUSTER_ID || expected === A_PEER;
     if (isBootstrapping) this.logger.info({ peer, field, expected, found }, text);

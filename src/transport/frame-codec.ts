@@ -108,7 +108,7 @@ export function decodeRoute(frame: Uint8Array): Route {
 export function decodeFrame(frame: Uint8Array, routeBytes: number): readonly GroupMessage[] {
   const start = routeBytes + CHECKSUM_BYTES;
   if (frame.length < start || frame[routeBytes] !== TAG_CHECKSUM) {
-    malformed("frame.checksum", "a checksum behind the route", "none");
+    malformed("frame.checksum", "a checksum after the route", "none");
   }
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength);
   const body = frame.subarray(start);

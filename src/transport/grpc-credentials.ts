@@ -83,7 +83,7 @@ export class GrpcCredentials {
     if (this.#isClosed) return;
     this.#material = material;
     this.#server?.update(material.context);
-    logger.info({ cert: tls.cert }, "TLS files read again");
+    logger.info({ cert: tls.cert }, "TLS files reloaded");
   }
 
   close(): void {
@@ -99,7 +99,10 @@ export class GrpcCredentials {
     this.#timer = scheduler.setTimeout(() => {
       this.#reloadIfChanged(tls)
         .catch((error: unknown) => {
-          logger.error({ err: error }, "TLS files changed and are not fit; those before stay");
+          logger.error(
+            { err: error },
+            "the changed TLS files are invalid; keeping the previous ones",
+          );
         })
         .finally(() => this.#watch());
     }, watchMs);
@@ -114,7 +117,7 @@ export class GrpcCredentials {
 async function readTlsAndWarn(tls: TlsOptions, logger: Logger): Promise<TlsMaterial> {
   const material = await readTls(tls);
   for (const certificate of material.expired) {
-    logger.warn(certificate, "a certificate beside the others of its file has expired");
+    logger.warn(certificate, "one of the certificates in a TLS file has expired");
   }
   return material;
 }

@@ -397,7 +397,7 @@ function reasonOf(details: string): string {
   const [, last = details] =
     /Last error: (?:Error: )?(.*?)\s*(?:\([-\d:.TZ]+\))?\. Resolution note:/s.exec(details) ?? [];
   return last === "Failed to connect"
-    ? "it closes the connection: only one side has TLS, or it does not accept the certificate from here"
+    ? "it closed the connection: only one side uses TLS, or it does not accept this node's certificate"
     : last;
 }
 

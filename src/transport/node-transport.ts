@@ -111,7 +111,7 @@ export class NodeTransport implements Transport {
 
   async listen(options: ListenOptions = {}): Promise<string> {
     this.#assertOpen();
-    invariant(this.#listening === null, "a transport listens once");
+    invariant(this.#listening === null, "listen was called twice");
     const { host = "127.0.0.1", port = 0 } = options;
     // Port 0 means any free port. Otherwise host and port must form a valid address.
     parseAddress(`${host.includes(":") ? `[${host}]` : host}:${port === 0 ? 1 : port}`, "listen");
@@ -123,7 +123,7 @@ export class NodeTransport implements Transport {
 
   attach(listener: TransportListener): void {
     this.#assertOpen();
-    invariant(this.#common.listener === null, "a transport has one listener");
+    invariant(this.#common.listener === null, "the transport already has a listener");
     this.#common.listener = listener;
     this.#dialPeers();
   }
@@ -260,7 +260,7 @@ export class NodeTransport implements Transport {
     const { life: bootId } = opener;
     const { nodeId } = opener.from;
     const link = this.#links.get(nodeId);
-    invariant(link !== undefined, "frames for a node that is no peer");
+    invariant(link !== undefined, "frames for a node that is not a peer");
     this.#snapshotSender.outlived(nodeId, bootId);
     this.#snapshotReceiver.outlived(nodeId, bootId);
     link.sender.openWith(stream, opener);
@@ -285,7 +285,7 @@ export class NodeTransport implements Transport {
     }
     const link = this.#links.get(target);
     if (link === undefined) {
-      const reason = "it is no peer of this node";
+      const reason = "it is not a peer of this node";
       throw new PeerUnreachableError({ peer: target, maybeDelivered: false, reason });
     }
     const { address, incarnation } = link.peer;
@@ -325,7 +325,7 @@ function checkPeers(peers: readonly Peer[], ownId: string): Map<string, Peer> {
     if (byId.has(peer.nodeId)) {
       throw new InvalidArgumentError({
         field: `peers[${at}].nodeId`,
-        expected: "an id that is named once",
+        expected: "unique",
         found: JSON.stringify(peer.nodeId),
       });
     }

@@ -103,7 +103,7 @@ function within(field: string, value: number, range: { min: number; max: number 
   if (Number.isSafeInteger(value) && value >= range.min && value <= range.max) return value;
   throw new InvalidArgumentError({
     field,
-    expected: `a whole number of ${range.min} to ${range.max}`,
+    expected: `a whole number from ${range.min} to ${range.max}`,
     found: `${value}`,
   });
 }

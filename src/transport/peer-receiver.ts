@@ -64,8 +64,7 @@ export class PeerReceiver {
   /** Called with the boot id of a stream that the peer has opened. Drops the incoming stream if it has a different one. */
   outlived(bootId: string): void {
     const dial = this.#dial;
-    if (dial !== null && isOtherBootId(dial.bootId, bootId))
-      this.#lost(dial, "the peer started anew");
+    if (dial !== null && isOtherBootId(dial.bootId, bootId)) this.#lost(dial, "the peer restarted");
   }
 
   /** Skips the remaining backoff, because the peer is known to be alive. */
@@ -106,7 +105,7 @@ export class PeerReceiver {
       onClose: (error) => this.#lost(dial, error?.message ?? "the peer ended the stream"),
     });
     const answerTimer = scheduler.setTimeout(() => {
-      this.#lost(dial, `no answer within ${settings.dialTimeoutMs} ms`);
+      this.#lost(dial, `no response within ${settings.dialTimeoutMs} ms`);
     }, settings.dialTimeoutMs);
     const unknown = { route: null, openedAt: 0, name: NO_NAME, bootId: UNKNOWN_BOOT_ID };
     const dial: Dial = { connection, answerTimer, ...unknown };
@@ -156,7 +155,7 @@ export class PeerReceiver {
     const difference = answererDifference(this.#expected(), answer);
     if (difference !== null || answer.status === "identityRefused") {
       this.#common.refused(this.#peer.nodeId, difference ?? answer);
-      this.#lost(dial, "not the node that was meant");
+      this.#lost(dial, "unexpected node identity");
     } else if (answer.status !== "done") {
       this.#lost(dial, `${answer.status}: ${answer.found}`);
     } else {

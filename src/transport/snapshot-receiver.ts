@@ -35,7 +35,7 @@ export class SnapshotReceiver {
     this.#common = common;
     this.#addressOf = addressOf;
     this.#tasks = new TaskGroup((error) => {
-      common.logger.error({ err: error }, "receiving a snapshot failed");
+      common.logger.error({ err: error }, "failed to receive a snapshot");
     });
   }
 
@@ -45,7 +45,9 @@ export class SnapshotReceiver {
     const offer = decodeOffer(payload);
     if (listener === null) throw new Error("the node is not ready for snapshots");
     if (this.#intakes.size >= settings.snapshotsMax) {
-      throw new Error(`${settings.snapshotsMax} snapshots are coming in already (snapshotsMax)`);
+      throw new Error(
+        `${settings.snapshotsMax} snapshots are already being received (snapshotsMax)`,
+      );
     }
     this.#tasks.run("snapshot", () => this.#receive({ from, offer, listener }));
   }
@@ -53,7 +55,7 @@ export class SnapshotReceiver {
   /** Aborts the transfers from a node that is no longer a peer. */
   forget(nodeId: string): void {
     for (const [intake, from] of this.#intakes) {
-      if (from === nodeId) intake.close(new Error("the sender is no peer any more"));
+      if (from === nodeId) intake.close(new Error("the sender is no longer a peer"));
     }
   }
 
@@ -209,7 +211,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
 
   /** Called with the sender's current boot id. Closes the intake if it differs: a restarted sender has lost the transfer. */
   outlived(bootId: string): void {
-    if (isOtherBootId(this.#senderBootId, bootId)) this.close(new Error("the sender started anew"));
+    if (isOtherBootId(this.#senderBootId, bootId)) this.close(new Error("the sender restarted"));
   }
 
   /** Closes the stream and stops the timers immediately. */
@@ -242,7 +244,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     const { common, from, transferId } = this.#options;
     const address = this.#options.addressOf();
     if (address === null) {
-      this.close(new Error("the sender is no peer any more"));
+      this.close(new Error("the sender is no longer a peer"));
       return;
     }
     const { snapshotWindowBytes, redialMinMs } = common.settings;
@@ -275,7 +277,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
       common.malformed(from.nodeId, error);
       // The part is requested again on a new stream.
       if (this.#failedStreams + 1 < MALFORMED_MAX) this.#onStreamLost(attempt);
-      else this.close(new Error("what the sender sends is malformed, again and again"));
+      else this.close(new Error("the sender repeatedly sent malformed data"));
     }
   }
 
@@ -284,7 +286,13 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     const answer = decodeAnswer(message);
     const isOther = answererDifference(from, answer) !== null;
     if (isOther || answer.status !== "done") {
-      this.close(new Error(isOther ? "another node is there now" : `the sender: ${answer.found}`));
+      this.close(
+        new Error(
+          isOther
+            ? "a different node is now at the sender's address"
+            : `the sender: ${answer.found}`,
+        ),
+      );
       return;
     }
     attempt.isAnswered = true;
@@ -302,8 +310,8 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
         this.#complete(part);
         return;
       case "givenUp":
-        this.fail(`the sender gave up: ${part.reason}`);
-        this.close(new Error("the sender gave up"));
+        this.fail(`the sender aborted: ${part.reason}`);
+        this.close(new Error("the sender aborted"));
         return;
       case "heard":
         this.close(new Error("the transfer is over"));
@@ -322,7 +330,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     // The previous stream may have delivered a full window, and each of the two streams may exceed its window by one part.
     const limit = 2 * snapshotWindowBytes + 2 * Math.max(chunkBytesMax, frameBytesMax);
     if (this.#bufferedBytes + data.length > limit) {
-      malformed("part", `at most ${limit} bytes not taken`, "more");
+      malformed("part", `at most ${limit} unread bytes`, "more");
     }
     this.#received += 1;
     this.#failedStreams = 0;
@@ -336,7 +344,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     if (this.#isComplete || this.#failure !== null) return;
     if (number !== this.#received) malformed("end.number", `${this.#received}`, `${number}`);
     if (!this.#hash.digest().equals(digest)) {
-      this.fail("the digest of the whole is not that of its parts");
+      this.fail("the snapshot's digest does not match the received parts");
       return;
     }
     this.#isComplete = true;
@@ -358,7 +366,7 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
     this.#clear("#resumeTimer");
     if (this.#isClosed) return;
     this.#resumeTimer = scheduler.setTimeout(() => {
-      this.close(new Error(`the sender was away for ${settings.resumeTimeoutMs} ms`));
+      this.close(new Error(`the sender was unreachable for ${settings.resumeTimeoutMs} ms`));
     }, settings.resumeTimeoutMs);
   }
 

@@ -109,7 +109,7 @@ export class SnapshotSender {
       Promise.all([produced, offered])
         .then(() => source.return?.())
         .catch((error: unknown) => {
-          this.#common.logger.warn({ peer: nodeId, err: error }, "source of a snapshot failed");
+          this.#common.logger.warn({ peer: nodeId, err: error }, "snapshot source failed");
         });
     }
   }
@@ -148,14 +148,14 @@ export class SnapshotSender {
 
   /** Fails the transfers to a node that is no longer a peer. */
   forget(nodeId: string): void {
-    this.#failEach("no peer any more", (transfer) => transfer.nodeId === nodeId);
+    this.#failEach("the receiver is no longer a peer", (transfer) => transfer.nodeId === nodeId);
   }
 
   /** Called with a node's current boot id. Fails the transfers to it that have a different one. */
   outlived(nodeId: string, bootId: string): void {
     const isStale = (transfer: Transfer): boolean =>
       transfer.nodeId === nodeId && isOtherBootId(transfer.bootId, bootId);
-    this.#failEach("the receiver started anew", isStale);
+    this.#failEach("the receiver restarted", isStale);
   }
 
   close(): void {
@@ -296,7 +296,7 @@ export class SnapshotSender {
     if (transfer.isOver) return;
     const { resumeTimeoutMs } = this.#common.settings;
     transfer.timer = this.#common.scheduler.setTimeout(() => {
-      const reason = `nobody came for it within ${resumeTimeoutMs} ms`;
+      const reason = `the receiver did not fetch it within ${resumeTimeoutMs} ms`;
       transfer.settle(new SnapshotTransferError({ peer: transfer.nodeId, reason }));
     }, resumeTimeoutMs);
   }

@@ -103,13 +103,13 @@ export async function readTls(options: TlsOptions): Promise<TlsMaterial> {
     ["cert", own, isValid(own)],
   ] as const) {
     if (isUsable) continue;
-    refuse(name, "a certificate that is valid", `${options[name]}: expired at ${found.validTo}`);
+    refuse(name, "a valid certificate", `${options[name]}: expired at ${found.validTo}`);
   }
   if (!matchesKey(own, key, options.key)) {
     refuse(
       "key",
       `the private key of ${options.cert}`,
-      `${options.key}: that of another certificate`,
+      `${options.key}: the key of another certificate`,
     );
   }
   const context: SecureContextOptions = {
@@ -123,7 +123,7 @@ export async function readTls(options: TlsOptions): Promise<TlsMaterial> {
   } catch (cause) {
     const found = cause instanceof Error ? cause.message : String(cause);
     throw new InvalidArgumentError(
-      { field: "tls", expected: "files that fit together", found },
+      { field: "tls", expected: "files that match each other", found },
       { cause },
     );
   }
@@ -209,7 +209,7 @@ function matchesKey(own: X509Certificate, key: Buffer, path: string): boolean {
 function unreadable(name: string, path: string, cause: unknown): never {
   const why = cause instanceof Error && "code" in cause ? String(cause.code) : String(cause);
   throw new InvalidArgumentError(
-    { field: `tls.${name}`, expected: "a file that can be read", found: `${path}: ${why}` },
+    { field: `tls.${name}`, expected: "a readable file", found: `${path}: ${why}` },
     { cause },
   );
 }

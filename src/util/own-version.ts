@@ -17,5 +17,5 @@ function readVersion(): string {
     const { name, version } = JSON.parse(readFileSync(file, "utf8")) as Record<string, string>;
     if (name === "raftwork" && version !== undefined) return version;
   }
-  throw new InvariantError("this file is in no package");
+  throw new InvariantError("this file is not inside a package");
 }

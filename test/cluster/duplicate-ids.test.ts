@@ -50,7 +50,7 @@ test("a second node with a live member's id is refused, with that member's addre
   for (; now < 15_000; now += 500) {
     expect(await join(8)).toMatchObject({ outcome: "again" });
   }
-  const reason = "a living node at 10.0.0.3:7400 has this id; give each node one of its own";
+  const reason = "a running node at 10.0.0.3:7400 has this id; give each node a unique id";
   expect(await join(8)).toMatchObject({ outcome: "refused", reason });
 });
 

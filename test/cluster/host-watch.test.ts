@@ -217,7 +217,7 @@ describe.each(some([1, 2, 3], 1))("an unresponsive host (SEED=%d)", (seed) => {
     expect(at.status(leader)).toMatchObject({ term, role: "leader", leadTransferee: 0 });
     expect(at.known(leader)).toEqual({ 1: true, 2: true, 3: true });
     expect(at.host(leader).lines).toMatchObject([
-      { level: "warn", message: expect.stringContaining("leadership stays") },
+      { level: "warn", message: expect.stringContaining("no other voter is known to be ready") },
     ]);
     at.host(other).alive();
     expect(await at.until(() => at.leads(other))).toBeLessThan(3 * CHECK_INTERVAL_MS);

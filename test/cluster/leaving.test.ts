@@ -169,7 +169,7 @@ describe.each(seeds(1))("leaving (SEED=%d)", (seed) => {
     const left = at.node(gone).cluster.leave({ callTimeout: "1s" });
     const refused = expect(at.wait(left)).rejects.toMatchObject({
       code: "ERR_NO_QUORUM",
-      message: expect.stringContaining("not from its configuration in time; call leave again"),
+      message: expect.stringContaining("configuration did not change in time; call leave again"),
     });
     const [other = ""] = NODES.filter((id) => id !== gone && id !== at.leader);
     await at.until(() => at.events.includes(`${gone}: ${gone} left`));

@@ -161,7 +161,7 @@ describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
     const refused = at.wait(at.start("n5", { ...OPTIONS, ...late, commandLevels: OLD }));
     await expect(refused).rejects.toThrow(JoinRefusedError);
     await expect(refused).rejects.toThrow(
-      `up to level ${COMMAND_LEVEL}, and the cluster uses those of level ${NEXT}`,
+      `up to level ${COMMAND_LEVEL}, but the cluster uses level ${NEXT}`,
     );
     expect(at.members("n1")).not.toContain("n5");
   });

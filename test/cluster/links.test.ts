@@ -86,7 +86,7 @@ describe("a broken link", () => {
     expect(await probe()).toMatchObject({ ready: true });
     for (const nodeId of NODES) {
       expect(textAt(cluster, nodeId)).toMatch(/^3 of 3 voters answer: the cluster works/);
-      expect(logged(cluster, nodeId, "works again")).toHaveLength(2);
+      expect(logged(cluster, nodeId, "has recovered")).toHaveLength(2);
     }
     expect(logged(cluster, "n3", "cannot reach this node at its address")).toEqual(
       ["n1", "n2"].map((from) => ({ level: "warn", from, to: "n3", address: "n3:7003" })),

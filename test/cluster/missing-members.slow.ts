@@ -8,7 +8,7 @@ test("each node logs once why a long-absent member is unreachable, and logs noth
     const leader = await at.waitForLeader();
     const [away = ""] = ["n1", "n2", "n3"].filter((id) => id !== leader);
     const told = (): unknown[] =>
-      at.lines.filter(({ message }) => message.includes("has not been reached"));
+      at.lines.filter(({ message }) => message.includes("a member is unreachable"));
     at.kill(away);
     await at.advance(3000);
     await at.wait(at.start(away));

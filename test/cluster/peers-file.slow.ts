@@ -228,7 +228,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     at.disk("n3").peers = damaged(at.disk("n3").peers ?? new Uint8Array());
     await at.wait(at.start("n3"));
     await allLed(at);
-    const warned = at.lines.filter(({ message }) => message.includes("the file PEERS"));
+    const warned = at.lines.filter(({ message }) => message.includes("the PEERS file"));
     expect(warned).toMatchObject([{ level: "warn", fields: { nodeId: "n3" } }]);
   });
 
@@ -306,14 +306,14 @@ test("a node with join never bootstraps a cluster, and logs that it is waiting",
   const other = at.start("n2");
   await at.advance(75_000);
   expect(at.living).toEqual([]);
-  const warned = at.lines.filter(({ message }) => message.includes("waits for its cluster"));
+  const warned = at.lines.filter(({ message }) => message.includes("waiting to join or bootstrap"));
   expect(warned.filter(({ fields }) => fields["nodeId"] === "n1")).toHaveLength(2);
   expect(warned[0]?.level).toBe("warn");
   // The outcome for each address.
   const own = warned.find(({ fields }) => fields["nodeId"] === "n1");
   expect(own?.fields["answers"]).toEqual({
-    "n2:7002": "it waits for its cluster, too",
-    "n9:7009": "nobody listens there",
+    "n2:7002": "it is also waiting for a cluster",
+    "n9:7009": "connection refused",
   });
   at.kill("n1");
   at.kill("n2");

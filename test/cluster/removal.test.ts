@@ -93,5 +93,7 @@ test("a removal that times out with an unknown outcome does not report that ther
     proposeMember: () => Promise.resolve(null),
   };
   const text = await remove("n2", { group, call });
-  expect(text).toContain('did not say in time whether node "n2" is removed; it may be, call again');
+  expect(text).toContain(
+    'did not confirm in time that node "n2" was removed; it may have been, so retry the call',
+  );
 });

@@ -70,7 +70,7 @@ describe("steps of a cluster", () => {
     await cluster.advance(6000);
     expect(steps.calls).toEqual([]);
     const told = cluster.lines.filter(({ message }) =>
-      message.includes("with a label that no node"),
+      message.includes("for a label that no node"),
     );
     expect(told.map(({ fields }) => fields)).toMatchObject([{ label: "gpu", steps: 1 }]);
     await cluster.stop(other);

@@ -74,7 +74,7 @@ test("an ineligible target is refused with the reason, and so is an unknown one"
   const { cluster: admin } = at.node("birch");
   const refused = await at.wait(admin.transfer({ to: "cedar" }).catch((error: unknown) => error));
   expect(refused).toBeInstanceOf(TransferRefusedError);
-  expect(refused).toMatchObject({ nodeId: "cedar", reason: "it does not answer" });
+  expect(refused).toMatchObject({ nodeId: "cedar", reason: "it does not respond" });
   const unknown = at.wait(admin.transfer({ to: "elm" }));
   await expect(unknown).rejects.toBeInstanceOf(MemberNotFoundError);
   expect(at.leader).toBe("amber");

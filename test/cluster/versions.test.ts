@@ -56,7 +56,7 @@ function leaders(at: TestCluster, nodeId: string): string[] {
 }
 
 function warnings(at: TestCluster, nodeId: string): number {
-  const text = "runs wait for their definition";
+  const text = "runs are blocked by a missing definition";
   return at.lines.filter((line) => line.level === "warn" && said(line, nodeId, text)).length;
 }
 

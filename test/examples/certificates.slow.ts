@@ -60,7 +60,7 @@ test("certificates created as in the guide admit nodes; a wrong address in one i
     logger: recordingLogger(lines),
   });
   const waits = (): LogLine | undefined =>
-    lines.find(({ message }) => message === "the node still waits for its cluster");
+    lines.find(({ message }) => message === "still waiting to join or bootstrap a cluster");
   while (waits() === undefined) await delay(50);
   expect(waits()?.fields["answers"]).toEqual({
     [address]: expect.stringContaining("IP: 127.0.0.1 is not in the cert's list: 10.0.0.1"),

@@ -27,5 +27,5 @@ test("the page shows times in the schedule's zone, and links to the run that blo
   const { workflowId = "" } = (await stuck.describe()).skipped ?? {};
   const skipped = schedules.getByText(/^Skipped \d+ times since .* has not ended$/);
   await skipped.getByRole("link", { name: workflowId }).click();
-  await page.getByText('Schedule "stuck" skips its times until this run ends').first().waitFor();
+  await page.getByText('Schedule "stuck" is skipping runs until this run ends').first().waitFor();
 });

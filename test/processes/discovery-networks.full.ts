@@ -72,7 +72,7 @@ test.each([
   if (network === null) return;
   const versions = { released: await released(), current: built };
   const early = [start(order[0], versions[first]), start(order[1], versions[first])];
-  await nodes.says("birch", "waits for its cluster");
+  await nodes.says("birch", "waiting to join or bootstrap");
   const voters = await Promise.all([...early, start(order[2], versions[last])]);
   expect(voters).toEqual(NODES.map(() => NODES.join()));
 });
@@ -93,7 +93,7 @@ test("a member whose interface gets another address is reached there", async () 
 test("a node that gets another address while it waits for its cluster is found there", async () => {
   if (network === null) return;
   const waiting = start(2);
-  await nodes.says("cedar", "waits for its cluster");
+  await nodes.says("cedar", "waiting to join or bootstrap");
   renumber(2);
   const voters = await Promise.all([start(0), start(1), waiting]);
   expect(voters).toEqual(NODES.map(() => NODES.join()));

@@ -97,7 +97,7 @@ test("a node that finds no peers waits, logs that, and forms a cluster of three 
     MEMBERS: "3",
   };
   const alone = nodes.start("amber", ports[0] ?? 0, together);
-  await nodes.says("amber", "waits for its cluster");
+  await nodes.says("amber", "waiting to join or bootstrap");
   const later = NODES.slice(1).map((id, at) => nodes.start(id, ports[at + 1] ?? 0, together));
   expect(await Promise.all([alone, ...later])).toEqual(NODES.map(() => NODES.join()));
 }, 60_000);

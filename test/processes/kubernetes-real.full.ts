@@ -146,7 +146,9 @@ test("the pods of the manifests form a cluster, and survive slices without endpo
   await plane.until(async () => (await slices()).includes('"IPv6"'));
   const voters = Promise.all(PODS.map((_, at) => deployment.start(nodes, at)));
   voters.catch(() => {});
-  await plane.until(() => PODS.every((pod) => nodes.logOf(pod).includes("waits for its cluster")));
+  await plane.until(() =>
+    PODS.every((pod) => nodes.logOf(pod).includes("waiting to join or bootstrap")),
+  );
   for (const at of PODS.keys()) await deployment.setAddress(at);
   expect(await voters).toEqual(PODS.map(() => PODS.join()));
 
@@ -169,7 +171,7 @@ test("a missing Role and a misspelt service cause one warning each", async () =>
   deployment.start(nodes, 0, "raftwrok").catch(() => {});
   const log = (): string => nodes.logOf("raftwork-0");
   // This line comes after 10 s, in which discovery has tried many times.
-  await plane.until(() => log().includes("still waits") && warningsOf(log()).length > 0);
+  await plane.until(() => log().includes("still waiting") && warningsOf(log()).length > 0);
   await deployment.kubectl("apply", "-f", MANIFESTS);
   await plane.until(() => log().includes("no such service"));
   expect(warningsOf(log())).toMatchObject([

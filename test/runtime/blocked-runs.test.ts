@@ -46,7 +46,7 @@ test("a healthy run reports no problem", async () => {
   const runtime = await openNode(world, { workflows: [ship] });
   const { blockedBy, waiting } = await told(world, runtime);
   expect(blockedBy).toBeNull();
-  expect(waiting.message).toBe('Workflow "s-1" did not end within 60000 ms; it goes on');
+  expect(waiting.message).toBe('Workflow "s-1" did not end within 60000 ms; it is still running');
   expect(waiting.cause).toBeUndefined();
   await within(world, runtime.close());
 });
@@ -56,7 +56,9 @@ test("a blocked run reports the cause, and so does a wait for it", async () => {
   const runtime = await openNode(world, { workflows: [changed] });
   const { blockedBy, waiting } = await told(world, runtime);
   expect(blockedBy).toMatch(/^NonDeterminismError: .*step:pack#0/);
-  expect(waiting.message).toMatch(/did not end within 60000 ms; it stands still here.*step:pack#0/);
+  expect(waiting.message).toMatch(
+    /did not end within 60000 ms; it is blocked on this node.*step:pack#0/,
+  );
   expect(waiting.cause).toMatchObject({ name: "NonDeterminismError" });
   await within(world, runtime.close());
 });
@@ -71,7 +73,7 @@ test("a run whose workflow is missing names it, and the node logs all such runs 
   expect(lines.filter(({ level }) => level === "warn")).toEqual([
     {
       level: "warn",
-      message: "runs wait for their workflow to be registered",
+      message: "runs are waiting for their workflow to be registered",
       fields: { workflowName: "ship", workflowVersion: 1, runs: 1 },
     },
   ]);

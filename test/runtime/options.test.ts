@@ -200,7 +200,7 @@ describe("execution", () => {
     const warnings = captureWarnings();
     logger.child({}).warn({}, "a line");
     await new Promise((resolve) => setImmediate(resolve));
-    expect(warnings).toEqual(["The logger of Raftwork threw: no connection"]);
+    expect(warnings).toEqual(["The Raftwork logger threw: no connection"]);
   });
 
   test("the default logger writes every error, odd ones too, and never throws", () => {

@@ -271,7 +271,7 @@ describe("registering", () => {
     expect(() => runtime.registerWorkflow(echo)).toThrow(
       expect.objectContaining({ code: "ERR_WORKFLOW_ALREADY_REGISTERED" }),
     );
-    expect(() => runtime.registerWorkflow("echo", 1, async () => 1)).toThrow("registered already");
+    expect(() => runtime.registerWorkflow("echo", 1, async () => 1)).toThrow("already registered");
     expect(() => runtime.registerWorkflow({ name: "fake", version: 1 } as AnyWorkflow)).toThrow(
       InvalidArgumentError,
     );

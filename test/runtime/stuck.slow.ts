@@ -124,7 +124,7 @@ function open(options: RuntimeOptions = {}): Promise<WorkflowRuntime> {
 test("with logFormat text, the thread reports an endless loop in a readable line", async () => {
   const script = SPINS.replace('"spins"', '"spins\\u202e"');
   const life = new Life({ turnTimeout: 300, logFormat: "text" }, script);
-  expect(await life.line("does not return")).toMatch(
+  expect(await life.line("has not returned")).toMatch(
     /^[\d:.]{12} ERROR a turn .* workflowId=spins\\u202e .*code=ERR_WORKFLOW_STUCK$/,
   );
 });
@@ -132,7 +132,7 @@ test("with logFormat text, the thread reports an endless loop in a readable line
 describe.each(["onEviction", "always"] as const)("replay %s", (replay) => {
   test("scenario 125: an endless loop is reported within turnTimeout; after a restart its run is blocked, and others continue", async () => {
     const life = new Life({ turnTimeout: 300, replay }, SPINS);
-    const told: unknown = JSON.parse(await life.line("does not return"));
+    const told: unknown = JSON.parse(await life.line("has not returned"));
     expect(told).toMatchObject({
       level: 50,
       code: "ERR_WORKFLOW_STUCK",
@@ -170,7 +170,7 @@ test.each(["inline", "thread"] as const)(
   "onStuckTurn exit: the process is ended by SIGKILL, with the Raft host %s",
   async (raftHost) => {
     const life = new Life({ turnTimeout: 300, onStuckTurn: "exit", raftHost }, SPINS);
-    await life.line("does not return");
+    await life.line("has not returned");
     expect(await life.ended).toEqual({ code: null, signal: "SIGKILL" });
     await using runtime = await open();
     await runtime.events.once("runBlocked");
@@ -324,7 +324,7 @@ test("if the thread cannot start, a warning says what it needs", async () => {
   const watch = watchTurns((() => {}) as never, recordingLogger(lines));
   await watch.close();
   expect(lines.map(({ message }) => message)).toEqual([
-    expect.stringContaining("turn-watch-worker.mjs has to lie beside the bundle"),
+    expect.stringContaining("turn-watch-worker.mjs next to the bundle"),
   ]);
 });
 
@@ -398,7 +398,7 @@ describe("unwritable guard files do not stop the node", () => {
     expect(await run.waitForCompletion()).toBe("done");
     await vi.waitUntil(async () => {
       await runtime.runWorkflow(slow, false);
-      return lines.some((line) => line.includes("could not be read or"));
+      return lines.some((line) => line.includes("cannot read or write"));
     }, PATIENT);
     expect(fatal).toEqual([]);
   });

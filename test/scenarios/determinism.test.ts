@@ -125,7 +125,7 @@ describe.each(MODES)("$mode", (mode) => {
       const { error } = await blocked;
       expect(error).toMatchObject({ code: "ERR_NON_DETERMINISM" });
       expect(error.message).toMatch(/expected operation step:(heads|tails)#0 at history index 1/);
-      expect(error.message).toMatch(/has created \[step:(heads|tails)#0\]/);
+      expect(error.message).toMatch(/the function created \[step:(heads|tails)#0\]/);
       expect(await run.describe()).toMatchObject({ status: "running", waitingFor: "blocked" });
     },
   );

@@ -179,7 +179,7 @@ describe.each(MODES)("$mode", (mode) => {
       const run = await runtime.startWorkflow(counter, undefined, { startDelay: "1h" });
       const error = await errorOf(run.query("total"));
       expect(error.code).toBe("ERR_HANDLER_NOT_FOUND");
-      expect(error.message).toContain("has not begun");
+      expect(error.message).toContain("has not started");
       await runtime.sleep("61m");
       expect(await run.query("total")).toBe(0);
     },

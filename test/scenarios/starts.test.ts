@@ -221,8 +221,8 @@ describe.each(MODES)("$mode", (mode) => {
 
   scenario(mode, "scenario 16: a name and version can be registered only once", async () => {
     await using runtime = await openIn(mode, [echo]);
-    expect(() => runtime.registerWorkflow(echo)).toThrow("registered already");
-    await expect(openIn(mode, [echo, echo])).rejects.toThrow("registered already");
+    expect(() => runtime.registerWorkflow(echo)).toThrow("already registered");
+    await expect(openIn(mode, [echo, echo])).rejects.toThrow("already registered");
   });
 
   scenario(

@@ -165,7 +165,7 @@ test("jitter is deterministic, and never passes the next time", async () => {
 test.each([
   ["61 * * * *", "minute"],
   ["* * * *", "4 fields"],
-  ["0 0 30 2 *", "no day is ever like that"],
+  ["0 0 30 2 *", "it never matches a date"],
   ["2030-01-01T00:00:00", "1 fields"],
   ["@often", "@often"],
 ])("%j is not a valid expression", async (expression, reason) => {

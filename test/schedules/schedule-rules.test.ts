@@ -171,7 +171,7 @@ describe("a run that does not end", () => {
     expect(await runtime.getRun("schedule:s").describe()).toMatchObject({ historyLength });
     const { skipped, nextTimes } = await schedule.describe();
     expect([skipped, nextTimes[0]]).toEqual([{ since: at(2), count: 5003, workflowId }, at(5005)]);
-    const rootCause = 'Schedule "s" skips its times until this run ends';
+    const rootCause = 'Schedule "s" is skipping runs until this run ends';
     const { runs } = await runtime.listRuns({ needsLook: true });
     expect(runs).toMatchObject([{ workflowId, needsLook: "schedule", rootCause }]);
     expect(await runtime.countNeedsLook()).toMatchObject({ all: 1, schedule: 1 });

@@ -165,7 +165,7 @@ describe("replayHistory", () => {
       [other, text, "version 2"],
       [{}, text, "defineWorkflow()"],
       [order(), "", "raftwork history 1"],
-      [order(), text.split("\n").slice(0, 1).join("\n"), "from its first event on"],
+      [order(), text.split("\n").slice(0, 1).join("\n"), "starts at its first event"],
       [order(), text.replace(/^\d/m, "x"), "two numbers"],
       [order(), [{ index: 0, time: 1, type: "RunStart", key: null, value: 1 }], "a copy"],
     ];

@@ -244,7 +244,7 @@ describe.each(NETS)("restarts of a node over $name", ({ make }) => {
     introduce(a, await net.node("b"));
     const error = await net.finish(failure);
     expect(error).toMatchObject({ code: "ERR_SNAPSHOT_TRANSFER", peer: "b" });
-    expect(String(error)).toContain("the receiver started anew");
+    expect(String(error)).toContain("the receiver restarted");
   });
 
   test("a snapshot from a node that died unnoticed is aborted when the node restarts", async () => {
@@ -269,7 +269,7 @@ describe.each(NETS)("restarts of a node over $name", ({ make }) => {
     introduce(a, await net.node("b"));
     await net.until(() => failure !== null);
     expect(failure).toMatchObject({ code: "ERR_SNAPSHOT_TRANSFER", peer: "b" });
-    expect(String(failure)).toContain("the sender started anew");
+    expect(String(failure)).toContain("the sender restarted");
   });
 });
 

@@ -133,8 +133,8 @@ test("a receiver that has started is notified when the sender gives up on an una
   }
   const sent = a.sendSnapshot("b", { header: HEADER, chunks: slow() }).catch(String);
   await scheduler.run({ untilMs: scheduler.now() + 10_000 });
-  expect(await sent).toContain("did not answer");
-  expect(end).toContain("the sender gave up");
+  expect(await sent).toContain("did not respond");
+  expect(end).toContain("the sender aborted");
 });
 
 test("a transfer is aborted if a part is malformed every time", async () => {
@@ -175,7 +175,7 @@ test("a transfer is aborted if a part is malformed every time", async () => {
     encodeOpening({ from: name, to: { ...name, nodeId: "a" }, method: SNAPSHOT_METHOD, payload }),
   );
   await scheduler.run({ untilMs: scheduler.now() + 10_000 });
-  expect(String(failure)).toContain("malformed, again and again");
+  expect(String(failure)).toContain("repeatedly sent malformed data");
   expect(streams).toBe(3);
   scheduler.clear();
 });

@@ -207,7 +207,7 @@ describe.each(NETS)("snapshots over $name", ({ make }) => {
     await net.kill(b);
     const failure = await net.finish(sending);
     expect(failure).toBeInstanceOf(SnapshotTransferError);
-    expect(String(failure)).toContain("nobody came for it within 100 ms");
+    expect(String(failure)).toContain("the receiver did not fetch it within 100 ms");
   });
 
   test("parts and headers beyond their limits are refused by the sender", async () => {

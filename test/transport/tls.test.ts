@@ -145,13 +145,13 @@ describe("TLS between nodes", () => {
   });
 
   test.each([
-    { what: "plain text to TLS", caller: undefined, answerer: tlsOf("b"), reason: "has TLS" },
+    { what: "plain text to TLS", caller: undefined, answerer: tlsOf("b"), reason: "uses TLS" },
     { what: "TLS to plain text", caller: tlsOf("a"), answerer: undefined, reason: "wrong version" },
     {
       what: "a stranger's certificate",
       caller: tlsOf("stranger"),
       answerer: tlsOf("b"),
-      reason: "does not accept the certificate",
+      reason: "does not accept this node's certificate",
     },
     {
       what: "a server with a stranger's",
@@ -264,7 +264,7 @@ describe("TLS files in common formats", () => {
     await expectReached({ ...tlsOf("a"), ca: bundle.ca }, recordingLogger(lines));
     expect(lines.filter(({ level }) => level === "warn")).toEqual([
       expect.objectContaining({
-        message: "a certificate beside the others of its file has expired",
+        message: "one of the certificates in a TLS file has expired",
         fields: expect.objectContaining({ path: bundle.ca, subject: "CN=expired" }),
       }),
     ]);
@@ -347,11 +347,11 @@ describe("TLS files that change", () => {
     const logger: Logger = { ...silentLogger, info: hear, error: hear, child: () => logger };
     const a = await open("a", tls, logger);
     const address = await a.listen();
-    const bad = said("TLS files changed and are not fit; those before stay");
+    const bad = said("the changed TLS files are invalid; keeping the previous ones");
     writeFileSync(tls.cert, "nothing");
     await bad;
     expect(await shown(address)).toBe("CN=a");
-    const good = said("TLS files read again");
+    const good = said("TLS files reloaded");
     put("a-renewed");
     await good;
     expect(await shown(address)).toBe("CN=a-renewed");

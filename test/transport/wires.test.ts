@@ -32,7 +32,7 @@ const WIRES: Record<string, () => Wire | Promise<Wire>> = {
 describe.each(Object.entries(WIRES))("%s", (_name, open) => {
   for (const one of wireCases(open)) {
     test(one.name, async () => {
-      if (one.name === "an address that is taken is refused") {
+      if (one.name === "listening on an address in use fails") {
         // grpc-js logs the failed bind.
         const logged = vi.spyOn(console, "error").mockImplementation(() => {});
         onTestFinished(() => logged.mockRestore());

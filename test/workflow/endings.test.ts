@@ -169,7 +169,7 @@ describe("a run whose function has returned", () => {
     expect(node.events).not.toContain(`completed ${run.workflowId}`);
     await node.wait(run.signal("item"));
     expect(await node.wait(run.waitForCompletion(), 1000)).toBe("done");
-    const warning = lines.find(({ message }) => message.includes("without its handlers"));
+    const warning = lines.find(({ message }) => message.includes("with unfinished handlers"));
     expect(warning?.fields).toMatchObject({
       keys: ["signal:item#0/signal:never#0", "signal:item#1/signal:never#0"],
     });

@@ -52,7 +52,7 @@ describe("unhandled rejections", () => {
       "caught StepFailedError",
     );
     expect(warnings).toEqual([
-      "late: a step failed and is not tried again: early",
+      "late: a step failed and will not be retried: early",
       'late: a rejection was unhandled at the end of a turn: Step "failing" failed after 1 attempts: early',
     ]);
     expect([...node.blocked, ...node.fatal]).toEqual([]);

@@ -214,7 +214,7 @@ describe("timeouts", () => {
     const node = await Harness.open({ ...options, workflows: [slow, bounded] });
     const runs = [await node.start(slow), await node.start(bounded)];
     for (const run of runs) await node.wait(run.waitForCompletion());
-    const warned = lines.filter(({ message }) => message.includes("running for long"));
+    const warned = lines.filter(({ message }) => message.includes("running for a long time"));
     expect(warned.map(({ fields }) => fields["key"])).toEqual(["step:s#0"]);
   });
 });

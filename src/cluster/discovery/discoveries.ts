@@ -74,7 +74,10 @@ export class Discoveries implements CandidateSource {
     ]);
     for (const outcome of stopped) {
       if (outcome.status === "fulfilled") continue;
-      this.#logger.warn({ err: outcome.reason as unknown }, "a discovery did not stop in order");
+      this.#logger.warn(
+        { err: outcome.reason as unknown },
+        "a discovery source did not stop cleanly",
+      );
     }
   }
 
@@ -84,7 +87,7 @@ export class Discoveries implements CandidateSource {
       await source.start(self);
       this.#changed();
     } catch (error) {
-      this.#logger.warn({ err: error }, "a discovery does not work; this node goes on without it");
+      this.#logger.warn({ err: error }, "a discovery source failed; continuing without it");
     }
   }
 

@@ -75,7 +75,7 @@ export class DnsDiscovery implements Discovery {
     } catch (error) {
       if (!this.#isStopped && !this.#hasWarned) {
         this.#hasWarned = true;
-        logger.warn({ name, err: error }, "DNS does not say where other nodes are; asked again");
+        logger.warn({ name, err: error }, "DNS discovery failed; retrying");
       }
     }
     if (this.#isStopped) return;

@@ -280,8 +280,8 @@ async function loadClient(): Promise<ClientLibrary> {
   try {
     return (await import(name)) as ClientLibrary;
   } catch (cause) {
-    const expected = `used beside the package ${name}: npm install ${name}@1`;
-    const found = "none that loads";
+    const expected = `used with the package ${name}: npm install ${name}@1`;
+    const found = "a failure to load it";
     throw new InvalidArgumentError({ field: "cluster.discovery", expected, found }, { cause });
   }
 }

@@ -111,7 +111,7 @@ export function checkDiscovery(
   if (input === undefined) return [];
   const field = "cluster.discovery";
   if (!Array.isArray(input)) return [checkChoice(input as DiscoveryChoice, { ...context, field })];
-  if (input.length === 0) refuse(field, "at least one source, or not given", input);
+  if (input.length === 0) refuse(field, "at least one source, or omitted", input);
   const choices = Array.from(input as readonly DiscoveryChoice[]);
   return choices.map((one, at) => checkChoice(one, { ...context, field: `${field}[${at}]` }));
 }
@@ -167,7 +167,7 @@ function checkDns(input: DnsDiscoveryChoice, field: string): OpenDiscovery {
   const name = checkText(`${field}.name`, input.name);
   const port = input.port === undefined ? null : checkPort(`${field}.port`, input.port);
   if (port === null && !name.startsWith("_")) {
-    refuse(`${field}.port`, "the port of the nodes: only names of SRV records tell it", port);
+    refuse(`${field}.port`, "the port of the nodes (required unless name is an SRV record)", port);
   }
   const refreshMs = Math.max(1, parseDuration(input.refresh ?? "5s", `${field}.refresh`));
   const servers = checkTexts(`${field}.servers`, input.servers ?? []);
@@ -208,24 +208,24 @@ function checkAuto(
     : { type: "mdns", cluster, service };
   const open = checkChoice(selected, context);
   return (parts) => {
-    parts.logger.info({ discovery: selected }, "how other nodes are looked for");
+    parts.logger.info({ discovery: selected }, "discovery method selected");
     return open(parts);
   };
 }
 
 function checkText(field: string, value: unknown): string {
   if (typeof value === "string" && value !== "") return value;
-  return refuse(field, "a text", value);
+  return refuse(field, "a string", value);
 }
 
 function checkTexts(field: string, values: unknown): string[] {
-  if (!Array.isArray(values)) refuse(field, "an array of texts", values);
+  if (!Array.isArray(values)) refuse(field, "an array of strings", values);
   return Array.from(values as unknown[], (value, at) => checkText(`${field}[${at}]`, value));
 }
 
 function checkPort(field: string, value: unknown): number {
   if (Number.isInteger(value) && Number(value) > 0 && Number(value) <= 65_535) return Number(value);
-  return refuse(field, "a port of 1 to 65,535", value);
+  return refuse(field, "a port from 1 to 65,535", value);
 }
 
 function refuse(field: string, expected: string, found: unknown): never {

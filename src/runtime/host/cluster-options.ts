@@ -100,20 +100,19 @@ export function checkCluster(given: {
 }): CheckedCluster | null {
   if (given.listen === undefined) {
     if (given.cluster === undefined) return null;
-    refuse("listen", "where other nodes reach this one, beside cluster", undefined);
+    refuse("listen", "the address to listen on (required when cluster is set)", undefined);
   }
   const { nodeId } = given;
-  if (nodeId === undefined)
-    refuse("nodeId", "a name of its own for each node of a cluster", nodeId);
+  if (nodeId === undefined) refuse("nodeId", "unique for each node of a cluster", nodeId);
   const known = ["host", "port", "advertise"];
   const listen = optionsObject<NodeListenOptions>("listen", given.listen, { known });
   const host = listen.host ?? "127.0.0.1";
   if (typeof host !== "string" || !isHost(host)) {
-    refuse("listen.host", "a name in ASCII or an IP address, without brackets or zone", host);
+    refuse("listen.host", "an ASCII host name or an IP address, without brackets or zone", host);
   }
   const port: unknown = listen.port;
   if (!Number.isInteger(port) || Number(port) < 0 || Number(port) > 65_535) {
-    refuse("listen.port", "a whole number of 0 to 65,535", port);
+    refuse("listen.port", "a whole number from 0 to 65,535", port);
   }
   const { advertise } = listen;
   if (advertise !== undefined) checkAddress("listen.advertise", advertise);
@@ -141,9 +140,9 @@ function checkOpenWire(cluster: NodeClusterOptions | undefined): OpenWire | unde
   const { transport, tls } = cluster ?? {};
   if (transport === undefined) return undefined;
   if (typeof transport !== "function") {
-    refuse("cluster.transport", "a function that makes the node's access to a network", transport);
+    refuse("cluster.transport", "a function that creates the node's transport", transport);
   }
-  if (tls !== undefined) refuse("cluster.tls", "absent beside a transport of your own", tls);
+  if (tls !== undefined) refuse("cluster.tls", "omitted when a custom transport is set", tls);
   return transport;
 }
 
@@ -162,8 +161,12 @@ function advertisedAddress(
     if (only !== undefined && others.length === 0 && listening.port > 0) {
       return formatAddress({ host: only, port: listening.port });
     }
-    const given = `beside listen.host ${JSON.stringify(listening.host)}, which is no place to dial`;
-    refuse("listen.advertise", `host:port under which others reach this node, ${given}`, undefined);
+    const given = `because they cannot dial listen.host ${JSON.stringify(listening.host)}`;
+    refuse(
+      "listen.advertise",
+      `the host:port at which other nodes reach this one, ${given}`,
+      undefined,
+    );
   }
   const { host, port } = parseAddress(own, "address");
   // Nodes on one machine may have changed ports since the list was written, so a loopback entry is not preferred.
@@ -203,11 +206,11 @@ function checkMembers(
   const initialNodes = checkInitialNodes(nodeId, given.initialNodes, hasDiscovery);
   checkBootstrapExpect(given);
   if (policy !== "open" && initialNodes.length === 0) {
-    refuse("cluster.initialNodes", `the nodes that policy "${policy}" lets in`, initialNodes);
+    refuse("cluster.initialNodes", `the nodes that policy "${policy}" admits`, initialNodes);
   }
   // Setting the option means that the node should join. Treating an empty list as "not set" would bootstrap a second cluster.
   if (given.join?.length === 0 && initialNodes.length === 0) {
-    refuse("cluster.join", "at least one address, or not given", given.join);
+    refuse("cluster.join", "at least one address, or omitted", given.join);
   }
   // A node that listens but knows no others is a cluster of one, which others may join.
   const alone = join.length === 0 && initialNodes.length === 0 && !hasDiscovery;
@@ -221,14 +224,14 @@ function checkBootstrapExpect(given: NodeClusterOptions): void {
   const { bootstrapExpect: expected, discovery, initialNodes, join } = given;
   if (expected === undefined) return;
   if (!Number.isSafeInteger(expected) || expected < 1) {
-    refuse("cluster.bootstrapExpect", "a whole number from 1 on", expected);
+    refuse("cluster.bootstrapExpect", "a whole number of at least 1", expected);
   }
   if (discovery === undefined) {
-    refuse("cluster.bootstrapExpect", "absent without cluster.discovery", expected);
+    refuse("cluster.bootstrapExpect", "omitted unless cluster.discovery is set", expected);
   }
   const other = initialNodes === undefined ? "join" : "initialNodes";
   if (initialNodes !== undefined || join !== undefined) {
-    refuse("cluster.bootstrapExpect", `absent beside cluster.${other}`, expected);
+    refuse("cluster.bootstrapExpect", `omitted when cluster.${other} is set`, expected);
   }
 }
 
@@ -252,16 +255,16 @@ function checkInitialNodes(
     if (address === undefined && hasDiscovery) return;
     checkAddress(`${field}.address`, address);
     if (nodes.findIndex((other) => other.nodeId === id) !== at) {
-      refuse(`${field}.nodeId`, "a name of its own for each node", id);
+      refuse(`${field}.nodeId`, "unique for each node", id);
     }
     if (nodes.findIndex((other) => other.address === address) !== at) {
-      refuse(`${field}.address`, "an address of its own for each node", address);
+      refuse(`${field}.address`, "unique for each node", address);
     }
   });
   if (!nodes.some((node) => node.nodeId === nodeId)) {
     throw new InvalidArgumentError({
       field: "cluster.initialNodes",
-      expected: `a list with this node, ${JSON.stringify(nodeId)}`,
+      expected: `a list that includes this node, ${JSON.stringify(nodeId)}`,
       found: `one of ${nodes.map((node) => JSON.stringify(node.nodeId)).join(", ")}`,
     });
   }
@@ -272,7 +275,7 @@ function checkInitialNodes(
 function checkAddress(field: string, address: unknown): void {
   const { host } = parseAddress(address as string, field);
   if (isUnspecified(host)) {
-    refuse(field, "an address at which others reach the node, not all interfaces", address);
+    refuse(field, "an address that other nodes can dial, not a wildcard address", address);
   }
 }
 

@@ -169,7 +169,7 @@ class GuardedLogger implements Logger {
 
 function warnOfLoggerError(error: unknown): void {
   const text = failureOf(error).message;
-  process.emitWarning(`The logger of Raftwork threw: ${text}`, { code: "RAFTWORK_LOGGER" });
+  process.emitWarning(`The Raftwork logger threw: ${text}`, { code: "RAFTWORK_LOGGER" });
 }
 
 // Output to stderr. Lines are written synchronously, so that the last line before an exit is not lost, but never block on the reader,
@@ -264,7 +264,7 @@ export class BufferedLines implements DestinationStream {
   #reportDropped(): void {
     const lines = this.#dropped;
     this.#dropped = 0;
-    const msg = "lines were dropped: nobody took them";
+    const msg = "log lines were dropped because the output was not being read";
     const { pid } = process;
     const line = { level: 40, time: Date.now(), pid, name: "raftwork", lines, msg };
     const text = this.#isText ? textLine("warn", msg, { lines }) : `${JSON.stringify(line)}\n`;

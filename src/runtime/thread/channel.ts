@@ -132,7 +132,9 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
         void this.#handleCall(packet);
         return;
       case "abort":
-        this.#running.get(packet.id)?.abort(new Error("nobody waits for the answer any more"));
+        this.#running
+          .get(packet.id)
+          ?.abort(new Error("the caller is no longer waiting for the response"));
         return;
       default:
         this.#settle(packet);

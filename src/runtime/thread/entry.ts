@@ -101,7 +101,7 @@ const candidates = new KnownCandidates(({ nodeId, address }) => {
   channel.post("listening", { nodeId, address });
 });
 
-invariant(parentPort !== null, "this is the entry of a worker thread");
+invariant(parentPort !== null, "this file must run in a worker thread");
 const port: RingPort = new RingPort({
   port: parentPort,
   out: { ring: new ThreadRing(data.rings.toMain), encode: encodeToMain },

@@ -125,7 +125,7 @@ export class HostThread {
       this.#onExit(existsSync(entry) ? error : missing(error));
     });
     this.#worker.on("exit", () => {
-      const cause = new Error("the thread of the Raft host has ended by itself");
+      const cause = new Error("the Raft thread exited unexpectedly");
       this.#onExit(new RuntimeClosedError({ cause }));
     });
   }

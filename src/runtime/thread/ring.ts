@@ -258,7 +258,7 @@ export class RingPort implements ChannelPort {
   #deliverRecord(): void {
     const { ring, decode } = this.#options.in;
     const record = ring.read();
-    invariant(record.order <= this.#postsDelivered, "a record overtakes a message of the port");
+    invariant(record.order <= this.#postsDelivered, "a record overtook a port message");
     this.#recordsDelivered += 1;
     this.#callListener(decode(record));
   }

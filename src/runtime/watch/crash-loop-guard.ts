@@ -36,12 +36,12 @@ interface NodeGuardOptions {
 }
 
 const SUSPICIONS = {
-  stuckTurn: "a turn of it did not return in an earlier life of the process",
-  uncleanEnd: "the process ended while its function was being brought back",
+  stuckTurn: "one of its turns did not return before the process restarted",
+  uncleanEnd: "the process ended while its function was being replayed",
 } as const;
 
 const RECORDS_FAILED =
-  "which runs took the process with them could not be read or written down; such a run may do it once more";
+  "cannot read or write the list of runs suspected of crashing the process; such a run may crash it again";
 
 /** Guards one node. */
 export class NodeGuard implements RunGuard {
@@ -67,7 +67,7 @@ export class NodeGuard implements RunGuard {
     if (this.#records.isRecovering) {
       logger.warn(
         { nodeId },
-        "the node ended uncleanly twice within a minute; runs come back one at a time",
+        "two unclean shutdowns within a minute; recovering runs one at a time",
       );
     }
   }
@@ -117,7 +117,7 @@ export class NodeGuard implements RunGuard {
     for (const { workflowId, runNumber } of this.#records.returned()) {
       logger.warn(
         { workflowId, runNumber, turnTimeoutMs },
-        "a turn took longer than turnTimeout; nothing else could happen meanwhile",
+        "a turn took longer than turnTimeout; it blocked the event loop",
       );
     }
   }

@@ -89,7 +89,7 @@ export class TurnCheck {
         onStuckTurn,
         code: "ERR_WORKFLOW_STUCK",
         ...(err === null ? {} : { err }),
-        msg: "a turn of this run does not return; the process hangs",
+        msg: "a turn of this run has not returned; the process is hanging",
       };
       try {
         const isText = this.#data.logFormat === "text";

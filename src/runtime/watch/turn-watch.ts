@@ -149,7 +149,7 @@ export class TurnWatch {
 function startWorker(watchedTurns: TurnWatchData, logger: Logger): Worker | null {
   const failed = (error: unknown): null => {
     const text =
-      "turns that never return will not be noticed; where the package is bundled, its file turn-watch-worker.mjs has to lie beside the bundle";
+      "stuck turns cannot be detected; if the package is bundled, copy its turn-watch-worker.mjs next to the bundle";
     logger.warn({ err: error }, text);
     return null;
   };

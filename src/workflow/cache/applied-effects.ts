@@ -113,7 +113,7 @@ export class AppliedEffects {
       const { workflowId, workflowName, workflowVersion } = run;
       this.#logger.warn(
         { workflowId, workflowName, workflowVersion },
-        "run waits for its definition",
+        "run is waiting for its definition",
       );
     }
     this.#listener.runStarted(run);

@@ -34,7 +34,7 @@ interface CachedRunsOptions extends EngineOptions {
   readonly evicted: (slot: RunSlot) => void;
 }
 
-const EVICTED: Error = new Error("the run has left the memory");
+const EVICTED: Error = new Error("the run was evicted from the cache");
 
 /** The runs of one group whose functions are in memory. */
 export class CachedRuns {

@@ -135,8 +135,8 @@ export function checkCallResult(call: CallOfRun, result: CommandResult, machine:
   if (result.type === "ignored") {
     throw new InvalidArgumentError({
       field: `the request id of ${name}`,
-      expected: "one of its own",
-      found: "that of another call",
+      expected: "unique",
+      found: "the id of another call",
     });
   }
   invariant(result.type === "call", `${name} was answered with ${result.type}`);

@@ -396,7 +396,7 @@ export class GroupCalls implements WorkflowService {
         },
       );
       // A majority may have answered while this node was still reading or applying.
-      const found = "did not answer on this node within callTimeout";
+      const found = "did not respond on this node within callTimeout";
       return { timedOut: () => new NoQuorumError({ group, found }), ended: () => {} };
     });
   }

@@ -167,7 +167,7 @@ async function historyOf(
       events.push(summarize(event));
     }
   }
-  invariant(start !== null, () => `${workflowId} begins with no start`);
+  invariant(start !== null, () => `${workflowId} has a history that does not start with RunStart`);
   return { start, events };
 }
 
@@ -278,8 +278,8 @@ function newRunNumber(result: CommandResult, { start }: RunFork, { machine }: St
   }
   throw new InvalidArgumentError({
     field: "the request id of a fork",
-    expected: "one of its own",
-    found: "that of another call",
+    expected: "unique",
+    found: "the id of another call",
   });
 }
 
@@ -368,7 +368,7 @@ function indexPosition(
 ): number {
   const max = status === "running" ? events.length : events.length - 1;
   if (from <= max) return Math.max(from, 1);
-  const expected = `an index from 0 to ${max}, which is where the run ${JSON.stringify(workflowId)} stands`;
+  const expected = `an index from 0 to ${max}, the current position of run ${JSON.stringify(workflowId)}`;
   throw new InvalidArgumentError({ field: "fork.from", expected, found: `${from}` });
 }
 

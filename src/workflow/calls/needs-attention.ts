@@ -76,7 +76,7 @@ export class NeedsAttention {
     if (reason === "schedule") {
       const active = this.#options.machine.activeRun(run.workflowId);
       const scheduleId = JSON.stringify(active && this.#blocking.get(active));
-      return `Schedule ${scheduleId} skips its times until this run ends`;
+      return `Schedule ${scheduleId} is skipping runs until this run ends`;
     }
     const last = this.#options.lastCommand(run);
     return last.type === "RunFail" ? textOf(last.failure) : null;

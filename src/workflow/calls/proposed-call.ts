@@ -374,7 +374,7 @@ export async function acceptCall(
   if (command === null) return { type: "tooNew", knownLevel: COMMAND_LEVEL };
   // All other commands are proposed only by the leader itself.
   if (!("requestId" in command || command.type === "StreamWrite")) {
-    const expected = "a call from outside, or what a step has written";
+    const expected = "a client call or a stream write";
     throw new MalformedBytesError({ field: "the call", expected, found: command.type });
   }
   const { term } = host;

@@ -624,7 +624,7 @@ class HistoryCapacity {
     if (standing === "full") return found;
     if (!this.#large.has(slot)) {
       this.#large.add(slot);
-      this.#logger.warn({ ...found, runNumber }, "the run's history is half as large as it may be");
+      this.#logger.warn({ ...found, runNumber }, "the run's history has reached half of its limit");
     }
     return null;
   }

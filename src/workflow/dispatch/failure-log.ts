@@ -46,8 +46,8 @@ interface Lines {
 export class FailureLog {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
-  readonly #steps: Lines = { level: "warn", more: "more steps failed than were told", count: 0 };
-  readonly #runs: Lines = { level: "error", more: "more runs failed than were told", count: 0 };
+  readonly #steps: Lines = { level: "warn", more: "more steps failed than were logged", count: 0 };
+  readonly #runs: Lines = { level: "error", more: "more runs failed than were logged", count: 0 };
   #timer: TimerHandle | null = null;
 
   constructor({ scheduler, logger }: FailureLogOptions) {
@@ -60,12 +60,12 @@ export class FailureLog {
     const { attempt, error, retryInMs, isExcused, isExhausted } = failed;
     if (isExhausted === true) {
       const told = (): object => ({ ...namesOf(task), attempt, err: error });
-      this.#log(this.#steps, "the attempts of a step are used up, and its run is paused", told);
+      this.#log(this.#steps, "a step exhausted its attempts; its run is paused", told);
       return;
     }
     const what = isExcused
-      ? "a step could not reach the engine and is tried again; the attempt does not count"
-      : "a step failed and is tried again";
+      ? "a step could not reach the engine and will be retried; the attempt does not count"
+      : "a step failed and will be retried";
     this.#log(this.#steps, what, () => ({ ...namesOf(task), attempt, retryInMs, err: error }));
   }
 
@@ -73,7 +73,7 @@ export class FailureLog {
   stepFailed(task: Task, { attempts, failure }: { attempts: number; failure: Failure }): void {
     const thrown = failure.code === "ERR_STEP_FAILED" ? failure.cause : null;
     const error = errorOf(thrown ?? failure);
-    const what = "a step failed and is not tried again";
+    const what = "a step failed and will not be retried";
     this.#log(this.#steps, what, () => ({ ...namesOf(task), attempts, err: error }));
   }
 

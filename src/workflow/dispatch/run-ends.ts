@@ -321,10 +321,13 @@ function warnOfLeftovers(
   if (waiting.length > 0) {
     logger.warn(
       { workflowId, runNumber, keys: waiting },
-      "the run ended without its handlers, which waited for signals that cannot come any more",
+      "the run ended with unfinished handlers, which were waiting for signals that can no longer arrive",
     );
   }
   if (signals.length > 0) {
-    logger.warn({ workflowId, runNumber, signals }, "the run ended without taking these signals");
+    logger.warn(
+      { workflowId, runNumber, signals },
+      "the run ended without consuming these signals",
+    );
   }
 }

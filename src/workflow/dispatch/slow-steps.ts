@@ -91,7 +91,7 @@ export class SlowSteps {
     const { workflowId, runNumber } = task.slot.run;
     this.#logger.warn(
       { workflowId, runNumber, key: task.operation.key, afterMs: SLOW_AFTER_MS },
-      "a step without timeout has been running for long",
+      "a step without a timeout has been running for a long time",
     );
   }
 }

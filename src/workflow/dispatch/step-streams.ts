@@ -259,8 +259,8 @@ function sizeOf({ stream, payload }: BufferedChunk): number {
 function lateWriteError(): Error {
   return new InvalidArgumentError({
     field: "stream.write",
-    expected: "a call before the step's function has ended",
-    found: "one after it",
+    expected: "called before the step's function ends",
+    found: "a call after it ended",
   });
 }
 

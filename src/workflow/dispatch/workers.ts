@@ -397,7 +397,7 @@ export class Workers {
     const first = { workflowId: task.slot.run.workflowId, key: task.operation.key };
     this.#options.logger.warn(
       { label: runOn.label, steps: waiting.size, ...first },
-      "steps wait for a node with a label that no node has",
+      "steps are waiting for a label that no node has",
     );
   }
 }
@@ -474,8 +474,8 @@ export class StepPlacement {
     if (!this.isWaiting) return null;
     const { runOn, queues } = this;
     const node = typeof runOn === "string" ? "" : ` with the label ${JSON.stringify(runOn.label)}`;
-    const needs = queues.map(({ name }) => `room in queue ${JSON.stringify(name)}`);
-    if (node !== "" || needs.length === 0) needs.unshift(`a node${node} that has room`);
+    const needs = queues.map(({ name }) => `capacity in queue ${JSON.stringify(name)}`);
+    if (node !== "" || needs.length === 0) needs.unshift(`a node${node} with free capacity`);
     return needs.join(" and ");
   }
 

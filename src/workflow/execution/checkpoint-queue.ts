@@ -62,7 +62,7 @@ export class EventQueue {
   /** Removes and returns the next event. */
   take(): RunEvent {
     const event = this.#events[this.#head];
-    invariant(event !== undefined, "took from an empty checkpoint queue");
+    invariant(event !== undefined, "read from an empty checkpoint queue");
     invariant(event.seq === this.#nextSeq, () => `event ${event.seq}, expected ${this.#nextSeq}`);
     this.#nextSeq += 1;
     this.#head += 1;

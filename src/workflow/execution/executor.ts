@@ -548,7 +548,7 @@ class OperationTable {
   /** Adds an operation. In a cancelled scope it keeps its key and is rejected at once. */
   add(operation: Operation): void {
     const { key, scope } = operation;
-    invariant(!this.#pending.has(key), () => `${key} is pending already`);
+    invariant(!this.#pending.has(key), () => `${key} is already pending`);
     this.#lastKey = key;
     const isKept = operation.work.type === "child" && operation.onCancel === "wait";
     if (scope.cancelledBy !== null && !isKept) {

@@ -231,7 +231,7 @@ export class Operation {
 
   /** Its timer has fired. */
   settleTimer(): void {
-    invariant(this.work.type === "timer", `${this.key} is no timer`);
+    invariant(this.work.type === "timer", `${this.key} is not a timer`);
     this.resolve(this.#hooks?.fired?.());
   }
 
@@ -296,7 +296,7 @@ export function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
 }
 
 function unset(): never {
-  throw new InvariantError("an operation was settled before its promise was made");
+  throw new InvariantError("an operation was settled before its promise was created");
 }
 
 // Error codes of runtime calls that could not be served at the moment. The step is not at fault.

@@ -116,6 +116,6 @@ export function assertNoPromise(answer: unknown, field: string): unknown {
   answer.catch(() => {
     // The result comes too late to be used.
   });
-  const expected = "a value that is there at once";
+  const expected = "returned synchronously";
   throw new InvalidArgumentError({ field, expected, found: "a promise" });
 }

@@ -45,7 +45,7 @@ export class Registry {
     if (details === undefined) {
       throw new InvalidArgumentError({
         field: "the workflow to register",
-        expected: "what defineWorkflow() of this package returned",
+        expected: "a definition from this package's defineWorkflow()",
         found: typeof definition === "object" ? "another object" : typeof definition,
       });
     }
@@ -57,7 +57,7 @@ export class Registry {
     if (publishedBytes > PUBLISHED_BYTES_MAX) {
       throw new InvalidArgumentError({
         field: "the workflow to register",
-        expected: `names of all registered versions of at most ${PUBLISHED_BYTES_MAX} bytes in all`,
+        expected: `names of all registered versions of at most ${PUBLISHED_BYTES_MAX} bytes in total`,
         found: `${publishedBytes} bytes with ${JSON.stringify(name)} version ${version}`,
       });
     }
@@ -99,7 +99,7 @@ export class Registry {
       throw new InvalidArgumentError({
         field: `the queue of workflow ${JSON.stringify(workflow.name)} version ${workflow.version}`,
         expected: `the limits that ${JSON.stringify(queue.name)} has for ${JSON.stringify(name)} version ${version}`,
-        found: "others; define the queue once, and give it to both",
+        found: "different limits; define the queue once and use it for both",
       });
     }
     this.#queues.set(queue.name, known ?? { ...queue, workflow });

@@ -372,7 +372,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 function callWhenLive(executor: RunExecutor, fn: () => unknown): void {
   if (!executor.isLive) return;
   const failed = (error: unknown): void => {
-    executor.logger.warn({ err: error }, "a function given to ctx.whenLive threw");
+    executor.logger.warn({ err: error }, "a function passed to ctx.whenLive threw");
   };
   try {
     catchRejection(executor.callBetweenTurns(fn), failed);

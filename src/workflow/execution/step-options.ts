@@ -75,7 +75,7 @@ function refuseRetry({ semantics, retry }: StepOptions, field: string): void {
   if (semantics !== "atMostOnce" || retry === undefined) return;
   throw new InvalidArgumentError({
     field: `${field}.retry`,
-    expected: 'absent beside semantics "atMostOnce", which never tries again',
+    expected: 'omitted when semantics is "atMostOnce", which never retries',
     found: "a retry policy",
   });
 }

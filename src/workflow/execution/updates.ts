@@ -136,7 +136,7 @@ export function validateUpdate(executor: RunExecutor, { name, input }: Question)
 }
 
 const HELD =
-  "the run is paused, and its validator can judge this one only behind an update that waits";
+  "the run is paused, and this update cannot be validated until an earlier pending update has been handled";
 
 function inputOf(name: string): string {
   return `input of update ${JSON.stringify(name)}`;

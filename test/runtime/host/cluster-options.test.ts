@@ -202,9 +202,9 @@ describe("cluster options", () => {
     const open = (cluster: object) => checkCluster({ nodeId: "a", listen, cluster })?.options;
     const found = open({ discovery, bootstrapExpect: 3 });
     expect(found).toMatchObject({ initialNodes: [], bootstrapExpect: 3 });
-    expect(() => open({ bootstrapExpect: 3 })).toThrow("absent without cluster.discovery");
+    expect(() => open({ bootstrapExpect: 3 })).toThrow("omitted unless cluster.discovery is set");
     const both = { discovery, bootstrapExpect: 3, join: ["a:1"] };
-    expect(() => open(both)).toThrow("absent beside cluster.join");
+    expect(() => open(both)).toThrow("omitted when cluster.join is set");
     expect(() => open({ discovery, bootstrapExpect: 0 })).toThrow("from 1 on");
   });
 

@@ -39,7 +39,7 @@ test("an unknown format is refused, and so is a format together with a logger", 
   const variables = { RAFTWORK_LOG_FORMAT: "pretty" };
   expect(() => checkOptions({ dataDir: "x" }, variables)).toThrow(/RAFTWORK_LOG_FORMAT.*pretty/);
   const both = { dataDir: "x", logger: silentLogger, logFormat: "text" } as const;
-  expect(() => checkOptions(both, {})).toThrow(/logFormat.*beside logger/);
+  expect(() => checkOptions(both, {})).toThrow(/logFormat.*when logger is set/);
 });
 
 test("a line has level, message and all fields, also those named like pino's own", () => {

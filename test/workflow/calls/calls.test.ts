@@ -98,7 +98,7 @@ describe("reads", () => {
     await expect(node.wait<unknown>(read(node))).rejects.toMatchObject({
       retryable: true,
       // There is a leader, and it has answered.
-      message: expect.stringContaining("did not answer on this node within callTimeout"),
+      message: expect.stringContaining("did not respond on this node within callTimeout"),
     });
     expect(node.scheduler.now() - before).toBe(1000);
     await node.advance(10_000);

@@ -27,8 +27,8 @@ test("each failed attempt, including the last, is logged as a warning with its c
   await expect(node.run(workflow, undefined, { workflowId: "order-1" })).rejects.toThrow("again");
   const of = { workflowId: "order-1", runNumber: 1, key: "step:charge#0" };
   expect(warnings(lines)).toEqual([
-    ["a step failed and is tried again", { ...of, attempt: 1, retryInMs: 300, err: errors[0] }],
-    ["a step failed and is not tried again", { ...of, attempts: 2, err: errors[1] }],
+    ["a step failed and will be retried", { ...of, attempt: 1, retryInMs: 300, err: errors[0] }],
+    ["a step failed and will not be retried", { ...of, attempts: 2, err: errors[1] }],
   ]);
 });
 
@@ -54,11 +54,11 @@ test("a result that cannot be stored and an interrupted step are also logged as 
   const err = (code: string): unknown => expect.objectContaining({ code });
   expect(warnings(lines)).toEqual([
     [
-      "a step failed and is not tried again",
+      "a step failed and will not be retried",
       { ...of, key: "step:quote#0", attempts: 1, err: err("ERR_UNSERIALIZABLE_VALUE") },
     ],
     [
-      "a step failed and is not tried again",
+      "a step failed and will not be retried",
       { ...of, key: "step:charge#0", attempts: 1, err: err("ERR_STEP_INTERRUPTED") },
     ],
   ]);
@@ -95,7 +95,7 @@ test("an engine failure inside a step is logged as such", async () => {
   const node = await Harness.open({ workflows: [workflow], logger: recordingLogger(lines) });
   await node.run(workflow);
   expect(warnings(lines).map(([message]) => message)).toEqual([
-    "a step could not reach the engine and is tried again; the attempt does not count",
+    "a step could not reach the engine and will be retried; the attempt does not count",
   ]);
 });
 
@@ -121,6 +121,6 @@ test("in a burst of failures a hundred are logged, with the number that were sup
   expect(warnings(lines)).toHaveLength(100);
   await housekeeping.run({ untilMs: 1000 });
   expect(warnings(lines).slice(100)).toEqual([
-    ["more steps failed than were told", { failures: 150 }],
+    ["more steps failed than were logged", { failures: 150 }],
   ]);
 });

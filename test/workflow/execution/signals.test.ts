@@ -83,7 +83,7 @@ describe("waits", () => {
     await node.wait(run.signal("other", null));
     await node.wait(run.signal("b", "second"));
     expect(await node.wait(run.waitForCompletion())).toEqual(["second", "first"]);
-    const warned = lines.find(({ message }) => message.includes("without taking these signals"));
+    const warned = lines.find(({ message }) => message.includes("without consuming these signals"));
     expect(warned?.fields["signals"]).toEqual(["other"]);
   });
 

@@ -336,7 +336,7 @@ describe("history", () => {
     });
     expect(commandsOf(node)).toHaveLength(21);
     expect(aborted).toBe(1);
-    expect(lines.filter(({ message }) => message.includes("half as large"))).toHaveLength(1);
+    expect(lines.filter(({ message }) => message.includes("half of its limit"))).toHaveLength(1);
   });
 
   const tooMuch = defineWorkflow({ name: "h", version: 1 }, async (ctx) => {
