@@ -367,7 +367,7 @@ describe.each(NETS)("calls over $name", ({ make }) => {
     await expect(call("127.0.0.1:1", 0)).rejects.toThrow(/timeoutMs.*got 0/);
     await expect(call("127.0.0.1:1", NaN)).rejects.toThrow(/timeoutMs.*got NaN/);
     const peer = { nodeId: "b", address: "127.0.0.1:1" };
-    expect(() => a.transport.setPeers([peer, peer])).toThrow(/peers\[1\]\.nodeId.*once/);
+    expect(() => a.transport.setPeers([peer, peer])).toThrow(/peers\[1\]\.nodeId.*unique/);
     expect(() => a.transport.setPeers([{ ...peer, nodeId: "" }])).toThrow(/peers\[0\]\.nodeId/);
     expect(() => a.transport.setPeers([{ ...peer, address: "x" }])).toThrow(/peers\[0\]\.address/);
     expect(() => a.transport.identify({ clusterId: "other", incarnation: 1 })).toThrow(/clusterId/);

@@ -205,7 +205,7 @@ describe("cluster options", () => {
     expect(() => open({ bootstrapExpect: 3 })).toThrow("omitted unless cluster.discovery is set");
     const both = { discovery, bootstrapExpect: 3, join: ["a:1"] };
     expect(() => open(both)).toThrow("omitted when cluster.join is set");
-    expect(() => open({ discovery, bootstrapExpect: 0 })).toThrow("from 1 on");
+    expect(() => open({ discovery, bootstrapExpect: 0 })).toThrow("at least 1");
   });
 
   test("with discovery the listed nodes need no addresses", () => {
