@@ -80,11 +80,7 @@ export class WorkflowEngine implements ExecutorHost {
       onError: onFatal,
     });
     const { nodeId, steps = null } = options;
-    const {
-      stepConcurrency = Infinity,
-      labels = [],
-      stepPlacement: stepPlacement = "any",
-    } = settings;
+    const { stepConcurrency = Infinity, labels = [], stepPlacement = "any" } = settings;
     const self = { nodeId, stepConcurrency, labels, stepPlacement };
     this.#dispatcher = new Dispatcher({
       ...options,

@@ -162,7 +162,7 @@ export class Workers {
     if (this.#isUnbounded && typeof runOn === "string" && queues.length === 0) return null;
     // A schedule must keep time while the steps of its runs use all capacity.
     if (task.slot.run.workflowName === SCHEDULE_WORKFLOW) return null;
-    const { stepPlacement: stepPlacement } = this.#options.self;
+    const { stepPlacement } = this.#options.self;
     this.#placements += 1;
     this.#inherited.met({ runId: task.slot.runId, key: task.operation.key });
     const requirements = { runOn: runOn === "any" ? stepPlacement : runOn, queues, priority };
@@ -205,7 +205,7 @@ export class Workers {
 
   /** Lets an attempt on this node outlive the term. Returns its worker, or null if no other node can lead. */
   detachAttempt(placement: StepPlacement, own: OwnAttempt): RemoteWorker | null {
-    const { steps, detachAttempt: detachAttempt } = this.#options;
+    const { steps, detachAttempt } = this.#options;
     if (this.#term === null || steps === null || this.#others.size === 0) return null;
     const worker = this.#ownWorker(steps, this.#term);
     if (placement.worker !== null) placement.worker.count -= 1;

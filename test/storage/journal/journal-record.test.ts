@@ -68,14 +68,14 @@ test("entry data is valid only for its own group, entry, term and type", () => {
   const entries = [{ index: 7, term: 2, type: "normal" as const, data }];
   const parts = [{ group: 1, hardState, toldIndex: 1, origin: null, entries }];
   const frame = prepareFrame({ number: 1, saved: 1, base: null, parts }, 1);
-  const [[place] = []] = frame.positions(0);
-  if (place === undefined) throw new Error("no place");
-  const found = { group: 1, index: 7, term: 2, place };
+  const [[position] = []] = frame.positions(0);
+  if (position === undefined) throw new Error("no position");
+  const found = { group: 1, index: 7, term: 2, position };
   expect(isWhole(data, found)).toBe(true);
   expect(isWhole(data, { ...found, group: 2 })).toBe(false);
   expect(isWhole(data, { ...found, index: 8 })).toBe(false);
   expect(isWhole(data, { ...found, term: 3 })).toBe(false);
-  expect(isWhole(data, { ...found, position: { ...place, type: "confChange" } })).toBe(false);
+  expect(isWhole(data, { ...found, position: { ...position, type: "confChange" } })).toBe(false);
   expect(isWhole(data.subarray(1), found)).toBe(false);
   expect(isWhole(new Uint8Array(), found)).toBe(false);
 });

@@ -35,7 +35,7 @@ test("the newest running runs of a time span match those on disk (SEED=98)", () 
         activeRunCount: runs.length,
         activeRuns: () => runs as readonly unknown[] as readonly ActiveRun[],
       };
-      const scan = { status: "running", span, range, limit, placeOf: () => "" } as const;
+      const scan = { status: "running", span, range, limit, positionOf: () => "" } as const;
       expect(runningRows(machine, scan)?.map(({ key }) => key)).toEqual(wanted);
       expect(runningRows({ ...machine, activeRunCount: 1e6 }, scan)).toBeNull();
     },
