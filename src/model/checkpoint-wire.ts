@@ -5,7 +5,7 @@
 import { Piece } from "../util/slab.ts";
 import type { Checkpoint, RunRef } from "./command.ts";
 import { ID_BYTES } from "./limits.ts";
-import { type Cursor, varintSize, writeVarint } from "./varint.ts";
+import { type Cursor, varintSize } from "./varint.ts";
 
 /** A checkpoint of an operation that did not fail. */
 export interface ValueCheckpoint extends RunRef {
@@ -34,16 +34,16 @@ export function encodeCheckpoint(checkpoint: ValueCheckpoint): Uint8Array {
     fieldSize(payload.length) +
     (tookMs === 0 ? 0 : 1 + varintSize(tookMs));
   const piece = new Piece(fieldSize(own));
-  writeHead(piece, TAG_CHECKPOINT, own);
-  writeHead(piece, TAG_WORKFLOW_ID, idBytes);
+  piece.field(TAG_CHECKPOINT, own);
+  piece.field(TAG_WORKFLOW_ID, idBytes);
   piece.text(workflowId, idBytes);
-  writeHead(piece, TAG_RUN_ID, runId.length);
+  piece.field(TAG_RUN_ID, runId.length);
   piece.bytes(runId);
-  writeHead(piece, TAG_KEY, keyBytes);
+  piece.field(TAG_KEY, keyBytes);
   piece.text(key, keyBytes);
-  writeHead(piece, TAG_VALUE, payload.length);
+  piece.field(TAG_VALUE, payload.length);
   piece.bytes(payload);
-  if (tookMs !== 0) writeHead(piece, TAG_TOOK_MS, tookMs);
+  if (tookMs !== 0) piece.field(TAG_TOOK_MS, tookMs);
   return piece.finish();
 }
 
@@ -123,10 +123,5 @@ function readAscii(cursor: BufferCursor, tag: number): string | null {
 }
 
 function fieldSize(bytes: number): number {
-  return 1 + varintSize(bytes) + bytes;
-}
-
-function writeHead(piece: Piece, tag: number, bytes: number): void {
-  piece.byte(tag);
-  piece.at = writeVarint(piece.buffer, piece.at, bytes);
+  return 1 + (bytes < 0x80 ? 1 : varintSize(bytes)) + bytes;
 }

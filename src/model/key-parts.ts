@@ -1,6 +1,6 @@
 /** Building blocks of state keys: terminated ids, numbers that sort as strings, and prefix ranges. The keys are listed in state-keys.ts. */
 import { MalformedBytesError } from "../errors/index.ts";
-import { invariant } from "../util/assert.ts";
+import { InvariantError } from "../util/assert.ts";
 import type { KeyRange } from "./state-reader.ts";
 
 /** Terminates an id in a key. No id contains it. */
@@ -11,8 +11,9 @@ const LOW = 16 ** LOW_DIGITS;
 
 /** Encodes a number so that the strings sort like the numbers: 0 is "10", 255 is "2ff", 2^53 - 1 is "e1fff…". */
 export function orderedNumber(value: number): string {
-  invariant(Number.isSafeInteger(value), `${value} is not a safe integer`);
-  invariant(value >= 0, `${value} is negative`);
+  if (!Number.isSafeInteger(value) || value < 0) {
+    throw new InvariantError(`${value} is not a safe integer of at least 0`);
+  }
   if (value < LOW) {
     const digits = value.toString(16);
     return digits.length.toString(16) + digits;

@@ -171,9 +171,12 @@ function checkAnnotations(tree: unknown): void {
   for (const subtree of Object.values(below)) checkAnnotations(subtree);
 }
 
-function toBytes(format: number, text: string, { field, limitBytes }: PayloadOptions): Uint8Array {
+function toBytes(format: number, text: string, options: PayloadOptions): Uint8Array {
+  const { limitBytes } = options;
   const size = 1 + Buffer.byteLength(text);
-  if (size > limitBytes) throw new PayloadTooLargeError({ field, limitBytes, actualBytes: size });
+  if (size > limitBytes) {
+    throw new PayloadTooLargeError({ field: options.field, limitBytes, actualBytes: size });
+  }
   const piece = new Piece(size);
   piece.byte(format);
   piece.text(text, size - 1);

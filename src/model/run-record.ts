@@ -13,7 +13,7 @@ import type { RunEvent, RunStatusName } from "./history-event.ts";
 import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import { childPolicyFromWire, childPolicyToWire } from "./run-links.ts";
 import type { RunName } from "./state-keys.ts";
-import { type Cursor, readVarint, varintSize, writeVarint } from "./varint.ts";
+import { type Cursor, readVarint, varintSize } from "./varint.ts";
 import {
   choice,
   decodeWith,
@@ -367,18 +367,13 @@ export function encodeHistoryRecord({
   const head = 2 + varintSize(machineTime) + varintSize(command.length);
   const size = head + command.length + TAIL_BYTES;
   const piece = new Piece(size);
-  const { buffer } = piece;
-  piece.byte(TAG_MACHINE_TIME);
-  piece.at = writeVarint(buffer, piece.at, machineTime);
-  piece.byte(TAG_COMMAND);
-  piece.at = writeVarint(buffer, piece.at, command.length);
+  piece.field(TAG_MACHINE_TIME, machineTime);
+  piece.field(TAG_COMMAND, command.length);
   piece.bytes(command);
   piece.byte(TAG_HISTORY_BYTES);
-  // Filled in below.
-  piece.at += TAIL_BYTES - 1;
-  const record = piece.finish();
-  setHistoryBytes(record, historyBytes);
-  return record;
+  piece.uint32(historyBytes % TWO_32);
+  piece.uint32(Math.floor(historyBytes / TWO_32));
+  return piece.finish();
 }
 
 /** Returns a view of the command in a record that was just encoded. */
@@ -434,8 +429,7 @@ export function packHistory(records: readonly Uint8Array[]): Uint8Array {
   for (const { length } of records) size += 1 + varintSize(length) + length;
   const piece = new Piece(size);
   for (const record of records) {
-    piece.byte(TAG_PACKED);
-    piece.at = writeVarint(piece.buffer, piece.at, record.length);
+    piece.field(TAG_PACKED, record.length);
     piece.bytes(record);
   }
   return piece.finish();

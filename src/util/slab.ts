@@ -4,11 +4,13 @@
  *
  * Caveat: a slab stays in memory as long as any of its pieces. Copy long-lived bytes with {@link ownCopy}.
  */
-import { invariant } from "./assert.ts";
+import { InvariantError } from "./assert.ts";
 
 const SLAB_BYTES = 16 * 1024;
 /** Largest piece that is allocated from a slab, in bytes. */
 const PIECE_BYTES_MAX = 4096;
+/** Longest ASCII string that is copied in a loop. For longer ones, the call into Node pays off. */
+const LOOP_CHARACTERS_MAX = 48;
 
 let slab: Buffer = Buffer.allocUnsafeSlow(SLAB_BYTES);
 let used = 0;
@@ -56,25 +58,48 @@ export class Piece {
     this.at += value.length;
   }
 
+  /** Writes four bytes, little-endian. */
   uint32(value: number): void {
-    this.at = this.buffer.writeUInt32LE(value, this.at);
+    const { buffer, at } = this;
+    buffer[at] = value;
+    buffer[at + 1] = value >>> 8;
+    buffer[at + 2] = value >>> 16;
+    buffer[at + 3] = value >>> 24;
+    this.at = at + 4;
+  }
+
+  /** Writes a one-byte protobuf tag and a varint: the value of a number field, or the length of any other. */
+  field(tag: number, value: number): void {
+    const { buffer } = this;
+    let { at } = this;
+    buffer[at] = tag;
+    let rest = value;
+    // Bit operators would truncate numbers above 2^31, so this divides.
+    for (at += 1; rest >= 0x80; at += 1) {
+      buffer[at] = (rest % 0x80) + 0x80;
+      rest = Math.floor(rest / 0x80);
+    }
+    buffer[at] = rest;
+    this.at = at + 1;
   }
 
   /** Writes a string whose UTF-8 form has `size` bytes. */
   text(value: string, size: number): void {
-    // A string with as many bytes as characters is all ASCII, and latin1 is the fastest way to copy that.
-    this.buffer.write(value, this.at, size, size === value.length ? "latin1" : "utf8");
-    this.at += size;
+    const { buffer, at } = this;
+    // A string with as many bytes as characters is all ASCII.
+    if (size !== value.length) buffer.write(value, at, size, "utf8");
+    else if (size > LOOP_CHARACTERS_MAX) buffer.write(value, at, size, "latin1");
+    else for (let index = 0; index < size; index += 1) buffer[at + index] = value.charCodeAt(index);
+    this.at = at + size;
   }
 
   /** Returns the written bytes. Never a Buffer, whose `slice()` returns a view instead of a copy. */
   finish(): Uint8Array {
     const { buffer } = this;
     const begin = this.#begin;
-    invariant(
-      this.at === begin + this.#size,
-      () => `${this.at - begin} of ${this.#size} bytes were written`,
-    );
+    if (this.at !== begin + this.#size) {
+      throw new InvariantError(`${this.at - begin} of ${this.#size} bytes were written`);
+    }
     return new Uint8Array(buffer.buffer, buffer.byteOffset + begin, this.#size);
   }
 }
