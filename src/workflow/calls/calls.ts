@@ -100,12 +100,18 @@ export class GroupCalls implements WorkflowService {
   readonly streams: StreamCalls;
   readonly #gate: UpdateGate;
   readonly #options: GroupCallsOptions;
+  readonly #startOptions: StartCallOptions;
   readonly #calls = new ChurnSet<BoundedCall<never>>();
   /** Error for all calls after `close`; null until then. */
   #closed: Error | null = null;
 
   constructor(options: GroupCallsOptions) {
     this.#options = options;
+    this.#startOptions = {
+      ...options,
+      propose: (bounds, proposal) => this.#propose(bounds, proposal),
+      ended: (run, bounds) => this.ending(run, bounds),
+    };
     this.waits = new RunWaits(options);
     this.queries = new QueryCalls(options);
     this.updates = new UpdateCalls(options);
@@ -118,7 +124,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   start(request: StartRequest, bounds: CallBounds): Promise<StartAnswer> {
-    return startRun(request, bounds, this.#callOptions(bounds));
+    return startRun(request, bounds, this.#startOptions);
   }
 
   fork(target: RunTarget, request: ForkRequest, bounds: CallBounds): Promise<RunName> {
@@ -319,12 +325,11 @@ export class GroupCalls implements WorkflowService {
 
   // ---- private
 
-  /** Dependencies of starts, forks and promise settlements. */
-  #callOptions(bounds: CallBounds): StartCallOptions & ForkCallOptions & PromiseCallOptions {
+  /** Dependencies of forks and promise settlements. */
+  #callOptions(bounds: CallBounds): ForkCallOptions & PromiseCallOptions {
     return {
       ...this.#options,
-      propose: (left, options) => this.#propose(left, options),
-      ended: (run, left) => this.ending(run, left),
+      ...this.#startOptions,
       caughtUp: () => this.#caughtUp(bounds),
       callRun: (...call) => this.#callRun(...call),
     };
@@ -366,12 +371,9 @@ export class GroupCalls implements WorkflowService {
     });
   }
 
-  #propose<T>(
-    bounds: WaitBounds,
-    options: Omit<ProposedCallOptions<T>, "call" | "dependencies">,
-  ): Promise<T> {
+  #propose<T>(bounds: WaitBounds, options: ProposedCallOptions<T>): Promise<T> {
     return this.#call<T>(bounds, (call) => {
-      const proposed = new ProposedCall<T>({ ...options, call, dependencies: this.#options });
+      const proposed = new ProposedCall<T>(call, options, this.#options);
       proposed.start();
       return proposed;
     });
@@ -435,7 +437,7 @@ interface StartCallOptions {
   readonly scheduler: Scheduler;
   readonly propose: (
     bounds: CallBounds,
-    options: Omit<ProposedCallOptions<CommandResult>, "call" | "dependencies">,
+    options: ProposedCallOptions<CommandResult>,
   ) => Promise<CommandResult>;
   /** Resolves when a run has ended. */
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
@@ -450,8 +452,15 @@ async function startRun(
   const { ids, host, historyLimits: limits, scheduler, propose, ended } = options;
   const { workflowId } = request;
   const requestId = ids.id16();
-  const args = { ...request, ...limits, runId: ids.id16(), requestId };
-  const command = { type: "RunStart", ...args, signal: firstSignal(request) } as const;
+  const command: RunStart = {
+    type: "RunStart",
+    ...request,
+    ...limits,
+    runId: ids.id16(),
+    requestId,
+    signal: firstSignal(request),
+    rules: REPLAY_RULES,
+  };
   const start = (left: CallBounds): Promise<CommandResult> =>
     propose(left, {
       encode: (knownLevel) => encodeStart(command, knownLevel),
@@ -549,9 +558,7 @@ const KEYS_MAX = 100;
 async function setQueue(
   change: QueueChange,
   ids: IdSource,
-  propose: (
-    options: Omit<ProposedCallOptions<CommandResult>, "call" | "dependencies">,
-  ) => Promise<CommandResult>,
+  propose: (options: ProposedCallOptions<CommandResult>) => Promise<CommandResult>,
 ): Promise<void> {
   const requestId = ids.id16();
   const command = { type: "QueueSet", requestId, ...change } as const;
@@ -623,9 +630,9 @@ function isPromiseRetained(promise: NamedPromise, machine: Machine): boolean {
 // Calls are encoded for the command level that all members support. Newer fields are left out where the call works without them.
 
 /** Encodes a start. */
-function encodeStart(start: Omit<RunStart, "rules">, knownLevel: number): Uint8Array {
-  if (knownLevel >= REPLAY_RULES_LEVEL) return encodeCommand({ ...start, rules: REPLAY_RULES });
-  return encodeCommand({ ...start, searchable: undefined });
+function encodeStart(start: RunStart, knownLevel: number): Uint8Array {
+  if (knownLevel >= REPLAY_RULES_LEVEL) return encodeCommand(start);
+  return encodeCommand({ ...start, rules: undefined, searchable: undefined });
 }
 
 /** Encodes any other call. Members of version 0.1 remember a signal's id only for the dedupe window. */

@@ -49,7 +49,7 @@ export interface ForkCallOptions {
   readonly scheduler: Scheduler;
   readonly propose: (
     bounds: CallBounds,
-    options: Omit<ProposedCallOptions<CommandResult>, "call" | "dependencies">,
+    options: ProposedCallOptions<CommandResult>,
   ) => Promise<CommandResult>;
 }
 

@@ -47,8 +47,6 @@ export interface CallDependencies {
 }
 
 export interface ProposedCallOptions<T> {
-  readonly call: BoundedCall<T>;
-  readonly dependencies: CallDependencies;
   /** Encodes the call for the command level that all members support. Newer fields are left out where the call works without them. */
   readonly encode: (knownLevel: number) => Uint8Array;
   /** Used in error messages, such as `start of "order-1"`. */
@@ -68,7 +66,9 @@ const FORMER_LEADER_MS = 100;
 
 /** A call on its way through the log. */
 export class ProposedCall<T> implements ProposalOwner, CallHandler {
+  readonly #call: BoundedCall<T>;
   readonly #options: ProposedCallOptions<T>;
+  readonly #dependencies: CallDependencies;
   #command: Uint8Array;
   /** Command level that `#command` is encoded for. */
   #encodedFor: number;
@@ -82,15 +82,23 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   #timer: TimerHandle | null = null;
   #forwarding: AbortController | null = null;
 
-  constructor(options: ProposedCallOptions<T>) {
+  constructor(
+    call: BoundedCall<T>,
+    options: ProposedCallOptions<T>,
+    dependencies: CallDependencies,
+  ) {
+    this.#call = call;
     this.#options = options;
-    this.#encodedFor = options.dependencies.proposals.knownLevel;
+    this.#dependencies = dependencies;
+    this.#encodedFor = dependencies.proposals.knownLevel;
     this.#command = options.encode(this.#encodedFor);
   }
 
   /** Proposes or forwards the call, as soon as there is a leader. */
   start(): void {
-    const { call, dependencies, accept } = this.#options;
+    const call = this.#call;
+    const dependencies = this.#dependencies;
+    const { accept } = this.#options;
     const command = this.#command;
     if (call.isOver) return;
     const { term, leaderReplicaId } = dependencies.host;
@@ -109,7 +117,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   proposalSettled(outcome: ProposalOutcome): void {
     this.#isInFlight = false;
-    if (this.#options.call.isOver) return;
+    if (this.#call.isOver) return;
     switch (outcome.type) {
       case "committed":
         this.#committed(outcome.result);
@@ -130,7 +138,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   timedOut(): Error {
-    const { dependencies, name, request } = this.#options;
+    const dependencies = this.#dependencies;
+    const { name, request } = this.#options;
     const requestId = Buffer.from(request?.requestId ?? []).toString("hex");
     return this.#isLost || this.#isInFlight
       ? new OutcomeUnknownError({ call: name, requestId })
@@ -145,14 +154,15 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** An older leader cannot see that a field is too new: it would propose the command, and ignore the field when it applies it. */
   #mayBeTooNew(): boolean {
-    const { proposals } = this.#options.dependencies;
+    const { proposals } = this.#dependencies;
     if (this.#isLevelChecked || proposals.knownLevel >= COMMAND_LEVEL) return false;
     return proposals.levelOf(this.#command) > proposals.knownLevel;
   }
 
   /** Refuses the call unless all members know its level. This node catches up first: it may have missed the end of the upgrade. */
   #checkLevel(): void {
-    const { call, dependencies } = this.#options;
+    const call = this.#call;
+    const dependencies = this.#dependencies;
     dependencies.host.caughtUp().then(
       () => {
         if (call.isOver) return;
@@ -169,7 +179,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #awaitLeader(): void {
-    const stop = this.#options.dependencies.host.onLeader(() => {
+    const stop = this.#dependencies.host.onLeader(() => {
       stopWaiting();
       this.start();
     });
@@ -184,7 +194,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** A read index fails when there is no quorum. If it succeeds there was a leader, which may be gone again, so keep checking. */
   #checkQuorum(waiting: () => void): void {
-    const { call, dependencies } = this.#options;
+    const call = this.#call;
+    const dependencies = this.#dependencies;
     const isWaiting = (): boolean => this.#stopWaiting === waiting;
     dependencies.log.readIndex().then(
       () => {
@@ -200,7 +211,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #forward(link: Pick<LeaderLink, "forward">, leaderReplicaId: number): void {
-    const { call } = this.#options;
+    const call = this.#call;
     const command = this.#command;
     const forwarding = new AbortController();
     this.#forwarding = forwarding;
@@ -216,7 +227,7 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   /** Retries at the next leader. A connection to a frozen leader does not break by itself. */
   #awaitOtherLeader(askedReplicaId: number): void {
-    const { host, scheduler } = this.#options.dependencies;
+    const { host, scheduler } = this.#dependencies;
     const isOther = (): boolean =>
       host.term !== null || ![0, askedReplicaId].includes(host.leaderReplicaId);
     const stop = host.onLeader(() => {
@@ -244,7 +255,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #forwarded(outcome: Forwarded): void {
-    const { call, dependencies } = this.#options;
+    const call = this.#call;
+    const dependencies = this.#dependencies;
     switch (outcome.type) {
       case "applied":
         // The call is applied, but its result is unknown until this node has applied it too.
@@ -280,7 +292,9 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #applied(): void {
-    const { call, dependencies, request } = this.#options;
+    const call = this.#call;
+    const dependencies = this.#dependencies;
+    const { request } = this.#options;
     const result = request === null ? APPLIED : dependencies.host.machine.requestResult(request);
     if (result !== undefined) this.#committed(result);
     // A clock jump expired the result before this node caught up. Proposing again could apply the call twice.
@@ -288,19 +302,20 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #retry(): void {
-    this.#timer = this.#options.dependencies.scheduler.setTimeout(() => {
+    this.#timer = this.#dependencies.scheduler.setTimeout(() => {
       this.#timer = null;
       this.start();
     }, RETRY_DELAY_MS);
   }
 
   #clearTimer(): void {
-    if (this.#timer !== null) this.#options.dependencies.scheduler.clearTimeout(this.#timer);
+    if (this.#timer !== null) this.#dependencies.scheduler.clearTimeout(this.#timer);
     this.#timer = null;
   }
 
   #committed(result: CommandResult): void {
-    const { call, answer } = this.#options;
+    const call = this.#call;
+    const { answer } = this.#options;
     try {
       call.resolve(answer(result));
     } catch (error) {
@@ -309,7 +324,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   }
 
   #tooNew({ knownLevel }: TooNew): void {
-    const { name, dependencies, encode } = this.#options;
+    const dependencies = this.#dependencies;
+    const { name, encode } = this.#options;
     if (knownLevel < this.#encodedFor) {
       // This node assumed a higher level than the members support.
       this.#encodedFor = knownLevel;
@@ -332,11 +348,11 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
   /** This attempt was not applied. If an earlier one may have been, retries instead of failing. */
   #refused(error: Error): void {
     if (this.#isLost) this.#retry();
-    else this.#options.call.reject(error);
+    else this.#call.reject(error);
   }
 
   #dropped(reason: DropReason): void {
-    const { dependencies } = this.#options;
+    const dependencies = this.#dependencies;
     if (reason === "overloaded") {
       const { inFlightBytes } = dependencies.log;
       this.#refused(

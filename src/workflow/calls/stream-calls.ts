@@ -45,10 +45,7 @@ import type { FollowingDependencies } from "./run-waits.ts";
 export interface StreamCallsOptions extends FollowingDependencies {
   readonly proposals: Proposals;
   readonly payloadBytesMax: number;
-  readonly propose: <T>(
-    bounds: WaitBounds,
-    options: Omit<ProposedCallOptions<T>, "call" | "dependencies">,
-  ) => Promise<T>;
+  readonly propose: <T>(bounds: WaitBounds, options: ProposedCallOptions<T>) => Promise<T>;
 }
 
 interface Reader {
