@@ -7,7 +7,7 @@
 import type { RunStatusName } from "../model/history-event.ts";
 import { encodeRunRecord, packHistory } from "../model/run-record.ts";
 import { historyKey, runKey, statusKey } from "../model/state-keys.ts";
-import { invariant } from "../util/assert.ts";
+import { InvariantError, invariant } from "../util/assert.ts";
 import type { MachineRun } from "./active-runs.ts";
 import { type BatchChanges, NO_VALUE } from "./batch-changes.ts";
 import { leaveChildren, notifyParent } from "./children.ts";
@@ -70,7 +70,8 @@ function pack(run: MachineRun, changes: BatchChanges): void {
   const records: Uint8Array[] = [];
   for (let seq = 0; seq <= lastSeq; seq += 1) {
     const record = tail.row(seq) ?? changes.get(historyKey(run, seq));
-    invariant(record !== undefined, () => `event ${seq} of ${run.workflowId} is missing`);
+    if (record === undefined)
+      throw new InvariantError(`event ${seq} of ${run.workflowId} is missing`);
     records.push(record);
   }
   const saved = tail.drop();

@@ -9,7 +9,7 @@
 import { BATCH_OVERHEAD_BYTES, COMMAND_OVERHEAD_BYTES, encodeBatch } from "../model/batch.ts";
 import type { Proposal } from "../model/replicated-log.ts";
 import type { Entry } from "../raft/types.ts";
-import { invariant } from "../util/assert.ts";
+import { InvariantError, invariant } from "../util/assert.ts";
 import { ChurnMap } from "../util/churn-map.ts";
 
 /** Proposals packed into one entry. */
@@ -101,10 +101,9 @@ export class ProposalQueue {
       bytes = 0;
     };
     for (const proposal of this.#waiting) {
-      invariant(
-        proposal.term === term,
-        () => `a command of term ${proposal.term} appended in ${term}`,
-      );
+      if (proposal.term !== term) {
+        throw new InvariantError(`a command of term ${proposal.term} appended in ${term}`);
+      }
       const added = cost(proposal);
       if (commands.length > 0 && size + added > this.#entryBytesMax) seal();
       commands.push(proposal.command);

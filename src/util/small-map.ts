@@ -53,8 +53,9 @@ export class SmallMap<V> implements Iterable<[string, V]> {
     this.#more = null;
   }
 
-  *values(): IterableIterator<V> {
-    for (const [, value] of this) yield value;
+  values(): Iterable<V> {
+    if (this.#more !== null) return this.#more.values();
+    return this.#value === undefined ? [] : [this.#value];
   }
 
   *[Symbol.iterator](): IterableIterator<[string, V]> {

@@ -131,7 +131,7 @@ export function* childCancels(
   { operations }: RunExecutor,
   runs: Runs,
 ): Iterable<Command> {
-  for (const [key, child] of openCancelled(run, operations.cancelledChildren, runs)) {
+  for (const [key, child] of openCancelled(run, operations.cancelledChildren ?? [], runs)) {
     yield {
       type: "Cancel",
       workflowId: child.workflowId,
@@ -150,6 +150,7 @@ export function areChildCancelsRequested(
   { operations }: RunExecutor,
   runs: Runs,
 ): boolean {
+  if (operations.cancelledChildren === null) return true;
   for (const _child of openCancelled(run, operations.cancelledChildren, runs)) return false;
   return true;
 }

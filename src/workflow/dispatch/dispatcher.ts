@@ -339,6 +339,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   #cancelChildren(slot: RunSlot, executor: RunExecutor): void {
+    if (executor.operations.cancelledChildren === null) return;
     for (const command of childCancels(slot, executor, this.#runs)) {
       this.#own.propose(slot, command, NO_OWNER);
     }

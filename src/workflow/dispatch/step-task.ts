@@ -43,12 +43,12 @@ import {
   interruption,
   lateOutcome,
   refOf,
+  reportedDuration,
   reportFailure,
   stepOutcome,
   type Task,
   type TaskHost,
   type TaskOptions,
-  tookOf,
 } from "./task.ts";
 import { timedOperation } from "./timers.ts";
 import type { StepPlacement } from "./workers.ts";
@@ -135,7 +135,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     }
     // An attempt whose start is recorded counts as started, so a pause does not hold it.
     if (this.slot.isPaused && this.#recordedAttempt === null) return this.#hold();
-    const leftMs = totalLeftMs(this.#work, this.#elapsedMs());
+    const leftMs = this.#totalLeftMs();
     if (leftMs === 0) {
       this.#propose(
         lateOutcome(this, this.#host, { work: this.#work, placement: this.#placement }),
@@ -182,7 +182,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
 
   maybeLongRunning(): void {
     if (!(this.#attempt instanceof StepAttempt)) return;
-    const elapsedMs = this.#elapsedMs;
+    const elapsedMs = this.#elapsedMs.bind(this);
     const known = { host: this.#host, work: this.#work, placement: this.#placement, elapsedMs };
     this.#attempt = outliveTerm(this, this.#attempt, known) ?? this.#attempt;
     this.#hasRows ||= this.#attempt instanceof RemoteAttempt;
@@ -338,22 +338,30 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     this.#newest = number;
     this.#recordedAttempt = null;
     this.#tookMs = 0;
-    const elapsedMs = this.#elapsedMs;
-    const options = {
-      host: this.#host,
-      work: this.#work,
-      number,
-      isStartRecorded,
-      isWorkerRecorded,
-      elapsedMs,
-    };
-    this.#host.attemptStarted(this);
+    const host = this.#host;
+    const work = this.#work;
+    host.attemptStarted(this);
     const worker = this.#placement?.remoteWorker ?? null;
     if (worker !== null) {
+      const elapsedMs = this.#elapsedMs.bind(this);
+      const options = { host, work, number, isStartRecorded, isWorkerRecorded, elapsedMs };
       this.#attempt = remoteAttempt(this, options, worker);
       return;
     }
-    const attempt = localAttempt(this, options, this.#ended);
+    const attempt = new StepAttempt({
+      run: this.slot.run,
+      key: this.#operation.key,
+      stepName: this.#operation.name,
+      work,
+      attempt: number,
+      term: this.term,
+      node: host,
+      scheduler: host.scheduler,
+      totalLeftMs: this.#totalLeftMs(),
+      closures: this.slot,
+      host: this,
+      ended: this.#ended,
+    });
     this.#attempt = attempt;
     attempt.start();
   }
@@ -396,7 +404,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
     const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
     const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat };
     const ref = { ...refOf(this.slot), key: this.#operation.key };
-    const command = { ...ref, ...failed, ...tookOf(this.#tookMs, this.#host) };
+    const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#host) };
     this.#host.propose({ type: "StepAttemptFailed", ...command }, this, this);
   }
 
@@ -405,17 +413,26 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
   }
 
   /** Returns the time since the step was called or its run last resumed, in ms. */
-  readonly #elapsedMs = (): number =>
-    Math.max(0, this.#host.machineTimeNow() - this.#operation.counted.since);
+  #elapsedMs(): number {
+    return Math.max(0, this.#host.machineTimeNow() - this.#operation.counted.since);
+  }
+
+  /** Reads the clock only if the step has a total timeout. */
+  #totalLeftMs(): number | null {
+    return this.#work.totalTimeoutMs === null ? null : totalLeftMs(this.#work, this.#elapsedMs());
+  }
 
   #propose(outcome: Outcome): void {
     if (this.#state === "over") return;
     this.#state = "proposed";
     this.#host.workers.leave(this.#placement);
     if (outcome.type === "failure") reportFailure(this, this.#host, outcome);
+    const { run, runId } = this.slot;
     const { key } = this.#operation;
-    const command = { key, outcome, ...refOf(this.slot), ...tookOf(this.#tookMs, this.#host) };
-    this.#host.propose({ type: "Checkpoint", ...command }, this, this);
+    const tookMs = reportedDuration(this.#tookMs, this.#host);
+    // No spread, because this runs for every step.
+    const { workflowId } = run;
+    this.#host.propose({ type: "Checkpoint", workflowId, runId, key, outcome, tookMs }, this, this);
   }
 }
 
@@ -557,7 +574,7 @@ function clearNotStartedNote(task: Task, host: TaskHost): void {
   host.propose({ type: "TimerCancelled", ...command }, task, { proposalSettled: () => {} });
 }
 
-// ---- creating local and remote attempts
+// ---- creating remote attempts
 
 /** The task that owns an attempt. */
 type AttemptOwner = Task & StepRunHost & RemoteAttemptOwner;
@@ -573,29 +590,6 @@ interface NewAttempt {
   readonly isWorkerRecorded: boolean;
   /** Returns the time since the step was called or its run last resumed, in ms. */
   readonly elapsedMs: () => number;
-}
-
-/** Creates an attempt on this node without starting it. */
-function localAttempt(
-  task: AttemptOwner,
-  { host, work, number, elapsedMs }: NewAttempt,
-  ended: (attempt: StepAttempt, end: AttemptEnd) => void,
-): StepAttempt {
-  const { slot, operation, term } = task;
-  return new StepAttempt({
-    run: slot.run,
-    key: operation.key,
-    stepName: operation.name,
-    work,
-    attempt: number,
-    term,
-    node: host,
-    scheduler: host.scheduler,
-    totalLeftMs: totalLeftMs(work, elapsedMs()),
-    closures: slot,
-    host: task,
-    ended,
-  });
 }
 
 /** Assigns an attempt to a worker. */

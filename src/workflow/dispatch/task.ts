@@ -8,7 +8,7 @@
 import { StepFailedError, StepInterruptedError } from "../../errors/index.ts";
 import type { Command, Outcome } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
-import { decodePayload, encodeChecked } from "../../model/payload-codec.ts";
+import { decodePayload, encodeChecked, type PayloadOptions } from "../../model/payload-codec.ts";
 import type { OperationRecord } from "../../model/run-record.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
@@ -110,12 +110,26 @@ export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome 
 /** Returns the outcome for a step's return value. A value that cannot be stored is a failure and is never retried. */
 export function stepOutcome(operation: Operation, value: unknown, limitBytes: number): Outcome {
   try {
-    const field = `the result of step ${JSON.stringify(operation.name)}`;
-    const checked = encodeChecked(value, { field, limitBytes });
+    const checked = encodeChecked(value, new ResultOptions(operation.name, limitBytes));
     operation.prepare(checked.payload, checked.value);
     return { type: "value", payload: checked.payload };
   } catch (error) {
     return { type: "failure", failure: failureOf(error) };
+  }
+}
+
+/** Builds the name of a step's result only when an error message needs it. */
+class ResultOptions implements PayloadOptions {
+  readonly limitBytes: number;
+  readonly #stepName: string;
+
+  constructor(stepName: string, limitBytes: number) {
+    this.#stepName = stepName;
+    this.limitBytes = limitBytes;
+  }
+
+  get field(): string {
+    return `the result of step ${JSON.stringify(this.#stepName)}`;
   }
 }
 
@@ -170,12 +184,10 @@ function startedAttempts(task: Task, host: TaskHost): number {
   return Math.max(attempt, startedAttempt);
 }
 
-/** Returns the duration field for a command. It is omitted below one millisecond, and while some member does not support it. */
-export function tookOf(tookMs: number, { hasMoreToReport }: TaskHost): { tookMs?: number } {
-  return tookMs > 0 && hasMoreToReport ? { tookMs } : NO_DURATION;
+/** Returns the duration for a command. It is omitted below one millisecond, and while some member does not support it. */
+export function reportedDuration(tookMs: number, host: TaskHost): number | undefined {
+  return tookMs > 0 && host.hasMoreToReport ? tookMs : undefined;
 }
-
-const NO_DURATION = {};
 
 /** Whether an attempt of a step may have started, and not ended, before this node's `term`. */
 export function mayHaveStarted(

@@ -9,13 +9,14 @@ import { CancelledError } from "../../errors/index.ts";
 import {
   type Cancel,
   type Command,
+  type RunStart,
   type Signal,
   START_KEY,
   TIMEOUT_KEY,
   type Update,
 } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { invariant, unreachable } from "../../util/assert.ts";
+import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { FunctionCall } from "./function-call.ts";
 import { isPatchKey } from "./patches.ts";
@@ -50,8 +51,10 @@ export class EventQueue {
   /** Appends the next event. @throws {InvariantError} when there is a gap or a repetition. */
   append(event: RunEvent): void {
     const expected = this.#nextSeq + this.length;
-    invariant(event.seq === expected, () => `history event ${event.seq}, expected ${expected}`);
-    this.#events.push(event);
+    if (event.seq !== expected) throw outOfOrder(event, expected);
+    // The first push onto an empty array would allocate 17 slots, and a live run rarely queues a second event.
+    if (this.#events.length === 0) this.#events = [event];
+    else this.#events.push(event);
   }
 
   /** Returns the next event without removing it. */
@@ -63,7 +66,7 @@ export class EventQueue {
   take(): RunEvent {
     const event = this.#events[this.#head];
     invariant(event !== undefined, "read from an empty checkpoint queue");
-    invariant(event.seq === this.#nextSeq, () => `event ${event.seq}, expected ${this.#nextSeq}`);
+    if (event.seq !== this.#nextSeq) throw outOfOrder(event, this.#nextSeq);
     this.#nextSeq += 1;
     this.#head += 1;
     if (this.#head === this.#events.length) {
@@ -81,6 +84,10 @@ export class EventQueue {
     this.#events = [];
     this.#head = 0;
   }
+}
+
+function outOfOrder({ seq }: RunEvent, expected: number): InvariantError {
+  return new InvariantError(`history event ${seq}, expected ${expected}`);
 }
 
 // An event starts the function, settles the operation with its key, goes to a mailbox or handler, or has no effect.
@@ -121,9 +128,7 @@ export class Delivery {
     switch (command.type) {
       case "RunStart":
         this.#executor.consume(event);
-        this.#orBlock(() => {
-          this.#call.started(command);
-        });
+        this.#start(command);
         return;
       case "Checkpoint":
       case "UpdateCompleted":
@@ -185,6 +190,12 @@ export class Delivery {
     }
   }
 
+  #start(command: RunStart): void {
+    this.#orBlock(() => {
+      this.#call.started(command);
+    });
+  }
+
   #admitted(event: RunEvent): void {
     this.#executor.consume(event);
     this.#executor.admitted();
@@ -216,16 +227,14 @@ export class Delivery {
       pending.resolve(undefined);
       return;
     }
-    if (command.type === "Sent" || command.type === "ChildEnded") {
-      this.#orBlock(() => {
-        pending.answer(command);
-      });
-      return;
+    const isAnswer = command.type === "Sent" || command.type === "ChildEnded";
+    if (!isAnswer) this.#inspector.verifyAssignment(pending, command.outcome);
+    try {
+      if (isAnswer) pending.answer(command);
+      else pending.settle(command.outcome);
+    } catch (error) {
+      this.#block(error);
     }
-    this.#inspector.verifyAssignment(pending, command.outcome);
-    this.#orBlock(() => {
-      pending.settle(command.outcome);
-    });
   }
 
   #settledOrUnknown(event: RunEvent, command: KeyedCommand): void {
@@ -271,7 +280,11 @@ export class Delivery {
     try {
       decode();
     } catch (error) {
-      this.#executor.block(error instanceof Error ? error : new Error(String(error)));
+      this.#block(error);
     }
+  }
+
+  #block(error: unknown): void {
+    this.#executor.block(error instanceof Error ? error : new Error(String(error)));
   }
 }

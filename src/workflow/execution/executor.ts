@@ -13,7 +13,7 @@ import { ContextMisuseError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { heldAt } from "../../machine/queues.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { invariant } from "../../util/assert.ts";
+import { InvariantError } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import { SmallMap } from "../../util/small-map.ts";
 import { Delivery, EventQueue } from "./checkpoint-queue.ts";
@@ -517,8 +517,8 @@ class LiveLogger implements Logger {
   }
 }
 
-const NONE: readonly Operation[] = Object.freeze([]);
-const NO_KEYS: readonly string[] = Object.freeze([]);
+/** Not frozen: V8 iterates over frozen arrays on a slow path. */
+const NONE: readonly Operation[] = [];
 
 /**
  * The operations of one run on this node, over all scopes. A settled operation leaves only a count in its scope, so a run's memory does
@@ -528,8 +528,9 @@ class OperationTable {
   /** The scope of the run itself. */
   readonly root: Scope = new Scope();
   readonly #pending = new SmallMap<Operation>();
-  #created: Operation[] = [];
-  #released: Operation[] = [];
+  /** Null instead of empty: most turns create one operation and release none. */
+  #created: Operation[] | null = null;
+  #released: Operation[] | null = null;
   /** Number of pending internal operations, which the function cannot await. */
   #inner = 0;
   #lastKey: string | null = null;
@@ -548,7 +549,7 @@ class OperationTable {
   /** Adds an operation. In a cancelled scope it keeps its key and is rejected at once. */
   add(operation: Operation): void {
     const { key, scope } = operation;
-    invariant(!this.#pending.has(key), () => `${key} is already pending`);
+    if (this.#pending.has(key)) throw new InvariantError(`${key} is already pending`);
     this.#lastKey = key;
     const isKept = operation.work.type === "child" && operation.onCancel === "wait";
     if (scope.cancelledBy !== null && !isKept) {
@@ -557,7 +558,8 @@ class OperationTable {
     }
     this.#pending.set(key, operation);
     if (operation.isInner) this.#inner += 1;
-    this.#created.push(operation);
+    if (this.#created === null) this.#created = [operation];
+    else this.#created.push(operation);
   }
 
   /** True when the function has created this key, whether or not it is settled. */
@@ -582,12 +584,12 @@ class OperationTable {
   /** Removes a pending operation that something else settles, so the leader's work on it is no longer needed. */
   release(operation: Operation): void {
     if (this.take(operation.key) === undefined) return;
-    this.#released.push(operation);
+    (this.#released ??= []).push(operation);
   }
 
-  /** Keys of children to cancel because the scope that started them was cancelled. Some may have ended, or never have started. */
-  get cancelledChildren(): Iterable<string> {
-    return this.#cancelledChildren ?? NO_KEYS;
+  /** Keys of children to cancel because the scope that started them was cancelled. Some may have ended, or never have started. Null if there are none. */
+  get cancelledChildren(): Iterable<string> | null {
+    return this.#cancelledChildren;
   }
 
   /** Cancels a scope. Its pending operations reject in order of creation, except children that are awaited while they clean up. */
@@ -619,25 +621,23 @@ class OperationTable {
 
   /** Returns the operations created since the last call, in order. */
   takeCreated(): readonly Operation[] {
-    if (this.#created.length === 0) return NONE;
-    const created = this.#created;
-    this.#created = [];
+    const created = this.#created ?? NONE;
+    this.#created = null;
     return created;
   }
 
   /** Returns the operations released since the last call, in order. */
   takeReleased(): readonly Operation[] {
-    if (this.#released.length === 0) return NONE;
-    const released = this.#released;
-    this.#released = [];
+    const released = this.#released ?? NONE;
+    this.#released = null;
     return released;
   }
 
   clear(): void {
     this.#pending.clear();
     this.#inner = 0;
-    this.#created = [];
-    this.#released = [];
+    this.#created = null;
+    this.#released = null;
     this.#cancelledChildren = null;
   }
 }

@@ -185,10 +185,8 @@ export class Operation {
 
   /** Starting point for counting attempts and time. */
   get counted(): StepCount {
-    const { attemptsBefore, since } = this.#restarted ?? {
-      attemptsBefore: 0,
-      since: this.calledAt,
-    };
+    const attemptsBefore = this.#restarted?.attemptsBefore ?? 0;
+    const since = this.#restarted?.since ?? this.calledAt;
     return { attemptsBefore, since, excusedAttempts: this.#excusedAttempts };
   }
 
