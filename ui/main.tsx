@@ -51,7 +51,7 @@ function Bar() {
       )}
       <span class={`connection ${isSlow ? "lost" : connection.value}`} role="status">
         {isSlow
-          ? `${me.value?.nodeId ?? "The node"} is slow to answer`
+          ? `${me.value?.nodeId ?? "The node"} is responding slowly`
           : CONNECTIONS[connection.value]}
       </span>
     </header>
@@ -63,7 +63,7 @@ function clusterText(): string {
   if (known === null) return "";
   const { leaderNodeId, members, brokenLinks } = known;
   const up = members.filter(({ isConnected }) => isConnected).length;
-  const leads = leaderNodeId === null ? "no leader known" : `${leaderNodeId} leads`;
+  const leads = leaderNodeId === null ? "no leader known" : `leader ${leaderNodeId}`;
   if (brokenLinks.length > 0) return `${leads}, some nodes cannot reach each other`;
   return `${leads}, ${up} of ${members.length} ${members.length === 1 ? "node" : "nodes"} up`;
 }

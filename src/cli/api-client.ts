@@ -51,12 +51,12 @@ const RECONNECTS_MAX = 60;
 /** Network errors that guarantee that no server received the request. */
 const UNSENT: ReadonlyMap<string, string> = new Map([
   ["ECONNREFUSED", "connection refused"],
-  ["ENOTFOUND", "there is no such host"],
-  ["EAI_AGAIN", "its name cannot be looked up now"],
-  ["EHOSTUNREACH", "the host cannot be reached"],
-  ["ENETUNREACH", "its network cannot be reached"],
-  ["UND_ERR_CONNECT_TIMEOUT", "no answer in time"],
-  ["ETIMEDOUT", "no answer in time"],
+  ["ENOTFOUND", "no such host"],
+  ["EAI_AGAIN", "temporary DNS failure"],
+  ["EHOSTUNREACH", "host unreachable"],
+  ["ENETUNREACH", "network unreachable"],
+  ["UND_ERR_CONNECT_TIMEOUT", "timed out"],
+  ["ETIMEDOUT", "timed out"],
 ]);
 
 const EXIT_BY_CODE: ReadonlyMap<string, ExitCode> = new Map<string, ExitCode>([
@@ -74,7 +74,7 @@ const EXIT_BY_STATUS: ReadonlyMap<number, ExitCode> = new Map<number, ExitCode>(
 /** The connection was lost in the middle of a response. */
 class BrokenAnswerError extends CommandError {
   constructor(cause: unknown) {
-    super(`The answer broke off: ${reasonOf(cause).text}`, EXIT.unreached);
+    super(`The response was interrupted: ${reasonOf(cause).text}`, EXIT.unreached);
   }
 }
 
@@ -187,13 +187,13 @@ export class ApiClient {
         tried.push(`${base.href.replace(/\/$/, "")} (${text})`);
         // This node may have applied the change, so a retry on another node could apply it twice.
         if (!isUnsent && (request.body !== undefined || request.isDelete === true)) {
-          const message = `${tried.join(", ")}: nobody knows whether it was done`;
+          const message = `${tried.join(", ")}: the outcome of the request is unknown`;
           throw new CommandError(message, EXIT.unreached);
         }
       }
     }
     throw new CommandError(
-      `No node answers at ${tried.join(" or ")}. ${this.#origin()}`,
+      `Cannot reach a node at ${tried.join(" or ")}. ${this.#origin()}`,
       EXIT.unreached,
     );
   }
@@ -215,7 +215,7 @@ export class ApiClient {
     if (from !== null) {
       return `The ${urls.length === 1 ? "address" : "addresses"} came from ${from}.`;
     }
-    return "That is where a node is looked for when no flag, variable, context or configuration here names an address.";
+    return "This is the default address: no flag, environment variable, context or configuration file sets one.";
   }
 }
 
@@ -256,11 +256,13 @@ async function checkResponse(response: Response): Promise<Response> {
     throw foreignAnswer(response);
   }
   const { code, detail, status, issues = [] } = (await response.json()) as ProblemAnswer;
-  const lines = issues.map(({ path, message }) => `\n  ${path || "the whole"}: ${message}`);
+  const lines = issues.map(({ path, message }) => `\n  ${path || "(root)"}: ${message}`);
   // An unknown route must not be reported as a missing run.
   const isUnknown = code === "ERR_REQUEST_REFUSED" && (status === 404 || status === 405);
   const exitCode = EXIT_BY_CODE.get(code) ?? EXIT_BY_STATUS.get(status) ?? EXIT.refused;
-  const text = isUnknown ? "This node does not know the command: it is older" : detail;
+  const text = isUnknown
+    ? "This node runs an older version that does not support the command"
+    : detail;
   throw new CommandError(`${text} (${code})${lines.join("")}`, isUnknown ? EXIT.refused : exitCode);
 }
 
@@ -278,17 +280,17 @@ function foreignAnswer({ url, status, headers }: Response): CommandError {
   }
   if (EXIT_BY_STATUS.get(status) === EXIT.unreached) {
     return new CommandError(
-      `${origin} answers, but reaches no node: status ${status}`,
+      `${origin} responds, but cannot reach a node: status ${status}`,
       EXIT.unreached,
     );
   }
   const found = `status ${status}, ${headers.get("content-type") ?? "no content type"}`;
-  return new CommandError(`${origin} answers, but is no node of Raftwork: ${found}`, EXIT.refused);
+  return new CommandError(`${origin} responds, but is not a Raftwork node: ${found}`, EXIT.refused);
 }
 
 function reasonOf(error: unknown): { readonly text: string; readonly isUnsent: boolean } {
   const outer = error instanceof Error ? error : new Error(String(error));
-  if (outer.name === "TimeoutError") return { text: "no answer in time", isUnsent: false };
+  if (outer.name === "TimeoutError") return { text: "timed out", isUnsent: false };
   const cause = (outer.cause ?? outer) as Error & { readonly code?: string };
   const known = UNSENT.get(cause.code ?? "");
   return { text: known ?? (cause.message || outer.message), isUnsent: known !== undefined };
@@ -299,9 +301,6 @@ async function tokenOf(file: string): Promise<string> {
     return fileText(await readFile(file));
   } catch (error) {
     const found = error instanceof Error ? error.message : String(error);
-    throw new CommandError(
-      `${file}: expected a file with a token that can be read, found ${found}`,
-      EXIT.usage,
-    );
+    throw new CommandError(`${file}: expected a readable token file, found ${found}`, EXIT.usage);
   }
 }

@@ -40,7 +40,7 @@ export async function jsonArgument(
 /** Validates a value for the `idempotency-key` header. @throws {CommandError} */
 export function checkKey(key: string | undefined): string | undefined {
   if (key === undefined || /^[\x21-\x7e]{1,256}$/.test(key)) return key;
-  const expected = "1 to 256 letters, digits and signs of ASCII without blanks";
+  const expected = "1 to 256 printable ASCII characters without spaces";
   throw new CommandError(`--key: expected ${expected}, found ${key || "none"}`, EXIT.usage);
 }
 
@@ -62,7 +62,7 @@ export function integerArgument(
   min: number,
 ): number | undefined {
   if (given === undefined) return undefined;
-  const expected = `a whole number from ${min}`;
+  const expected = `an integer of at least ${min}`;
   return checked(given, flag, expected, (value) => Number.isSafeInteger(value) && value >= min);
 }
 

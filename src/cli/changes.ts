@@ -27,11 +27,11 @@ export interface ForkFlags extends ChangeFlags {
 
 /** Text printed for a run after each command. */
 const DONE = {
-  cancel: "asked to cancel",
-  terminate: "has ended",
-  pause: "stands still",
-  resume: "goes on",
-  retry: "asked to try again",
+  cancel: "cancellation requested",
+  terminate: "terminated",
+  pause: "paused",
+  resume: "resumed",
+  retry: "retry requested",
 } as const;
 
 /** Name of a command, which is also the last segment of its API path. */
@@ -62,7 +62,7 @@ export async function rerun(workflowIds: readonly string[], flags: ChangeFlags):
 export async function fork(workflowIds: readonly string[], flags: ForkFlags): Promise<void> {
   const { from, id: workflowId, signals } = flags;
   if (workflowId !== undefined && workflowIds.length > 1) {
-    throw new CommandError("--id: expected one run beside it, found several", EXIT.usage);
+    throw new CommandError("--id: expected one run to fork, found several", EXIT.usage);
   }
   const body: ForkRunRequest = {
     // Digits alone are an event index: operation keys contain a colon.
@@ -98,7 +98,7 @@ async function forEach(
   act: (client: ApiClient, workflowId: string) => Promise<void>,
 ): Promise<void> {
   if (flags.run !== undefined && workflowIds.length > 1) {
-    throw new CommandError("--run: expected one workflow id beside it, found several", EXIT.usage);
+    throw new CommandError("--run: expected one workflow id, found several", EXIT.usage);
   }
   const client = await ApiClient.open(flags);
   const failures: CommandError[] = [];

@@ -24,19 +24,19 @@ const MEMBER_HEADINGS = [
   { name: "NODE" },
   { name: "ADDRESS" },
   { name: "ROLE" },
-  { name: "LEADS" },
-  { name: "BEHIND" },
+  { name: "LEADER" },
+  { name: "LAG" },
   { name: "VERSION" },
   { name: "DISK" },
   { name: "MEMORY" },
-  { name: "SINCE" },
+  { name: "UPTIME" },
 ];
 const WORKFLOW_HEADINGS = [
   { name: "WORKFLOW" },
   { name: "RUNNING", isFigure: true },
   { name: "FAILED", isFigure: true },
   { name: "MEDIAN" },
-  { name: "95 %" },
+  { name: "P95" },
   { name: "NODES" },
   { name: "SIGNALS" },
   { name: "QUERIES" },
@@ -91,7 +91,7 @@ export async function workflows(flags: ServerFlags & OutputFlags): Promise<void>
         ),
       ]),
     );
-    if (rows.length === 0) return { lines: [], notes: ["No node has a workflow."] };
+    if (rows.length === 0) return { lines: [], notes: ["No workflows are registered."] };
     return { lines: tableLines(WORKFLOW_HEADINGS, rows, screen) };
   }, flags.watch);
 }
@@ -100,7 +100,7 @@ function memberRow(member: MemberAnswer, cluster: AnyClusterAnswer): Cell[] {
   const { asOf, brokenLinks = [] } = cluster;
   const { nodeId, address, role, isLeader, isConnected, behind, version } = member;
   const { diskBytes, memoryBytes, openedAt } = member;
-  const absence = hasBrokenLink(brokenLinks, nodeId) ? "unreachable" : "gone";
+  const absence = hasBrokenLink(brokenLinks, nodeId) ? "unreachable" : "down";
   return [
     nodeId,
     address,
@@ -124,7 +124,7 @@ export interface MemberFlags extends ServerFlags, OutputFlags {
 export async function removeMember(nodeId: string, flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   await client.request(pathOf("cluster", "members", nodeId), { isDelete: true });
-  write(flags, { nodeId, removed: true }, `${oneLine(nodeId)}  is no member any more`);
+  write(flags, { nodeId, removed: true }, `${oneLine(nodeId)}  removed`);
 }
 
 /** Transfers leadership to the named node, or to any other voter. @throws {CommandError} */
@@ -135,7 +135,7 @@ export async function transfer(to: string | undefined, flags: MemberFlags): Prom
     body,
     timeoutMs: null,
   });
-  write(flags, answer, `${oneLine(answer.leaderNodeId)}  leads`);
+  write(flags, answer, `${oneLine(answer.leaderNodeId)}  is the leader`);
 }
 
 /** Makes the node that receives the request leave its cluster. @throws {CommandError} */
@@ -143,12 +143,12 @@ export async function leave(flags: MemberFlags): Promise<void> {
   const client = await ApiClient.open(flags);
   if (client.addresses.length > 1) {
     const found = client.addresses.join(", ");
-    const message = `cluster leave: expected the address of the node that is to leave, found several (${found})`;
+    const message = `cluster leave: expected one address, that of the leaving node, found several (${found})`;
     throw new CommandError(message, EXIT.usage);
   }
   const body = { drain: durationArgument(flags.drain) };
   const answer = await client.request<LeftAnswer>("/cluster/leave", { body, timeoutMs: null });
-  write(flags, answer, `${oneLine(answer.nodeId)}  has left its cluster`);
+  write(flags, answer, `${oneLine(answer.nodeId)}  left the cluster`);
 }
 
 function write({ json }: OutputFlags, answer: object, text: string): void {

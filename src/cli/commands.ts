@@ -28,49 +28,47 @@ export function addRunCommands(raftwork: Command): void {
 function withRunFilters(command: Command): Command {
   const gather = (term: string, before: readonly string[] = []): string[] => [...before, term];
   return withServerFlags(command)
-    .option("-s, --status <status>", "running, failed …, several with commas between")
-    .option("-w, --workflow <name>", "of this workflow, such as order or order@3")
-    .option("-p, --prefix <text>", "whose workflow id begins with it")
+    .option("-s, --status <status>", "filter by status, such as running or running,failed")
+    .option("-w, --workflow <name>", "filter by workflow, such as order or order@3")
+    .option("-p, --prefix <text>", "filter by workflow id prefix")
     .option(
       "--attribute <term>",
-      "with this attribute: customer=c-7, city^=Ber, total>=100, total<200, !hold; may be repeated",
+      "filter by attribute: customer=c-7, city^=Ber, total>=100, total<200, !hold; repeatable",
       gather,
     )
-    .option("--needs-look", "that somebody should look at")
-    .option("--since <time>", "started within 2h, or since a time");
+    .option("--needs-look", "only runs that need attention")
+    .option("--since <time>", "only runs started within a duration such as 2h, or since a time");
 }
 
 function addLists(raftwork: Command): void {
-  withRunFilters(raftwork.command("list").description("list runs, the newest first"))
-    .option("-n, --limit <count>", "so many of them", "100")
-    .addOption(new Option("-a, --all", "all of them").conflicts("limit"))
+  withRunFilters(raftwork.command("list").description("list runs, newest first"))
+    .option("-n, --limit <count>", "maximum number of runs", "100")
+    .addOption(new Option("-a, --all", "list all runs").conflicts("limit"))
     .option("-q, --quiet", "print ids only")
     .option("-0, --null", "print ids only, for xargs -0")
-    .addOption(watchOption("show them anew each second"))
+    .addOption(watchOption("refresh every second"))
     .action(async (flags: ListFlags) => {
       const { list } = await import("./list.ts");
       await list(flags);
     });
   withRunFilters(raftwork.command("count").description("count runs"))
-    .option("--by <what>", "apart, by status, workflow or attribute:name")
-    .option("--watch", "count them anew each second")
+    .option("--by <what>", "group by status, workflow or attribute:name")
+    .option("--watch", "refresh every second")
     .action(async (flags: CountFlags) => {
       const { count } = await import("./list.ts");
       await count(flags);
     });
   withServerFlags(raftwork.command("workflows").description("list workflows with their versions"))
     .option("-q, --quiet", "print names only")
-    .addOption(watchOption("show them anew each second"))
+    .addOption(watchOption("refresh every second"))
     .action(async (flags: ServerFlags & OutputFlags) => {
       const { workflows } = await import("./cluster.ts");
       await workflows(flags);
     });
-  const cluster = raftwork
-    .command("cluster")
-    .description("see and change the nodes of the cluster");
-  withServerFlags(cluster.command("info").description("list the members and how they stand"))
-    .option("-q, --quiet", "print ids of nodes only")
-    .addOption(watchOption("show them anew each second"))
+  const cluster = raftwork.command("cluster").description("manage cluster members");
+  withServerFlags(cluster.command("info").description("list the members and their status"))
+    .option("-q, --quiet", "print node ids only")
+    .addOption(watchOption("refresh every second"))
     .action(async (flags: ServerFlags & OutputFlags) => {
       const { clusterInfo } = await import("./cluster.ts");
       await clusterInfo(flags);
@@ -80,12 +78,14 @@ function addLists(raftwork: Command): void {
 
 const DRAIN = [
   "--drain <length>",
-  "time that steps in flight get to end before (default: 10s)",
+  "time to wait for running steps to finish (default: 10s)",
 ] as const;
 
 function addMembers(cluster: Command): void {
   withServerFlags(
-    cluster.command("remove <node>").description("remove a node for ever, dead or alive"),
+    cluster
+      .command("remove <node>")
+      .description("remove a node permanently, whether it is up or down"),
   ).action(async (nodeId: string, flags: MemberFlags) => {
     const { removeMember } = await import("./cluster.ts");
     await removeMember(nodeId, flags);
@@ -93,7 +93,7 @@ function addMembers(cluster: Command): void {
   withServerFlags(
     cluster
       .command("transfer [node]")
-      .description("have this node lead, or whichever other one is furthest"),
+      .description("transfer leadership to a node (default: the most up-to-date one)"),
   )
     .option(...DRAIN)
     .action(async (to: string | undefined, flags: MemberFlags) => {
@@ -101,7 +101,7 @@ function addMembers(cluster: Command): void {
       await transfer(to, flags);
     });
   withServerFlags(
-    cluster.command("leave").description("take the node at --url out of its cluster and close it"),
+    cluster.command("leave").description("remove the node at --url from its cluster and close it"),
   )
     .option(...DRAIN)
     .action(async (flags: MemberFlags) => {
@@ -112,26 +112,23 @@ function addMembers(cluster: Command): void {
 
 /** Adds the flags of commands that concern one run. */
 function withRunFlags(command: Command): Command {
-  return withServerFlags(command).option(
-    "--run <number>",
-    "that run of the id (default: the newest)",
-  );
+  return withServerFlags(command).option("--run <number>", "run number (default: the newest run)");
 }
 
 function addReads(raftwork: Command): void {
   withRunFlags(
-    raftwork.command("describe <id>").description("show where a run stands, and its timeline"),
+    raftwork.command("describe <id>").description("show the status and timeline of a run"),
   )
-    .option("--no-timeline", "without the timeline")
-    .option("--watch", "show it anew each second")
+    .option("--no-timeline", "omit the timeline")
+    .option("--watch", "refresh every second")
     .action(async (id: string, flags: DescribeFlags) => {
       const { describe } = await import("./describe.ts");
       await describe(id, flags);
     });
   withRunFlags(raftwork.command("history <id>").description("list the events of a run"))
-    .option("--from <index>", "from this event on")
-    .option("-n, --last <count>", "the last ones only")
-    .option("-f, --follow", "go on until the run has ended")
+    .option("--from <index>", "start at this event")
+    .option("-n, --last <count>", "number of events to show from the end")
+    .option("-f, --follow", "follow new events until the run ends")
     .action(async (id: string, flags: HistoryFlags) => {
       const { history } = await import("./history.ts");
       await history(id, flags);
@@ -141,14 +138,14 @@ function addReads(raftwork: Command): void {
       .command("stream <id> <name>")
       .description("print what the steps of a run write to a stream"),
   )
-    .option("--from <offset>", "from this part on")
-    .option("--no-follow", "end at what is there, not with the run")
+    .option("--from <offset>", "start at this offset")
+    .option("--no-follow", "print the existing chunks and exit")
     .action(async (id: string, name: string, flags: StreamFlags) => {
       const { stream } = await import("./stream.ts");
       await stream(id, name, flags);
     });
   withRunFlags(raftwork.command("result <id>").description("wait for a run and print its result"))
-    .option("--timeout <length>", "wait no longer than 30s, or 0")
+    .option("--timeout <length>", "maximum time to wait, such as 30s or 0")
     .action(async (id: string, flags: ResultFlags) => {
       const { result } = await import("./run.ts");
       await result(id, flags);
@@ -160,33 +157,33 @@ function addRun(raftwork: Command): void {
     raftwork
       .command("run <workflow> [input]")
       .description(
-        "start a run of a workflow, such as order or order@3; its input is JSON, - reads it",
+        "start a run of a workflow, such as order or order@3; the input is JSON, or - for stdin",
       ),
   )
-    .option("--id <id>", "workflow id: the same one is started once")
+    .option("--id <id>", "workflow id; a repeated start is deduplicated")
     .option("--wait", "wait for the run and print its result")
     .option("-q, --quiet", "print the id only")
     .addOption(
-      new Option("--if-running <choice>", "when the id has a run that goes on").choices([
+      new Option("--if-running <choice>", "what to do if a run with this id is running").choices([
         "useExisting",
         "fail",
         "terminateExisting",
       ]),
     )
     .addOption(
-      new Option("--if-closed <choice>", "when the id has a run that has ended").choices([
+      new Option("--if-closed <choice>", "what to do if a run with this id has ended").choices([
         "useExisting",
         "startNew",
         "startNewIfFailed",
         "fail",
       ]),
     )
-    .option("--run-timeout <length>", "time that the run has, such as 2h")
-    .option("--start-delay <length>", "time until it begins")
-    .option("--queue-key <key>", "whose run it is, in the queue of its workflow")
-    .option("--priority <number>", "in that queue the highest begins first")
-    .option("--attributes <json>", "object of attributes")
-    .option("--memo <json>", "object of notes")
+    .option("--run-timeout <length>", "time limit of the run, such as 2h")
+    .option("--start-delay <length>", "delay before the run starts")
+    .option("--queue-key <key>", "key for the per-key limits of the workflow's queue")
+    .option("--priority <number>", "priority in the queue; the highest starts first")
+    .option("--attributes <json>", "search attributes, as a JSON object")
+    .option("--memo <json>", "memo, as a JSON object")
     .action(async (workflow: string, input: string | undefined, flags: RunFlags) => {
       const { run } = await import("./run.ts");
       await run(workflow, input, flags);
@@ -194,9 +191,11 @@ function addRun(raftwork: Command): void {
 }
 
 function addMessages(raftwork: Command): void {
-  const key = ["--key <key>", "the same key is taken once, however often it is sent"] as const;
+  const key = ["--key <key>", "idempotency key; a repeated message is deduplicated"] as const;
   withRunFlags(
-    raftwork.command("signal <id> <name> [payload]").description("send a signal with JSON"),
+    raftwork
+      .command("signal <id> <name> [payload]")
+      .description("send a signal with a JSON payload"),
   )
     .option(...key)
     .action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
@@ -204,7 +203,9 @@ function addMessages(raftwork: Command): void {
       await signal({ workflowId, name, value }, flags);
     });
   withRunFlags(
-    raftwork.command("update <id> <name> [input]").description("change a run, print its answer"),
+    raftwork
+      .command("update <id> <name> [input]")
+      .description("send an update and print its result"),
   )
     .option(...key)
     .action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
@@ -212,7 +213,7 @@ function addMessages(raftwork: Command): void {
       await update({ workflowId, name, value }, flags);
     });
   withRunFlags(
-    raftwork.command("query <id> <name> [input]").description("ask a run, print its answer"),
+    raftwork.command("query <id> <name> [input]").description("send a query and print its result"),
   ).action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
     const { query } = await import("./messages.ts");
     await query({ workflowId, name, value }, flags);
@@ -223,11 +224,11 @@ function addMessages(raftwork: Command): void {
 type Rest = [value: string | undefined, flags: MessageFlags];
 
 const CHANGES: ReadonlyArray<readonly [Change, string]> = [
-  ["cancel", "ask runs to end themselves"],
-  ["terminate", "end runs at once"],
-  ["pause", "have runs stand still until they are resumed"],
-  ["resume", "have paused runs go on"],
-  ["retry", "try again now: steps that wait for another attempt, runs that are blocked"],
+  ["cancel", "request cancellation of runs"],
+  ["terminate", "terminate runs immediately, without cleanup"],
+  ["pause", "pause runs"],
+  ["resume", "resume paused runs"],
+  ["retry", "immediately retry blocked runs, and steps that wait for their next attempt"],
 ];
 
 function addChanges(raftwork: Command): void {
@@ -244,15 +245,13 @@ function addChanges(raftwork: Command): void {
   withRunFlags(
     raftwork
       .command("fork <id...>")
-      .description(
-        "go on from where runs have failed, in new runs: what had ended is not done again",
-      ),
+      .description("resume runs from their failure in new runs; completed steps do not run again"),
   )
-    .option("--from <place>", "step that runs again, such as step:charge#0, or index of an event")
-    .option("--workflow-version <number>", "with this version of the workflow")
-    .option("--input <json>", "with another input")
-    .option("--id <id>", "under this workflow id")
-    .option("--no-signals", "without the signals and updates that came behind that place")
+    .option("--from <place>", "first step to run again, such as step:charge#0, or an event index")
+    .option("--workflow-version <number>", "use this version of the workflow")
+    .option("--input <json>", "use a different input")
+    .option("--id <id>", "workflow id of the new run")
+    .option("--no-signals", "do not copy signals and updates received after the fork point")
     .option("--queued", "wait in the workflow's queue, within its limits")
     .option("-q, --quiet", "print ids only")
     .action(async (ids: readonly string[], flags: ForkFlags) => {
@@ -262,9 +261,9 @@ function addChanges(raftwork: Command): void {
   withRunFlags(
     raftwork
       .command("rerun <id...>")
-      .description("start runs that have ended again, with the same id and input"),
+      .description("start ended runs again with the same id and input"),
   )
-    .option("--workflow-version <number>", "with this version of the workflow")
+    .option("--workflow-version <number>", "use this version of the workflow")
     .option("-q, --quiet", "print ids only")
     .action(async (ids: readonly string[], flags: ChangeFlags) => {
       const { rerun } = await import("./changes.ts");
@@ -273,16 +272,18 @@ function addChanges(raftwork: Command): void {
 }
 
 function addQueues(raftwork: Command): void {
-  const queue = raftwork.command("queue").description("see and change queues of runs");
-  withServerFlags(queue.command("describe <name>").description("show how many runs wait and go on"))
-    .option("--watch", "show it anew each second")
+  const queue = raftwork.command("queue").description("manage queues");
+  withServerFlags(
+    queue.command("describe <name>").description("show a queue's limits and run counts"),
+  )
+    .option("--watch", "refresh every second")
     .action(async (name: string, flags: ServerFlags & OutputFlags) => {
       const { describeQueue } = await import("./queue.ts");
       await describeQueue(name, flags);
     });
   for (const [what, description] of [
-    ["pause", "have no run of a queue begin until it is resumed"],
-    ["resume", "have runs of a queue begin again"],
+    ["pause", "pause a queue; it starts no runs until it is resumed"],
+    ["resume", "resume a paused queue"],
   ] as const) {
     withServerFlags(queue.command(`${what} <name>`).description(description)).action(
       async (name: string, flags: ServerFlags & OutputFlags) => {
@@ -291,14 +292,12 @@ function addQueues(raftwork: Command): void {
       },
     );
   }
-  withServerFlags(
-    queue.command("limit <name>").description("set limits in place of those in the code"),
-  )
-    .option("--concurrency <count>", "runs at a time")
-    .option("--rate <rate>", "runs that begin in a time, such as 100/1m")
-    .option("--key-concurrency <count>", "runs of one key at a time")
-    .option("--key-rate <rate>", "runs of one key that begin in a time")
-    .option("--reset", "have the limits in the code hold again")
+  withServerFlags(queue.command("limit <name>").description("override the limits set in the code"))
+    .option("--concurrency <count>", "maximum number of concurrent runs")
+    .option("--rate <rate>", "maximum start rate, such as 100/1m")
+    .option("--key-concurrency <count>", "maximum number of concurrent runs per key")
+    .option("--key-rate <rate>", "maximum start rate per key")
+    .option("--reset", "restore the limits set in the code")
     .action(async (name: string, flags: LimitFlags) => {
       const { limitQueue } = await import("./queue.ts");
       await limitQueue(name, flags);
@@ -308,25 +307,25 @@ function addQueues(raftwork: Command): void {
 // `raftwork schedule` and its subcommands.
 
 const SCHEDULE_CHANGES: ReadonlyArray<readonly [ScheduleChange, string]> = [
-  ["pause", "have a schedule start no runs until it is resumed"],
-  ["resume", "have a paused schedule go on with its next time"],
-  ["delete", "end a schedule; runs under way go on"],
+  ["pause", "pause a schedule; it starts no runs until it is resumed"],
+  ["resume", "resume a paused schedule from its next scheduled time"],
+  ["delete", "delete a schedule; runs in progress continue"],
 ];
 
 /** Adds the `schedule` commands. */
 export function addScheduleCommands(raftwork: Command): void {
-  const schedule = raftwork
-    .command("schedule")
-    .description("see and change what starts runs at certain times");
+  const schedule = raftwork.command("schedule").description("manage schedules");
   withServerFlags(schedule.command("list").description("list schedules with their next times"))
     .option("-q, --quiet", "print ids only")
-    .addOption(watchOption("show them anew each second"))
+    .addOption(watchOption("refresh every second"))
     .action(async (flags: ScheduleFlags) => {
       const { listSchedules } = await import("./schedules.ts");
       await listSchedules(flags);
     });
   withServerFlags(
-    schedule.command("describe <schedule>").description("show its next times and newest runs"),
+    schedule
+      .command("describe <schedule>")
+      .description("show a schedule's next times and newest runs"),
   ).action(async (id: string, flags: ScheduleFlags) => {
     const { describeSchedule } = await import("./schedules.ts");
     await describeSchedule(id, flags);
@@ -351,44 +350,48 @@ export function addScheduleCommands(raftwork: Command): void {
 
 /** Adds `open`, which shows a server's page, and `context`, which manages names for servers. */
 export function addServerCommands(raftwork: Command): void {
-  withServerFlags(raftwork.command("open [id]").description("open the page in a browser, at a run"))
-    .option("--run <number>", "that run of the id (default: the newest)")
-    .option("--print", "print the address only")
+  withServerFlags(
+    raftwork
+      .command("open [id]")
+      .description("open the dashboard in a browser, optionally at a run"),
+  )
+    .option("--run <number>", "run number (default: the newest run)")
+    .option("--print", "print the URL only")
     .action(async (workflowId: string | undefined, flags: OpenFlags) => {
       const { open } = await import("./open.ts");
       await open(workflowId, flags);
     });
-  addContext(raftwork.command("context").description("names for servers that you ask often"));
+  addContext(raftwork.command("context").description("manage named servers"));
 }
 
 function addContext(context: Command): void {
   context
     .command("list", { isDefault: true })
-    .description("list them")
-    .option("--json", "print JSON, one object a line")
+    .description("list contexts")
+    .option("--json", "print JSON, one object per line")
     .action(async (flags: OutputFlags) => {
       const { listContexts } = await import("./context-commands.ts");
       await listContexts(flags);
     });
   context
     .command("add <name>")
-    .description("name a server, or change what a name means")
-    .option("--url <address>", "its address; several nodes of one cluster with commas between")
-    .option("--token-file <file>", "file with the token for it")
+    .description("add or update a context")
+    .option("--url <address>", "server URL, or comma-separated URLs of one cluster")
+    .option("--token-file <file>", "file that contains the token")
     .action(async (name: string, flags: ServerFlags) => {
       const { addContext: add } = await import("./context-commands.ts");
       await add(name, flags);
     });
   context
     .command("use [name]")
-    .description("have commands ask it when they name none; without a name no more")
+    .description("set the default context; without a name, clear it")
     .action(async (name: string | undefined) => {
       const { useContext } = await import("./context-commands.ts");
       await useContext(name);
     });
   context
     .command("remove <name>")
-    .description("forget it")
+    .description("remove a context")
     .action(async (name: string) => {
       const { removeContext } = await import("./context-commands.ts");
       await removeContext(name);
@@ -400,12 +403,12 @@ function withServerFlags(command: Command): Command {
   return command
     .option(
       "--url <address>",
-      "server of any node (default: RAFTWORK_URL, else the one found here)",
+      "server URL of any node (default: RAFTWORK_URL, otherwise the local node)",
     )
-    .option("--context <name>", "server with this name, see `raftwork context`")
-    .option("--data-dir <directory>", "server of the node that has this data directory")
-    .option("--token-file <file>", "file with the token (default: RAFTWORK_TOKEN)")
-    .option("--json", "print JSON, one object a line");
+    .option("--context <name>", "use a named server, see `raftwork context`")
+    .option("--data-dir <directory>", "use the server of the node with this data directory")
+    .option("--token-file <file>", "file that contains the token (default: RAFTWORK_TOKEN)")
+    .option("--json", "print JSON, one object per line");
 }
 
 /** Returns `--watch` for a command that also has `--quiet` or `--null`, with which it conflicts. */

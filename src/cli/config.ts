@@ -34,7 +34,7 @@ export async function printConfig(given: ConfigFlags, isJson: boolean): Promise<
     return;
   }
   const texts = rows.map(({ option, value, from }) => [option, shown(value), from]);
-  const lines = columns([["OPTION", "VALUE", "FROM"], ...texts]);
+  const lines = columns([["OPTION", "VALUE", "SOURCE"], ...texts]);
   process.stdout.write(`${lines.join("\n")}\n`);
 }
 
@@ -58,7 +58,7 @@ export async function checkConfig(given: ConfigFlags): Promise<void> {
   }
   if (checked.cluster?.tls !== undefined) await readTls(checked.cluster.tls);
   checkDirectory(checked);
-  process.stdout.write(`${found.size} options are given, and a node would take them.\n`);
+  process.stdout.write(`The configuration is valid. Options set: ${found.size}.\n`);
 }
 
 /** The directory must be usable or possible to create, and must not belong to another node. */

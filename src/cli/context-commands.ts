@@ -8,7 +8,12 @@ import { jsonLines, Screen, writeLines } from "./screen.ts";
 import { urlsOf } from "./server-address.ts";
 import { oneLine, tableLines } from "./table.ts";
 
-const HEADINGS = [{ name: "CONTEXT" }, { name: "USED" }, { name: "URL" }, { name: "TOKEN FILE" }];
+const HEADINGS = [
+  { name: "CONTEXT" },
+  { name: "DEFAULT" },
+  { name: "URL" },
+  { name: "TOKEN FILE" },
+];
 /** A name must be easy to type and must not look like a flag. */
 const NAME = /^[\w.@][\w.@-]{0,63}$/;
 
@@ -23,7 +28,9 @@ export async function listContexts({ json }: OutputFlags): Promise<void> {
     return;
   }
   if (all.length === 0) {
-    process.stderr.write("There are no contexts yet: raftwork context add NAME --url ADDRESS\n");
+    process.stderr.write(
+      "No contexts found. Add one with: raftwork context add NAME --url ADDRESS\n",
+    );
     return;
   }
   const rows = all.map(([name, { url, tokenFile = "" }]) => [
@@ -52,7 +59,7 @@ export async function addContext(name: string, { url, tokenFile }: ServerFlags):
   };
   await writeContexts(process.env, { ...known, contexts: { ...known.contexts, [name]: context } });
   process.stderr.write(
-    `Added. Commands ask it with --context ${name}, or all of them after: raftwork context use ${name}\n`,
+    `Context added. Select it with --context ${name}, or make it the default with: raftwork context use ${name}\n`,
   );
 }
 
@@ -61,8 +68,8 @@ export async function useContext(name: string | undefined): Promise<void> {
   const known = await readContexts(process.env);
   if (name !== undefined) contextNamed(known, name, "context use");
   await writeContexts(process.env, { ...known, current: name ?? null });
-  const where = name === undefined ? "the server that is found here" : oneLine(name);
-  process.stderr.write(`Commands ask ${where}.\n`);
+  const done = name === undefined ? "cleared" : `set to ${oneLine(name)}`;
+  process.stderr.write(`Default context ${done}.\n`);
 }
 
 /** Removes a context. @throws {CommandError} */

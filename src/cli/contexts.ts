@@ -43,7 +43,8 @@ export async function readContexts(environment: Environment): Promise<Contexts> 
   try {
     const { current = null, contexts } = (parse(text) ?? {}) as Partial<Contexts>;
     const all = Object.entries(contexts ?? {});
-    if (all.some(([, { url }]) => typeof url !== "string")) throw new TypeError("one has no url");
+    if (all.some(([, { url }]) => typeof url !== "string"))
+      throw new TypeError("a context without a url");
     return { current, contexts: Object.fromEntries(all) };
   } catch (error) {
     throw unreadable(file, error);

@@ -22,7 +22,7 @@ const FIRST = 500;
 const HEADINGS = [
   { name: "#", isFigure: true },
   { name: "SINCE START", isFigure: true },
-  { name: "WHAT" },
+  { name: "DETAILS" },
   { name: "VALUE" },
 ] as const;
 

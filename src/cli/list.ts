@@ -29,7 +29,7 @@ export interface ListFlags extends ServerFlags, OutputFlags, SelectionFlags {
 
 /** Maximum number of runs per request. */
 const PAGE = 1000;
-const HEADINGS = ["WORKFLOW ID", "WORKFLOW", "STATUS", "STARTED", "STANDS"].map((name) => ({
+const HEADINGS = ["WORKFLOW ID", "WORKFLOW", "STATUS", "STARTED", "DETAILS"].map((name) => ({
   name,
 }));
 const STYLES: Readonly<Record<Mark, Style>> = {
@@ -61,7 +61,7 @@ export async function list(flags: ListFlags): Promise<void> {
     const { runs, now, notes } = await find(client, query, countMax);
     if (flags.json) return { lines: jsonLines(runs), notes };
     const rows = runs.map((run) => rowOf(run, now));
-    if (rows.length === 0) return { lines: [], notes: ["There are no such runs."] };
+    if (rows.length === 0) return { lines: [], notes: ["No runs found."] };
     return { lines: tableLines(HEADINGS, rows, screen), notes };
   }, flags.watch);
 }
@@ -93,7 +93,7 @@ function timeOf(since: string): number {
   const time =
     length === undefined ? parseTime(since) : Date.now() - parseDuration(length, "--since");
   if (!Number.isNaN(time)) return time;
-  const expected = `a length such as 2h, or ${TIME_FORMS}`;
+  const expected = `a duration such as 2h, or ${TIME_FORMS}`;
   throw new CommandError(`--since: expected ${expected}, found ${since}`, EXIT.usage);
 }
 
@@ -115,7 +115,7 @@ async function find(
       cursor = nextCursor;
       continue;
     }
-    const note = `There are more than ${countMax}: --limit says how many to list, --all lists all.`;
+    const note = `Showing the newest ${countMax}. Use --limit or --all to list more.`;
     return { runs, now: asOf.time, notes: nextCursor === null ? [] : [note] };
   }
 }
@@ -136,7 +136,7 @@ export interface CountFlags extends ServerFlags, OutputFlags, SelectionFlags {
   readonly by?: string | undefined;
 }
 
-const GROUP_HEADINGS = [{ name: "RUNS", isFigure: true }, { name: "OF" }] as const;
+const GROUP_HEADINGS = [{ name: "RUNS", isFigure: true }, { name: "GROUP" }] as const;
 
 /** Counts runs. @throws {CommandError} */
 export async function count(flags: CountFlags): Promise<void> {
@@ -153,7 +153,7 @@ export async function count(flags: CountFlags): Promise<void> {
     if (flags.json) {
       return { lines: jsonLines(groups.map(([name, runs]) => ({ name, count: runs }))) };
     }
-    if (groups.length === 0) return { lines: [], notes: ["There are no such runs."] };
+    if (groups.length === 0) return { lines: [], notes: ["No runs found."] };
     return {
       lines: tableLines(
         GROUP_HEADINGS,

@@ -18,7 +18,10 @@ export interface ConfigFlags {
 
 /** Adds `--config` and a flag for each option. */
 function withConfig(command: Command): Command {
-  command.option("-c, --config <file>", "file of options (default: raftwork.yaml, .json … here)");
+  command.option(
+    "-c, --config <file>",
+    "configuration file (default: raftwork.yaml, .json … in the working directory)",
+  );
   for (const path of OPTION_KINDS.keys()) {
     command.addOption(new Option(`${flagOf(path)} <value>`, `option ${path}`));
   }
@@ -44,16 +47,14 @@ function program(): Command {
   withConfig(
     raftwork
       .command("start <module>")
-      .description("open a node that runs the workflows that a module exports"),
+      .description("start a node with the workflows that a module exports"),
   ).action(async (module: string, _options: unknown, command: Command) => {
     const { start } = await import("./start.ts");
     await start(module, configFlags(command));
   });
-  const config = raftwork.command("config").description("see which options a node would have");
-  withConfig(
-    config.command("print").description("each option with its value, and where it comes from"),
-  )
-    .option("--json", "as JSON")
+  const config = raftwork.command("config").description("inspect the configuration of a node");
+  withConfig(config.command("print").description("print each option with its value and source"))
+    .option("--json", "print JSON")
     .action(async (options: { json?: boolean }, command: Command) => {
       const { printConfig } = await import("./config.ts");
       await printConfig(configFlags(command), options.json === true);
@@ -68,12 +69,12 @@ function program(): Command {
   });
   raftwork
     .command("token")
-    .description("who may call the HTTP server from elsewhere")
+    .description("manage access tokens for the HTTP server")
     .command("create <name>")
-    .description("make a token, and the line for the file of tokens")
+    .description("create a token and its line for the tokens file")
     .option("--role <role>", "metrics, read, operate or admin", "read")
-    .option("--expires <date>", "the last day on which it holds")
-    .option("--json", "as JSON")
+    .option("--expires <date>", "last day on which the token is valid")
+    .option("--json", "print JSON")
     .action(async (name: string, options: TokenFlags) => {
       const { createToken } = await import("./token.ts");
       createToken(name, options);
@@ -83,7 +84,7 @@ function program(): Command {
   addServerCommands(raftwork);
   raftwork
     .command("completion <shell>")
-    .description("print the completion for bash, zsh, fish or powershell")
+    .description("print the completion script for bash, zsh, fish or powershell")
     .action(async (shell: string) => {
       const { printCompletion } = await import("./completion.ts");
       printCompletion(shell);
@@ -115,7 +116,7 @@ function handleOutputErrors(command: string | undefined): void {
   process.stderr.on("error", () => {});
   process.stdout.on("error", (error: NodeJS.ErrnoException) => {
     if (error.code !== "EPIPE" && command !== "start" && !process.exitCode) {
-      process.stderr.write(`The output cannot be written: ${error.message}\n`);
+      process.stderr.write(`Cannot write the output: ${error.message}\n`);
       process.exitCode = EXIT.failed;
     }
     if (STREAMING.has(command)) process.exit();

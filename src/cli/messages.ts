@@ -28,7 +28,7 @@ export async function signal(message: MessageInput, flags: MessageFlags): Promis
   const path = runPath(workflowId, "signals", name);
   await client.request(path, { query: { run: flags.run }, body, key: checkKey(flags.key) });
   if (flags.json) writeLines(jsonLines([{ workflowId, done: true }]));
-  else writeLines([`${oneLine(workflowId)}  got signal ${oneLine(name)}`]);
+  else writeLines([`${oneLine(workflowId)}  received signal ${oneLine(name)}`]);
 }
 
 /** Sends an update and prints its result. @throws {CommandError} with exit code 1 if the handler fails. */

@@ -20,7 +20,7 @@ export async function open(workflowId: string | undefined, flags: OpenFlags): Pr
   if (flags.print === true) return;
   const command = browserCommand(process.env, process.platform);
   if (command !== null && (await starts(command, url.href))) return;
-  process.stderr.write("No browser can be opened here: open the address in one yourself.\n");
+  process.stderr.write("Cannot open a browser. Open the URL manually.\n");
 }
 
 /** Returns the command that opens a URL on this machine; null if there is no display. */

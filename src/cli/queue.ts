@@ -32,10 +32,10 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
     const queue = await client.request<QueueAnswer>(pathOf("queues", name));
     if (flags.json) return { lines: jsonLines([queue]) };
     const { waiting, running, isPaused, limits, areLimitsSet, keys } = queue;
-    const counts = `${waiting} wait, ${running} have begun`;
+    const counts = `${waiting} waiting, ${running} running`;
     const notes = [
       isPaused ? `${counts}; the queue is paused` : counts,
-      limits === null ? "no limits" : limitsText(limits) + (areLimitsSet ? " (set by hand)" : ""),
+      limits === null ? "no limits" : limitsText(limits) + (areLimitsSet ? " (overridden)" : ""),
     ];
     const rows = (keys ?? []).map((one) => [one.key ?? "", `${one.waiting}`, `${one.running}`]);
     return { lines: rows.length === 0 ? [] : tableLines(HEADINGS, rows, screen), notes };
@@ -50,7 +50,7 @@ export async function pauseQueue(
 ): Promise<void> {
   const client = await ApiClient.open(flags);
   await client.request(pathOf("queues", name, what), { body: {} });
-  printDone(name, what === "pause" ? "stands still" : "goes on", flags);
+  printDone(name, what === "pause" ? "paused" : "resumed", flags);
 }
 
 /** Sets the limits of a queue. @throws {CommandError} */
@@ -58,7 +58,7 @@ export async function limitQueue(name: string, flags: LimitFlags): Promise<void>
   const limits = flags.reset === true ? null : limitsOf(flags);
   const client = await ApiClient.open(flags);
   await client.request(pathOf("queues", name, "limits"), { body: { limits } });
-  printDone(name, limits === null ? "has the limits of the code" : "has these limits", flags);
+  printDone(name, limits === null ? "limits reset" : "limits set", flags);
 }
 
 function printDone(name: string, done: string, { json }: OutputFlags): void {
@@ -82,7 +82,10 @@ function one(
 ): Omit<QueueLimitsAnswer, "perKey"> {
   const parts = rate === undefined ? null : /^(\d+)\/(.+)$/.exec(rate);
   if (rate !== undefined && parts === null) {
-    throw new CommandError(`--${prefix}rate: expected 100/1m, found ${rate}`, EXIT.usage);
+    throw new CommandError(
+      `--${prefix}rate: expected a rate such as 100/1m, found ${rate}`,
+      EXIT.usage,
+    );
   }
   const most = integerArgument(concurrency, `--${prefix}concurrency`, 1);
   return {
@@ -96,8 +99,8 @@ function one(
 function limitsText({ concurrency, rate, perKey }: QueueLimitsAnswer): string {
   const parts = [
     concurrency === undefined ? "" : `${concurrency} at a time`,
-    rate === undefined ? "" : `${rate.limit} in ${shownLength(rate.per)}`,
-    perKey === undefined ? "" : `for each key ${limitsText(perKey)}`,
+    rate === undefined ? "" : `${rate.limit} per ${shownLength(rate.per)}`,
+    perKey === undefined ? "" : `per key: ${limitsText(perKey)}`,
   ];
   return parts.filter((part) => part !== "").join(", ");
 }

@@ -72,7 +72,7 @@ export function printStarted(answer: StartedAnswer, { json, quiet }: OutputFlags
   if (json) writeLines(jsonLines([answer]));
   else if (quiet) writeIds([workflowId], false);
   else {
-    const what = started ? "started" : "was there already";
+    const what = started ? "started" : "already exists";
     writeLines([`${oneLine(workflowId)}  run ${runNumber}  ${what}`]);
   }
 }
@@ -119,7 +119,7 @@ async function printResult(
   const { status, error, value, areValuesHidden } = answer;
   if (isJson) writeLines(jsonLines([answer]));
   if (status === "running") {
-    throw new CommandError(`${workflowId} still runs`, EXIT.unreached);
+    throw new CommandError(`${workflowId} is still running`, EXIT.unreached);
   }
   if (error !== null) {
     const why = error.message === "" ? "" : `: ${error.message}`;

@@ -11,16 +11,16 @@ export interface ScheduleFlags extends ServerFlags, OutputFlags {
   readonly reason?: string | undefined;
 }
 
-const HEADINGS = ["SCHEDULE", "WORKFLOW", "TIMES", "NEXT", "STANDS"].map((name) => ({ name }));
+const HEADINGS = ["SCHEDULE", "WORKFLOW", "WHEN", "NEXT", "STATUS"].map((name) => ({ name }));
 const RUN_HEADINGS = [{ name: "SCHEDULED FOR" }, { name: "STARTED" }, { name: "WORKFLOW ID" }];
 /** Number of schedules per request. */
 const PAGE = 100;
 
 /** Text printed for a schedule after each command. */
 const DONE = {
-  pause: "starts no runs until it is resumed",
-  resume: "goes on with its next time",
-  delete: "is deleted; runs under way go on",
+  pause: "paused",
+  resume: "resumed",
+  delete: "deleted; runs in progress continue",
 } as const;
 
 /** Name of a command. Except for `delete`, it is also the last segment of the API path. */
@@ -41,7 +41,7 @@ export async function listSchedules(flags: ScheduleFlags): Promise<void> {
   await screen.show(async () => {
     const { schedules, now } = await find(client);
     if (flags.json) return { lines: jsonLines(schedules) };
-    if (schedules.length === 0) return { lines: [], notes: ["There are no schedules."] };
+    if (schedules.length === 0) return { lines: [], notes: ["No schedules found."] };
     const rows = schedules.map((schedule) => rowOf(schedule, now));
     return { lines: tableLines(HEADINGS, rows, screen) };
   }, flags.watch);
@@ -134,11 +134,11 @@ function scheduleStatus(schedule: ScheduleAnswer): {
   // A node of an older version does not send the field.
   if (skipped) {
     const { count, since, workflowId } = skipped;
-    const text = `Skipped ${timesText(count)} since ${timeText(since)}: ${workflowId} has not ended`;
+    const text = `Skipped ${timesText(count)} since ${timeText(since)}: ${workflowId} is still running`;
     return { text, style: "look" };
   }
   if (lastError !== null) return { text: lastError, style: "bad" };
-  return { text: nextTimes.length === 0 ? "Has no more times" : "Goes on", style: "plain" };
+  return { text: nextTimes.length === 0 ? "No upcoming runs" : "Active", style: "plain" };
 }
 
 function timeText(time: number): string {

@@ -72,7 +72,7 @@ async function ofContext(
 async function ofNode(dataDir: string): Promise<ServerAddresses> {
   const noted = (await readServerFile(dataDir)) ?? (await readServerFile(expandHome(dataDir)));
   if (noted !== null) return addresses(noted, `--data-dir ${dataDir}`);
-  const expected = "the data directory of a node that runs and has a server";
+  const expected = "the data directory of a running node with a server";
   throw new CommandError(
     `--data-dir: expected ${expected}, found no address in ${dataDir}`,
     EXIT.unreached,
@@ -113,9 +113,9 @@ function urlOf(text: string, from: string): URL {
   const url = URL.canParse(full) ? new URL(full) : null;
   const hasLogin = url !== null && url.username + url.password !== "";
   if (url === null || text === "" || hasLogin || !/^https?:$/.test(url.protocol)) {
-    const expected = "an address such as http://10.0.0.1:7480, several with commas between";
+    const expected = "a URL such as http://10.0.0.1:7480, or several separated by commas";
     // Do not print an address that may contain a password.
-    const found = hasLogin ? "one with a login" : text || "none";
+    const found = hasLogin ? "one with credentials" : text || "none";
     throw new CommandError(`${from}: expected ${expected}, found ${found}`, EXIT.usage);
   }
   url.search = "";

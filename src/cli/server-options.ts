@@ -33,12 +33,12 @@ async function tlsOf({
   const read = async (option: string, path: string | undefined): Promise<string> => {
     const field = `server.${option}`;
     if (path === undefined) {
-      const expected = "a file: certFile and keyFile belong together";
+      const expected = "a file: certFile and keyFile must both be set";
       throw new InvalidArgumentError({ field, expected, found: "nothing" });
     }
     return readFile(path).then(fileText, (error: unknown) => {
       const found = error instanceof Error ? error.message : String(error);
-      throw new InvalidArgumentError({ field, expected: "a file that can be read", found });
+      throw new InvalidArgumentError({ field, expected: "a readable file", found });
     });
   };
   return { cert: await read("certFile", certFile), key: await read("keyFile", keyFile) };

@@ -45,7 +45,8 @@ async function workflowsOf(module: string): Promise<AnyWorkflow[]> {
   const exported = (await import(pathToFileURL(resolve(module)).href)) as Record<string, unknown>;
   const workflows = workflowsIn(exported);
   if (workflows.length === 0) {
-    const found = `exports ${Object.keys(exported).join(", ") || "of nothing"}`;
+    const names = Object.keys(exported).join(", ");
+    const found = names === "" ? "no exports" : `exports ${names}`;
     const expected = "a module that exports workflows made by defineWorkflow";
     throw new InvalidArgumentError({ field: module, expected, found });
   }

@@ -42,7 +42,7 @@ class ChunkPrinter {
     if (type === "reset") {
       this.end();
       const key = asTerminalText(step);
-      process.stderr.write(`${key} is tried again: what it has written so far is void.\n`);
+      process.stderr.write(`${key} is being retried: discard its earlier output.\n`);
     } else if (typeof chunk === "string") {
       // Text is escaped only for a terminal; other programs get it unchanged.
       process.stdout.write(process.stdout.isTTY ? asTerminalText(chunk) : chunk);

@@ -24,7 +24,7 @@ export function createToken(name: string, given: TokenFlags): void {
     process.stdout.write(`${JSON.stringify({ token, line })}\n`);
     return;
   }
-  process.stderr.write("The token, which is shown this once:\n");
+  process.stderr.write("Token (shown only once):\n");
   process.stdout.write(`${token}\n`);
-  process.stderr.write(`The line for the file of tokens:\n${line}\n`);
+  process.stderr.write(`Add this line to the tokens file:\n${line}\n`);
 }

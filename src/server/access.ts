@@ -70,7 +70,7 @@ export class Access {
     const { publicUrl } = this.#options;
     const isOwn = URL.canParse(origin) && new URL(origin).host === hostOf(request).host;
     if (isOwn || origin === publicUrl?.origin) return;
-    const expected = "a request of this server's own page";
+    const expected = "a same-origin request";
     throw new RequestRefusedError({ status: 403, expected, found: `origin ${origin}` });
   }
 
@@ -132,12 +132,12 @@ export class Access {
       LOCAL_ADDRESS.test(socket?.remoteAddress ?? "") &&
       LOCAL_ADDRESS.test(socket?.localAddress ?? "");
     if (!isLocal) {
-      const expected = "the option auth of serve, because requests do not come from this machine";
+      const expected = "the auth option of serve, which requests from other machines require";
       throw new RequestRefusedError({ status: 403, expected, found: "none" });
     }
     const { host, hostname } = hostOf(request);
     if (!LOCAL_NAME.test(hostname) && host !== this.#options.publicUrl?.host) {
-      const expected = "localhost, 127.0.0.1, [::1] or that of publicUrl as host";
+      const expected = "the host localhost, 127.0.0.1, [::1] or that of publicUrl";
       throw new RequestRefusedError({ status: 421, expected, found: JSON.stringify(host) });
     }
     return { name: "this machine", role: "admin", hasSession: false };
@@ -149,7 +149,7 @@ export class Access {
     if (seen !== null && seen.consumedPoints >= WRONG_TOKENS_MAX) {
       throw new RequestRefusedError({
         status: 429,
-        expected: `at most ${WRONG_TOKENS_MAX} wrong tokens a minute from one address`,
+        expected: `at most ${WRONG_TOKENS_MAX} invalid tokens per minute from one address`,
         found: "more",
         retryAfterS: Math.ceil(seen.msBeforeNext / 1000),
       });
@@ -157,7 +157,7 @@ export class Access {
     const found = (await this.#options.tokens?.find(token)) ?? null;
     if (found !== null) return found;
     await limiter.penalty(address);
-    throw new NotSignedInError("another one");
+    throw new NotSignedInError("an unknown token");
   }
 
   async #tokenLimiter(): Promise<RateLimiterMemory> {

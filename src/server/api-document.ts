@@ -33,9 +33,9 @@ const NAMED: Readonly<Record<string, v.GenericSchema>> = {
 };
 
 const PART_TEXTS: Readonly<Record<string, string>> = {
-  nodeId: "Id of a node, percent-encoded",
-  id: "Workflow id, percent-encoded; or ~ and its base64url, which `.` and `..` need",
-  schedule: "Schedule id, written as a workflow id",
+  nodeId: "Node id, percent-encoded",
+  id: "Workflow id, percent-encoded; or ~ followed by the id in base64url, which `.` and `..` require",
+  schedule: "Schedule id, encoded like a workflow id",
   name: "Name of the signal, query or update, percent-encoded",
 };
 
@@ -43,12 +43,12 @@ const PART_TEXTS: Readonly<Record<string, string>> = {
 const VALUES = {
   name: "values",
   in: "query",
-  description: "exact: values as { json, meta } of superjson, also those that are sent",
+  description: "exact: values in requests and responses use superjson's { json, meta }",
   schema: { enum: ["plain", "exact"], default: "plain" },
 };
 
 const PROBLEM = {
-  description: "Why it was refused; the code says it for programs",
+  description: "Error; programs should check `code`",
   content: { "application/problem+json": { schema: refTo("Problem") } },
 };
 
@@ -105,7 +105,7 @@ function operationOf(route: Route, schemaOf: SchemaOf): object {
   return {
     operationId: operationIdOf(route),
     summary,
-    description: role === null ? "For everybody." : `Needs role ${role}.`,
+    description: role === null ? "Requires no role." : `Requires role ${role}.`,
     parameters: [...parts, ...query, VALUES, ...(description === undefined ? [] : [key])],
     ...(body === undefined
       ? {}
@@ -125,7 +125,7 @@ function answerOf(schema: v.GenericSchema, schemaOf: SchemaOf): object {
   const name = Object.keys(NAMED).find((one) => NAMED[one] === schema);
   const shown = name === undefined ? schemaOf(schema, "output") : refTo(name);
   const type = schema === answers.changesEvent ? "text/event-stream" : "application/json";
-  return { description: name ?? "The answer", content: { [type]: { schema: shown } } };
+  return { description: name ?? "Response", content: { [type]: { schema: shown } } };
 }
 
 function refTo(name: string): object {

@@ -210,7 +210,7 @@ export class ServerApp {
     { incoming }: RequestBindings,
   ): Response | Promise<Response> {
     const { page } = this.#options;
-    if (page === null) return new Response("This server has no page.\n", { status: 404 });
+    if (page === null) return new Response("This server has no dashboard.\n", { status: 404 });
     const name = path.replace(/^\//, "");
     // Express strips its mount path from the URL and keeps the full URL in `originalUrl`.
     const { originalUrl = request.url } = (incoming ?? {}) as { readonly originalUrl?: string };
@@ -307,7 +307,7 @@ const RETRY_AFTER_S = 1;
 /** Converts an error to a problem body. Details of an error that is not a RaftworkError are not exposed. */
 function problemOf(error: unknown): ProblemAnswer {
   if (!(error instanceof RaftworkError)) {
-    const detail = "The server has failed; the log of its node says why";
+    const detail = "Internal server error; see the node's log";
     return problem({ status: 500, code: "ERR_INTERNAL", detail, retryable: false });
   }
   const { code, message: detail, retryable } = error;

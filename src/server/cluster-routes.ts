@@ -27,7 +27,7 @@ export const clusterReads: readonly Route[] = [
     method: "GET",
     path: "/workflows",
     role: "read",
-    summary: "Workflows that nodes have or runs need, with their versions",
+    summary: "Lists the workflows that are registered or used by runs, with their versions",
     answers: { 200: workflowsAnswer },
     handle: async ({ node, figures }) => {
       const known = await figures.workflows(node.asOf().time);
@@ -39,7 +39,7 @@ export const clusterReads: readonly Route[] = [
     method: "GET",
     path: "/cluster",
     role: "read",
-    summary: "The members of the cluster and how they stand",
+    summary: "Lists the cluster's members and their status",
     answers: { 200: clusterAnswer },
     handle: async ({ node }) => ({ status: 200, body: await clusterOf(node) }),
   }),
@@ -47,7 +47,7 @@ export const clusterReads: readonly Route[] = [
     method: "GET",
     path: "/cluster/figures",
     role: "read",
-    summary: "How the cluster went in the last 15 minutes, as this node has seen it",
+    summary: "Returns cluster statistics for the last 15 minutes, as observed by this node",
     answers: { 200: figuresAnswer },
     handle: ({ figures }) => ({ status: 200, body: figures.cluster.answer() }),
   }),
@@ -132,7 +132,7 @@ export const clusterCalls: readonly Route[] = [
     method: "DELETE",
     path: "/cluster/members/{nodeId}",
     role: "admin",
-    summary: "Removes a node from the cluster, dead or alive, for ever",
+    summary: "Removes a node from the cluster permanently, whether it is up or down",
     answers: { 204: null },
     handle: async ({ node, path }) => {
       await node.runtime.cluster.remove(path["nodeId"] ?? "");
@@ -143,7 +143,7 @@ export const clusterCalls: readonly Route[] = [
     method: "POST",
     path: "/cluster/transfer",
     role: "admin",
-    summary: "Moves leadership to another node, or to the one that is named",
+    summary: "Transfers leadership to the named node, or to any other voter",
     body: transferBody,
     answers: { 200: transferred },
     handle: async ({ node, body: { to, drain } }) => {
@@ -155,7 +155,7 @@ export const clusterCalls: readonly Route[] = [
     method: "POST",
     path: "/cluster/leave",
     role: "admin",
-    summary: "Takes the node that is asked out of its cluster, in good order, and closes it",
+    summary: "Gracefully removes the serving node from its cluster and closes it",
     body: leaveBody,
     answers: { 200: left },
     handle: async ({ node, body }) => {

@@ -8,7 +8,7 @@ export class NotSignedInError extends RaftworkError {
   readonly retryable = false;
 
   constructor(found: string) {
-    super(`Expected a token that this server knows, found ${found}`);
+    super(`Expected a valid token, found ${found}`);
   }
 }
 

@@ -75,23 +75,23 @@ export class Health {
   #nodeCheck(): HealthCheck {
     const { lifecycle } = this.#node.core;
     const texts = {
-      open: "The node takes calls",
-      closing: "The node closes: another one takes calls",
-      failed: "The node cannot go on, and its log says why: start the process again",
+      open: "The node accepts calls",
+      closing: "The node is closing: send calls to another node",
+      failed: "The node has failed: check its log and restart the process",
     };
     return { ok: lifecycle === "open", since: null, say: texts[lifecycle] };
   }
 
   #stateCheck(): HealthCheck {
     if (!this.#hasCaughtUp) {
-      const say = "The node still applies what was committed before it opened";
+      const say = "The node is still applying entries committed before it opened";
       return { ok: false, since: timeText(this.#openedAt), say };
     }
     if (this.#behindAt !== null && this.#isBehind()) {
       const say = "The node is behind, or no leader confirms that it is up to date";
       return { ok: false, since: timeText(this.#behindAt), say };
     }
-    const say = "The node has everything that was committed when it opened";
+    const say = "The node has applied all entries committed before it opened";
     return { ok: true, since: null, say };
   }
 
@@ -122,16 +122,14 @@ export class Health {
     if (this.#node.core.lifecycle !== "open") return "No leader is known";
     const info = this.#node.core.clusterAdmin.info();
     const { members, brokenLinks } = info;
-    if (brokenLinks.length > 0) return `This node knows no leader. ${brokenLinksText(info)}`;
+    if (brokenLinks.length > 0) return `No leader is known. ${brokenLinksText(info)}`;
     const unresponsive = members.filter(
       ({ role, isConnected }) => role === "voter" && !isConnected,
     );
-    if (unresponsive.length === 0) return "No leader is known: one is being elected";
+    if (unresponsive.length === 0) return "No leader is known: an election is in progress";
     const names = unresponsive.map(({ nodeId }) => nodeId).join(", ");
-    const state = hasMajority(members)
-      ? "This node knows no leader"
-      : "This node reaches no quorum";
-    return `${state}: these nodes do not answer: ${names}. Start them, or repair the network`;
+    const state = hasMajority(members) ? "No leader is known" : "This node cannot reach a quorum";
+    return `${state}: these nodes are not responding: ${names}. Start them, or repair the network`;
   }
 
   /** A read confirmed by a majority proves that this node is up to date. */

@@ -117,39 +117,45 @@ export class Metrics {
       return { name: full, help, type: "histogram", samples: () => samples(full) };
     };
     return [
-      counter("runs_started_total", "Runs that have started while this node led", () =>
+      counter("runs_started_total", "Runs started while this node was the leader", () =>
         counts.started(),
       ),
-      counter("runs_ended_total", "Runs that have ended while this node led", () => counts.ended()),
-      counter("step_attempts_total", "Attempts of steps that have ended while this node led", () =>
+      counter("runs_ended_total", "Runs ended while this node was the leader", () =>
+        counts.ended(),
+      ),
+      counter("step_attempts_total", "Step attempts ended while this node was the leader", () =>
         counts.attempts(),
       ),
-      histogram("run_duration_seconds", "From start to end of a run", (name) =>
+      histogram("run_duration_seconds", "Duration of runs, from start to end", (name) =>
         counts.runSeconds(name, "took"),
       ),
-      histogram("run_wait_seconds", "Time of a run in a start delay, debounce or queue", (name) =>
-        counts.runSeconds(name, "waited"),
+      histogram(
+        "run_wait_seconds",
+        "Time runs waited in a start delay, debounce or queue",
+        (name) => counts.runSeconds(name, "waited"),
       ),
       histogram(
         "run_execution_seconds",
-        "From the end of that wait to the end of the run",
+        "Duration of runs, excluding start delay, debounce and queue",
         (name) => counts.runSeconds(name, "executed"),
       ),
-      histogram("step_duration_seconds", "How long attempts of steps took", (name) =>
+      histogram("step_duration_seconds", "Duration of step attempts", (name) =>
         counts.stepSeconds(name),
       ),
       counter(
         "determinism_mismatches_total",
-        "Values that this node has computed otherwise than they were committed",
+        "Values computed on this node that differ from the committed ones",
         () => counts.mismatches(),
       ),
       counter(
         "raft_leader_changes_total",
-        "How often this node has heard of another leader, or of none",
+        "Leader changes seen by this node, including loss of the leader",
         () => one(this.#leaderChanges),
       ),
-      histogram("http_request_seconds", "From a request until its answer began", (name) =>
-        this.#requests.samples(name),
+      histogram(
+        "http_request_seconds",
+        "Time from an HTTP request to the start of its response",
+        (name) => this.#requests.samples(name),
       ),
     ];
   }
@@ -236,13 +242,11 @@ function histogram(name: string, help: string, spread: () => Spread | Promise<Sp
 function runMetrics({ group }: NodeCore): Metric[] {
   const ofLeader = (value: number): number => (group.leads ? value : 0);
   return [
-    gauge("runs_active", "Runs that have not ended; 0 unless this node leads", () =>
+    gauge("runs_active", "Runs that have not ended; 0 unless this node is the leader", () =>
       one(ofLeader(group.activeRuns)),
     ),
-    gauge("runs_resident", "Runs whose functions are in the memory of this node", () =>
-      one(group.cachedRunCount),
-    ),
-    gauge("runs_blocked", "Runs that are blocked, by workflow; 0 unless this node leads", () =>
+    gauge("runs_resident", "Runs cached in this node's memory", () => one(group.cachedRunCount)),
+    gauge("runs_blocked", "Blocked runs, by workflow; 0 unless this node is the leader", () =>
       group.reader.blockedByWorkflow().map(([workflow, value]) => ({
         labels: { workflow },
         value: ofLeader(value),
@@ -250,7 +254,7 @@ function runMetrics({ group }: NodeCore): Metric[] {
     ),
     gauge(
       "runs_needing_look",
-      "Runs that somebody should look at, by reason; 0 unless this node leads",
+      "Runs that need attention, by reason; 0 unless this node is the leader",
       () => {
         const { all: _all, ...reasons } = group.reader.countNeedsLook();
         return Object.entries(reasons).map(([reason, value]) => ({
@@ -267,23 +271,23 @@ function timeMetrics({ group, dataDir }: NodeCore, figures: Figures): Metric[] {
   return [
     histogram(
       "turn_duration_seconds",
-      "How long functions of runs kept the main thread at a time",
+      "Time workflow functions occupied the main thread, per turn",
       () => times.turns.spread(),
     ),
-    histogram("timer_lateness_seconds", "How much later than due timers fired", () =>
+    histogram("timer_lateness_seconds", "Delay between a timer's due time and its firing", () =>
       times.lateness.spread(),
     ),
     histogram(
       "commit_duration_seconds",
-      "From a command's proposal by the leader until it was applied, of one command at a time",
+      "Time from the leader's proposal of a command until it is applied, sampled one command at a time",
       () => times.commits.spread(),
     ),
     histogram(
       "journal_flush_seconds",
-      "How long the disk took for a write of the log",
+      "Duration of log writes to disk",
       async () => (await figures()).flushes,
     ),
-    gauge("in_flight_bytes", "Bytes of commands on their way to the log", () =>
+    gauge("in_flight_bytes", "Bytes of commands in flight to the log", () =>
       one(group.inFlightBytes),
     ),
     gauge("disk_bytes", "Size of the data directory by part", async () => {
@@ -299,17 +303,17 @@ function timeMetrics({ group, dataDir }: NodeCore, figures: Figures): Metric[] {
 function raftMetrics(core: NodeCore, figures: Figures): Metric[] {
   const { group, nodeId } = core;
   return [
-    gauge("raft_leader", "1 on the node that leads", () => one(group.leads)),
-    gauge("raft_term", "The term that this node knows", () => one(core.clusterAdmin.info().term)),
+    gauge("raft_leader", "1 if this node is the leader", () => one(group.leads)),
+    gauge("raft_term", "Current Raft term of this node", () => one(core.clusterAdmin.info().term)),
     gauge(
       "raft_commit_index",
-      "The last log entry that this node knows to be committed",
+      "Index of the last log entry that this node knows to be committed",
       async () => one((await figures()).commitIndex),
     ),
-    gauge("raft_applied_index", "The last log entry that this node has applied", () =>
+    gauge("raft_applied_index", "Index of the last log entry that this node has applied", () =>
       one(group.appliedIndex),
     ),
-    gauge("peer_connected", "1 for each other node that this one hears", () =>
+    gauge("peer_connected", "1 for each peer from which this node receives messages", () =>
       core.clusterAdmin
         .info()
         .members.filter((member) => member.nodeId !== nodeId)
@@ -317,7 +321,7 @@ function raftMetrics(core: NodeCore, figures: Figures): Metric[] {
     ),
     gauge(
       "peer_lag_entries",
-      "Log entries that a node has not confirmed to this leader",
+      "Log entries that a peer has not acknowledged to this leader",
       async () =>
         (await figures()).peers.map(({ replicaId, entries }) => ({
           labels: { peer: core.nodeIdOf(replicaId) ?? `replica ${replicaId}` },
@@ -326,7 +330,7 @@ function raftMetrics(core: NodeCore, figures: Figures): Metric[] {
     ),
     {
       name: "snapshots_total",
-      help: "Copies of the state that this node has sent and received",
+      help: "Snapshots sent and received by this node",
       type: "counter",
       samples: async () => {
         const { sent, sendsFailed, received, receivesFailed } = (await figures()).snapshots;
@@ -338,7 +342,7 @@ function raftMetrics(core: NodeCore, figures: Figures): Metric[] {
         ];
       },
     },
-    gauge("build_info", "Always 1; its labels say what runs", () => [
+    gauge("build_info", "Always 1; the labels give the Raftwork version and the node id", () => [
       { labels: { version: ownVersion(), node: nodeId }, value: 1 },
     ]),
   ];

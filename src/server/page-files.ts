@@ -38,8 +38,8 @@ export class PageFiles {
     if (file !== undefined) return fileResponse(file, ifNoneMatch);
     const isMissing = this.#files.size === 0;
     const text = isMissing
-      ? "This copy of Raftwork was built without its page: run `npm run build`. The API is at api/v1.\n"
-      : "There is no such page.\n";
+      ? "This copy of Raftwork was built without the dashboard: run `npm run build`. The API is at api/v1.\n"
+      : "Page not found.\n";
     const headers = { "content-type": "text/plain; charset=utf-8" };
     return new Response(text, { status: isMissing && name === "" ? 200 : 404, headers });
   }

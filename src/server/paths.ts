@@ -16,7 +16,7 @@ export function decodePart(part: string, field: string): string {
     const bytes = Buffer.from(part.slice(1), "base64url");
     return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
   } catch {
-    const expected = "a percent-encoded text, or ~ and base64url of it";
+    const expected = "a percent-encoded string, or ~ followed by base64url";
     throw new InvalidArgumentError({ field, expected, found: JSON.stringify(part.slice(0, 80)) });
   }
 }

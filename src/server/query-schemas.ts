@@ -19,7 +19,7 @@ export const flag: Parameter<boolean> = v.pipe(
 
 /** An integer within a range; undefined if omitted. */
 export function whole({ min, max }: { min: number; max: number }): Parameter<number | undefined> {
-  const expected = `Expected a whole number of ${min} to ${max}`;
+  const expected = `Expected an integer from ${min} to ${max}`;
   return v.optional(
     v.pipe(
       v.string(),

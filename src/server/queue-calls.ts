@@ -25,7 +25,7 @@ export const queueCalls: readonly Route[] = [
     method: "GET",
     path: "/queues/{name}",
     role: "read",
-    summary: "How many runs of a queue wait and go on, and its limits",
+    summary: "Describes a queue: its limits and its numbers of waiting and running runs",
     answers: { 200: queueAnswer },
     handle: async (call) => ({ status: 200, body: await queueOf(call).describe() }),
   }),
@@ -33,7 +33,7 @@ export const queueCalls: readonly Route[] = [
     method: "POST",
     path: "/queues/{name}/pause",
     role: "operate",
-    summary: "Has no run of a queue begin until it is resumed",
+    summary: "Pauses a queue; it starts no runs until it is resumed",
     body: noBody,
     answers: { 204: null },
     handle: async (call) => {
@@ -45,7 +45,7 @@ export const queueCalls: readonly Route[] = [
     method: "POST",
     path: "/queues/{name}/resume",
     role: "operate",
-    summary: "Has runs of a queue begin again",
+    summary: "Resumes a paused queue",
     body: noBody,
     answers: { 204: null },
     handle: async (call) => {
@@ -57,7 +57,7 @@ export const queueCalls: readonly Route[] = [
     method: "POST",
     path: "/queues/{name}/limits",
     role: "operate",
-    summary: "Sets the limits of a queue in place of those in the code; null has those hold again",
+    summary: "Overrides the limits of a queue; null restores the limits in the code",
     body: limitsBody,
     answers: { 204: null },
     handle: async (call) => {

@@ -26,7 +26,7 @@ export const ROUTES: readonly Route[] = [
     method: "GET",
     path: "/openapi.json",
     role: "metrics",
-    summary: "This document",
+    summary: "Returns this OpenAPI document",
     answers: { 200: v.looseObject({ openapi: v.string() }) },
     handle: async () => {
       cachedDocument ??= apiDocument(ROUTES);

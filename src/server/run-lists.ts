@@ -176,7 +176,7 @@ export function attributesIn(terms: readonly string[]): RunFilter["attributes"] 
     const before = conditions.get(name);
     const both = before === undefined ? condition : combine(before, condition);
     if (both === null && before !== undefined) {
-      const expected = `one that fits to the others of ${JSON.stringify(name)}`;
+      const expected = `a term compatible with the other terms for ${JSON.stringify(name)}`;
       throw new InvalidArgumentError({ field: "attribute", expected, found: shown(term) });
     }
     conditions.set(name, both);
@@ -201,7 +201,7 @@ function partsOf(term: string): readonly [name: string, wanted: WantedAttribute]
       if (operator === undefined && /^!./su.test(term)) return [term.slice(1), null];
       throw new InvalidArgumentError({
         field: "attribute",
-        expected: "name=value, name^=beginning, name>=least, name<end or !name",
+        expected: "name=value, name^=prefix, name>=min, name<end or !name",
         found: shown(term),
       });
   }

@@ -62,7 +62,7 @@ export const runReads: readonly Route[] = [
     method: "GET",
     path: "/runs",
     role: "read",
-    summary: "Lists runs, the newest first; for spreadsheets with accept: text/csv",
+    summary: "Lists runs, newest first; as CSV with accept: text/csv",
     query: {
       ...selection,
       limit: whole({ min: 1, max: LIST_RUNS_MAX }),
@@ -83,7 +83,7 @@ export const runReads: readonly Route[] = [
     method: "GET",
     path: "/run-counts",
     role: "read",
-    summary: "Counts runs, or with `by` apart: by status, workflow or attribute:name",
+    summary: "Counts runs; `by` groups them by status, workflow or attribute:name",
     query: { ...selection, by: text },
     answers: { 200: runCountsAnswer },
     handle: async (call) => {
@@ -99,7 +99,7 @@ export const runReads: readonly Route[] = [
     method: "GET",
     path: "/runs/{id}",
     role: "read",
-    summary: "Describes a run: the newest of its workflow id, or another one by its number",
+    summary: "Describes the newest run of a workflow id, or the run with the given number",
     query: { run: runNumber, valueBytesMax: byteCount },
     answers: { 200: runAnswer },
     handle: async (call) => ({ status: 200, body: await describe(call.node, call) }),
@@ -108,7 +108,8 @@ export const runReads: readonly Route[] = [
     method: "GET",
     path: "/runs/{id}/history",
     role: "read",
-    summary: "The events of a run in order; as JSON lines with accept: application/x-ndjson",
+    summary:
+      "Returns the events of a run in order; as JSON lines with accept: application/x-ndjson",
     query: {
       run: runNumber,
       from: index,
@@ -124,7 +125,7 @@ export const runReads: readonly Route[] = [
       const wanted = { target: targetOf(call), from, last, valueBytesMax, view };
       const areLines = acceptsLines(request);
       if (from !== undefined && last !== undefined) {
-        refuse("last", "absent beside from", `${last}`);
+        refuse("last", "absent when from is set", `${last}`);
       }
       if (follow && !areLines) {
         refuse("follow", "false without accept: application/x-ndjson", "true");
@@ -139,7 +140,7 @@ export const runReads: readonly Route[] = [
     method: "GET",
     path: "/runs/{id}/result",
     role: "read",
-    summary: "The result of a run; waits for it as long as `wait` says",
+    summary: "Returns the result of a run, waiting up to `wait` for it",
     query: { run: runNumber, wait: text },
     answers: { 200: resultAnswer, 202: resultAnswer },
     handle: async (call) => {
@@ -163,7 +164,7 @@ function checkValueAccess(
   usesValues: boolean,
 ): void {
   if (!view.areHidden || !usesValues) return;
-  const expected = "a caller who may see values, because attributes are asked for";
+  const expected = "a caller who may see values, because the request uses attributes";
   throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
 }
 

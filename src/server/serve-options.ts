@@ -114,10 +114,10 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
   const { host = "127.0.0.1", port = PORT_DEFAULT, basePath = "/", tls = null } = given;
   if (typeof host !== "string" || host === "") refuse("host", "an address", host);
   if (!(Number.isInteger(port) && port >= 0 && port <= PORT_MAX)) {
-    refuse("port", `a whole number of 0 to ${PORT_MAX}`, port);
+    refuse("port", `an integer from 0 to ${PORT_MAX}`, port);
   }
   if (typeof basePath !== "string" || !BASE_PATH.test(basePath)) {
-    refuse("basePath", 'a path such as "/raftwork", without a slash at its end', basePath);
+    refuse("basePath", 'a path such as "/raftwork", without a trailing slash', basePath);
   }
   const checked = {
     host,
@@ -138,7 +138,7 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
 
 /** A server that other machines can reach requires authentication and TLS. */
 function checkOpenHost({ auth, tls, host }: CheckedOptions): void {
-  const where = `where others than this machine can call (host ${JSON.stringify(host)})`;
+  const where = `when other machines can connect (host ${JSON.stringify(host)})`;
   const { tokensFile, clients, authenticate, anonymous = "none" } = auth ?? {};
   if (tokensFile === undefined && clients === undefined && authenticate === undefined) {
     // Only probes are served, so there is no secret to protect.
@@ -167,7 +167,7 @@ function checkTls(given: ServeOptions["tls"] | null): CheckedOptions["tls"] {
   }
   const clients = oneOf("serve.tls.clients", tls.clients, ["none", "optional", "required"]);
   if (clients !== "none" && !isPem(tls.ca)) {
-    refuse("tls.ca", "the contents of a PEM file: clients show certificates", tls.ca);
+    refuse("tls.ca", "the contents of a PEM file, to verify client certificates", tls.ca);
   }
   checkPair(tls);
   return { ...tls, clients };
@@ -184,7 +184,7 @@ function checkPair({ cert, key }: ServeTlsOptions): void {
     createSecureContext({ cert: asPem(cert), key: asPem(key) });
   } catch (cause) {
     const found = cause instanceof Error ? cause.message : String(cause);
-    const expected = "a certificate and the key that belongs to it, without a passphrase";
+    const expected = "a certificate and its matching key, without a passphrase";
     throw new InvalidArgumentError({ field: "serve.tls", expected, found }, { cause });
   }
 }
@@ -202,7 +202,7 @@ export function checkAuthority({ ca }: ServeTlsOptions, clusterCa: string): void
   const own = typeof ca === "string" ? ca : Buffer.from(ca ?? []).toString("latin1");
   const nodes = new Set(printsOf(clusterCa));
   if (!printsOf(own).some((print) => nodes.has(print))) return;
-  refuse("tls.ca", "an authority of its own for clients", "that of the cluster's nodes");
+  refuse("tls.ca", "a separate certificate authority for clients", "that of the cluster's nodes");
 }
 
 function isPem(given: unknown): boolean {
@@ -232,7 +232,8 @@ function checkAuth(
     const { name, role } = optionsObject<Partial<KnownCaller>>(field, client, {
       known: ["name", "role"],
     });
-    if (typeof name !== "string" || name === "") refuse(`auth.clients[${at}].name`, "a text", name);
+    if (typeof name !== "string" || name === "")
+      refuse(`auth.clients[${at}].name`, "a string", name);
     if (role === undefined) refuse(`auth.clients[${at}].role`, "a role", role);
     oneOf(`${field}.role`, role, ROLES);
   }
@@ -246,7 +247,7 @@ function checkMetrics(given: MetricsOptions | undefined): MetricsOptions {
   const { registry, anonymous } = metrics;
   checkSwitch("metrics.anonymous", anonymous);
   if (registry !== undefined && typeof registry.registerMetric !== "function") {
-    refuse("metrics.registry", "a Registry of prom-client", registry);
+    refuse("metrics.registry", "a prom-client Registry", registry);
   }
   return metrics;
 }

@@ -19,8 +19,7 @@ export const streamReads: readonly Route[] = [
     method: "GET",
     path: "/runs/{id}/streams/{name}",
     role: "read",
-    summary:
-      "What steps of a run have written to a stream; as JSON lines with accept: application/x-ndjson",
+    summary: "Reads a stream of a run; as JSON lines with accept: application/x-ndjson",
     query: {
       run: whole({ min: 1, max: Number.MAX_SAFE_INTEGER }),
       from: whole({ min: 0, max: Number.MAX_SAFE_INTEGER }),

@@ -127,7 +127,7 @@ export class Tokens {
       text = yamlText(await readFile(this.#path));
     } catch (error) {
       const found = error instanceof Error ? error.message : String(error);
-      throw new InvalidArgumentError({ field, expected: "a file that can be read", found });
+      throw new InvalidArgumentError({ field, expected: "a readable file", found });
     }
     this.#known = await tokensOf(text, field);
     for (const { name } of this.#known) {

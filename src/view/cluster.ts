@@ -24,14 +24,14 @@ export function quorumText(info: Cluster): string {
   const { members, leaderNodeId, brokenLinks } = info;
   const voters = members.filter(({ role }) => role === "voter");
   if (brokenLinks.length > 0) return `${partitionText(voters, info)} ${brokenLinksText(info)}.`;
-  if (voters.length <= 1) return "One node: it works as long as this process does.";
+  if (voters.length <= 1) return "Single node: the cluster is available while this process runs.";
   const answering = voters.filter(({ isConnected }) => isConnected).length;
   const spare = answering - majorityOf(voters);
-  const known = `${answering} of ${voters.length} voters answer`;
-  if (spare < 0) return `${known}: nothing can be committed until more of them do.`;
-  if (leaderNodeId === null) return `${known}, and this node knows no leader.`;
-  const more = spare === 0 ? "when one more is lost" : `when ${spare + 1} more are lost`;
-  return `${known}: the cluster works, and stops ${more}.`;
+  const known = `${answering} of ${voters.length} voters are reachable`;
+  if (spare < 0) return `${known}: no quorum, so nothing can be committed.`;
+  if (leaderNodeId === null) return `${known}, but no leader is known.`;
+  const failures = spare === 1 ? "1 more failure" : `${spare || "no"} more failures`;
+  return `${known}: the cluster is available and tolerates ${failures}.`;
 }
 
 /** Describes broken links: "amber and birch cannot reach each other; amber cannot reach cedar at 10.0.0.3:7400". */
@@ -62,15 +62,16 @@ function partitionText(
   voters: readonly Member[],
   { leaderNodeId: leader, brokenLinks }: Cluster,
 ): string {
-  if (leader === null) return "This node knows no leader.";
+  if (leader === null) return "No leader is known.";
   const answering = voters.filter(
     ({ nodeId, isConnected }) =>
       (isConnected || hasBrokenLink(brokenLinks, nodeId)) &&
       !isBroken(brokenLinks, leader, nodeId) &&
       !isBroken(brokenLinks, nodeId, leader),
   ).length;
-  const state = answering < majorityOf(voters) ? "it cannot commit" : "the cluster works";
-  return `${answering} of ${voters.length} voters answer the leader: ${state}.`;
+  const state =
+    answering < majorityOf(voters) ? "nothing can be committed" : "the cluster is available";
+  return `${answering} of ${voters.length} voters are connected to the leader: ${state}.`;
 }
 
 function isBroken(links: readonly Link[], from: string, to: string): boolean {

@@ -7,12 +7,12 @@ const VALUE_CHARACTERS_MAX = 60;
 
 const TEXTS: Readonly<Record<string, string>> = {
   RunStart: "Started",
-  Admit: "Began in its queue",
+  Admit: "Dequeued",
   RunComplete: "Completed",
   RunFail: "Failed",
-  Cancel: "Asked to cancel",
+  Cancel: "Cancellation requested",
   Terminate: "Terminated",
-  RunContinueAsNew: "Went on as a new run",
+  RunContinueAsNew: "Continued as new",
 };
 
 /** Describes an event. `config` is the configuration of the event's graph node, as text. */
@@ -23,20 +23,20 @@ export function eventText(event: ShownEvent, config = ""): string {
   // Types without a text of their own are still readable: ChildEnded becomes "Child ended".
   const plain = TEXTS[type] ?? type.replace(/(?<!^)[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`);
   if (key === null) return plain;
-  if (key === "$timeout") return "The time of the run is over";
+  if (key === "$timeout") return "Run timeout expired";
   const operation = operationName(key);
   const name = occurrenceName(operation) + (config === "" ? "" : ` ${config}`);
   if (type === "AttributesSet") return `attributes ${valueText(value, VALUE_CHARACTERS_MAX)}`;
   if (type === "StepAttemptFailed") return `${name} failed${attemptText(value)}`;
   if (type === "TimerFired") return timerText(operation, name);
   if (type === "UpdateCompleted")
-    return `update ${name} ${event.hasFailed ? "failed" : "answered"}`;
+    return `update ${name} ${event.hasFailed ? "failed" : "completed"}`;
   if (type !== "Checkpoint") return `${plain} ${name}`;
   if (operation.kind === "var" && event.preview !== undefined) {
     return `${name} = ${event.preview.text.slice(0, VALUE_CHARACTERS_MAX)}…`;
   }
   if (operation.kind === "var") return `${name} = ${valueText(value, VALUE_CHARACTERS_MAX)}`;
-  if (operation.kind === "patch") return `changed code: ${name}`;
+  if (operation.kind === "patch") return `patch: ${name}`;
   return `${name} ${event.hasFailed ? "failed" : "done"}`;
 }
 
@@ -46,8 +46,8 @@ function attemptText(value: unknown): string {
 }
 
 function timerText({ kind }: OperationName, name: string): string {
-  if (kind === "sleep") return `${name} is over`;
-  return kind === "signal" ? `no signal ${name} in time` : `the time of ${name} is over`;
+  if (kind === "sleep") return `${name} ended`;
+  return kind === "signal" ? `wait for signal ${name} timed out` : `${name} timed out`;
 }
 
 /** The fields of an event that views use. Over HTTP, `value` is absent if there is none. */

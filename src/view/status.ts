@@ -25,7 +25,7 @@ export type Mark = "works" | "waits" | "look" | "failed" | "done" | "ended";
 /** The status of a run, for display. */
 export interface StatusSummary {
   readonly mark: Mark;
-  /** Such as `book_carrier failed 4 times, tries again in 8 s`. */
+  /** Such as `book_carrier failed 4 times, retrying in 8 s`. */
   readonly text: string;
   /** An error to show below the sentence; null if there is none. */
   readonly cause: string | null;
@@ -41,7 +41,7 @@ export function briefOf({ mark, text, cause }: StatusSummary): string {
     .replace(/^Workflow "[^"]*" (.)/, (_, first: string) => first.toUpperCase());
 }
 
-const BLOCKED = "Cannot go on";
+const BLOCKED = "Blocked";
 
 /** Operations that only write to the log. A run does not wait for them longer than for a commit. */
 const WRITE_KINDS: ReadonlySet<string> = new Set(["var", "attributes", "patch", "send", "update"]);
@@ -54,7 +54,7 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
     case "running":
       if (run.needsLook === "schedule") {
         const { text } = runningOf(run, now);
-        return { mark: "look", text: `${text}; blocks its schedule`, cause };
+        return { mark: "look", text: `${text}; blocking its schedule`, cause };
       }
       return runningOf(run, now);
     case "completed":
@@ -62,13 +62,13 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
     case "failed":
       return { mark: "failed", text: `Failed after ${length}`, cause };
     case "timedOut":
-      return { mark: "failed", text: `Ran out of time after ${length}`, cause };
+      return { mark: "failed", text: `Timed out after ${length}`, cause };
     case "cancelled":
       return { mark: "ended", text: `Cancelled after ${length}`, cause: null };
     case "terminated":
       return { mark: "ended", text: `Terminated after ${length}`, cause: null };
     default:
-      return { mark: "ended", text: `Went on as a new run after ${length}`, cause: null };
+      return { mark: "ended", text: `Continued as new after ${length}`, cause: null };
   }
 }
 
@@ -77,7 +77,7 @@ function runningOf(
   now: number,
 ): StatusSummary {
   if (waitingFor === "definition") {
-    return { mark: "look", text: "No node has its workflow", cause: rootCause };
+    return { mark: "look", text: "Workflow not registered on any node", cause: rootCause };
   }
   if (waitingFor === "blocked") return { mark: "look", text: BLOCKED, cause: rootCause };
   if (waitingFor === "paused") {
@@ -86,13 +86,13 @@ function runningOf(
     return { mark, text: pauseReason ? `Paused: ${pauseReason}` : "Paused", cause: rootCause };
   }
   if (waitingFor === "queue") {
-    return { mark: "waits", text: "Waits for its turn in its queue", cause: null };
+    return { mark: "waits", text: "Queued", cause: null };
   }
   const start = pendingOperations.find(({ key }) => key === "$start");
   if (start !== undefined) {
     const leftMs = (start.nextAttemptAt ?? now) - now;
     const when = leftMs > 0 ? `in ${lengthText(leftMs)}` : "now";
-    return { mark: "waits", text: `Begins ${when}`, cause: null };
+    return { mark: "waits", text: `Starting ${when}`, cause: null };
   }
   // Keys that start with `$`, such as the run timeout, are not operations of the workflow function.
   const operations = pendingOperations.filter(
@@ -112,24 +112,24 @@ function runningOf(
   if (worst !== undefined) {
     return { mark: "waits", text: failingText(worst, now), cause: worst.lastError };
   }
-  if (operations.length === 0) return { mark: "works", text: "Runs", cause: null };
+  if (operations.length === 0) return { mark: "works", text: "Running", cause: null };
   return { mark: "waits", text: waitText(operations, now), cause: null };
 }
 
 function failingText({ key, attempt, nextAttemptAt }: PendingOperation, now: number): string {
   const failed = `${operationName(key).name} failed ${timesText(attempt)}`;
   return nextAttemptAt === null || nextAttemptAt <= now
-    ? `${failed}, tries again now`
-    : `${failed}, tries again in ${lengthText(nextAttemptAt - now)}`;
+    ? `${failed}, retrying now`
+    : `${failed}, retrying in ${lengthText(nextAttemptAt - now)}`;
 }
 
 function workText(steps: readonly PendingOperation[]): string {
   const names = [...new Set(steps.map(({ key }) => operationName(key).name))];
   const [first = ""] = names;
-  if (steps.length === 1) return `Runs ${first}`;
+  if (steps.length === 1) return `Running ${first}`;
   return names.length === 1
-    ? `Runs ${first}, ${steps.length} at once`
-    : `Runs ${first} and ${steps.length - 1} more`;
+    ? `Running ${first}, ${steps.length} in parallel`
+    : `Running ${first} and ${steps.length - 1} more`;
 }
 
 /** Priority for naming one of several waits: external events come before those that happen by themselves. */
@@ -137,7 +137,7 @@ const WAITS = ["signal", "promise", "child", "condition", "sleep"];
 
 function leftText(until: number | null, now: number): string {
   if (until === null) return "";
-  return until <= now ? ", time is up" : `, ${lengthText(until - now)} left`;
+  return until <= now ? ", due now" : `, ${lengthText(until - now)} left`;
 }
 
 function waitText(operations: readonly PendingOperation[], now: number): string {
@@ -149,10 +149,10 @@ function waitText(operations: readonly PendingOperation[], now: number): string 
   const [first] = [...operations].sort(
     (one, other) => rank(one) - rank(other) || (due(one) < due(other) ? -1 : 1),
   );
-  if (first === undefined) return "Waits";
+  if (first === undefined) return "Waiting";
   const { kind, name } = operationName(first.key);
   const left = leftText(first.nextAttemptAt, now);
   const what = kind === name ? `a ${kind}` : `${kind} ${name}`;
   const others = operations.length === 1 ? "" : ` and ${operations.length - 1} more`;
-  return kind === "sleep" ? `Sleeps${left}` : `Waits for ${what}${others}${left}`;
+  return kind === "sleep" ? `Sleeping${left}` : `Waiting for ${what}${others}${left}`;
 }

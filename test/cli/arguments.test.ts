@@ -37,7 +37,7 @@ test.each([
   ["--from", () => history("a", { url, from: "step" }), "step"],
   ["--since", () => list({ url, limit: "1", since: "5" }), "5"],
   ["--since", () => list({ url, limit: "1", since: "2 fortnights" }), "2 fortnights"],
-])("%s is refused by its name and value", async (flag, command, found) => {
+])("%s is refused with its name and value", async (flag, command, found) => {
   await expect(command()).rejects.toThrow(new RegExp(`${flag}\\b.*${found}`));
   expect(asked).toEqual([]);
 });
@@ -58,11 +58,11 @@ test("input from stdin that is not UTF-8 is refused with its position", async ()
   expect(asked).toEqual([]);
 });
 
-test("a day that is none is no last day of a token", () => {
+test("an invalid date is refused as a token's expiry", () => {
   expect(() => createToken("ci", { expires: "day 5" })).toThrow(/--expires .*day 5/);
 });
 
-test("a length may have a blank before its unit", () => {
+test("a duration may have a space before its unit", () => {
   const before = Date.now();
   const since = Number(queryOf({ since: "2 h" })["startedAfter"]);
   expect(since).toBeGreaterThanOrEqual(before - 7_200_000);
@@ -81,7 +81,7 @@ test("durations of flags may have several units and long names", async () => {
   expect(since).toBeLessThanOrEqual(Date.now() - 5_400_000);
 });
 
-test("a queue may be called anything", async () => {
+test("a queue may have any name", async () => {
   for (const name of ["~mail", "..", "a/b"]) await pauseQueue("pause", name, { url });
   expect(asked).toEqual([
     "/api/v1/queues/~fm1haWw/pause",

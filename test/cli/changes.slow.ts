@@ -51,7 +51,7 @@ test.each(["run", "messages", "changes", "queues", "completion"])(
   },
 );
 
-test("a reader that has enough is no failure", async () => {
+test("a closed pipe is not an error", async () => {
   const line = "set -o pipefail; raftwork --help | head -1";
   expect(await shell.run(line)).toBe("Usage: raftwork [options] [command]\n");
 });

@@ -43,12 +43,12 @@ test("the node of a data directory is found while it has a server", async () => 
   await server.close();
   expect(existsSync(join(dataDir, "SERVER"))).toBe(false);
   const gone = await shell.run(`raftwork list -q --data-dir ${dataDir}`, NO_URL);
-  expect(gone).toContain("a node that runs and has a server");
+  expect(gone).toContain("a running node with a server");
   expect(gone).toContain("exit code 4");
   shell.close();
 });
 
-test("open starts the browser with the address of the page", async () => {
+test("open starts the browser with the URL of the dashboard", async () => {
   const server = await serve(runtime, { port: 0 });
   const shell = new Shell(server.url);
   const browser = join(directory, "browser");
@@ -63,6 +63,6 @@ test("open starts the browser with the address of the page", async () => {
   await vi.waitUntil(() => existsSync(seen), { timeout: 30_000 });
   expect(readFileSync(seen, "utf8")).toBe(url);
   const none = await shell.run("raftwork open", { BROWSER: join(directory, "none") });
-  expect(none).toContain("open the address in one yourself");
+  expect(none).toContain("Open the URL manually");
   shell.close();
 });

@@ -35,6 +35,6 @@ test("describe names the run for which a schedule skips its times", async () => 
   const { since = 0, workflowId } = (await stuck.describe()).skipped ?? {};
   const [, line] = (await shell.run("raftwork schedule describe stuck")).split("\n");
   expect(line?.replace(/^Skipped (once|\d+ times)/, "Skipped")).toBe(
-    `Skipped since ${new Date(since).toISOString().replace(".000", "")}: ${workflowId} has not ended`,
+    `Skipped since ${new Date(since).toISOString().replace(".000", "")}: ${workflowId} is still running`,
   );
 });

@@ -27,7 +27,7 @@ test.each([
   expect(found.from).toBe(from);
 });
 
-describe("without them", () => {
+describe("without the flag and the variable", () => {
   let directory = "";
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), "raftwork-address-"));
@@ -53,8 +53,8 @@ describe("without them", () => {
 test.each([
   ["", "found none"],
   ["ftp://a.test", "found ftp://a.test"],
-  ["http://me:secret@a.test", "found one with a login"],
-])("%j is no address", async (flag, expected) => {
+  ["http://me:secret@a.test", "found one with credentials"],
+])("%j is refused as an address", async (flag, expected) => {
   await expect(serverAddresses({ url: flag }, {})).rejects.toThrow(expected);
 });
 
@@ -62,7 +62,7 @@ function failing(code: string): TypeError {
   return new TypeError("fetch failed", { cause: Object.assign(new Error(code), { code }) });
 }
 
-test("the next address is asked when nobody is at the first one", async () => {
+test("the next address is tried when the first refuses the connection", async () => {
   const asked: string[] = [];
   vi.stubGlobal("fetch", (url: URL) => {
     asked.push(url.host);
@@ -74,7 +74,7 @@ test("the next address is asked when nobody is at the first one", async () => {
   expect(asked).toEqual(["a.test", "b.test"]);
 });
 
-test("when nobody answers, the error says where and why", async () => {
+test("when no node responds, the error names the address and the reason", async () => {
   vi.stubGlobal("fetch", () => Promise.reject(failing("ECONNREFUSED")));
   vi.stubEnv("RAFTWORK_URL", "");
   const client = await ApiClient.open({});
@@ -86,15 +86,17 @@ test("when nobody answers, the error says where and why", async () => {
   await expect(named.request("/cluster")).rejects.toThrow("The address came from --url.");
 });
 
-test("a change that may have been done is not sent to another node", async () => {
+test("a change with an unknown outcome is not sent to another node", async () => {
   const fetch = vi.fn(() => Promise.reject(failing("ECONNRESET")));
   vi.stubGlobal("fetch", fetch);
   const client = await ApiClient.open({ url: "a.test,b.test" });
-  await expect(client.request("/runs", { body: {} })).rejects.toThrow("nobody knows");
+  await expect(client.request("/runs", { body: {} })).rejects.toThrow(
+    "the outcome of the request is unknown",
+  );
   expect(fetch).toHaveBeenCalledTimes(1);
 });
 
-test("another server is not taken for a node", async () => {
+test("another server is not mistaken for a node", async () => {
   vi.stubGlobal("fetch", () => {
     const response = new Response("<html>", { headers: { "content-type": "text/html" } });
     Object.defineProperty(response, "url", { value: "http://a.test/api/v1/cluster" });

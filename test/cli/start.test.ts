@@ -12,12 +12,12 @@ test.each([
   ["as the default", { default: order, parcel }],
   ["in an array that is the default", { default: [order, parcel] }],
   ["in an object that is the default", { default: { order, parcel } }],
-  ["as CommonJS does, of which some names are found", { default: { order, parcel }, order }],
+  ["by CommonJS, with only some names detected", { default: { order, parcel }, order }],
 ])("workflows that are exported %s", (_how, exported) => {
   expect(new Set(workflowsIn(exported))).toEqual(new Set([order, parcel]));
   expect(workflowsIn(exported)).toHaveLength(2);
 });
 
-test("other exports are none", () => {
+test("other exports are ignored", () => {
   expect(workflowsIn({ default: null, port: 7, order: () => {} })).toEqual([]);
 });

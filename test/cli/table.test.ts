@@ -25,12 +25,12 @@ test("wide characters take two columns", () => {
   ]);
 });
 
-test("control characters, breaks and marks that turn text around are shown as escapes", () => {
+test("control characters, line breaks and bidirectional marks are shown as escapes", () => {
   const [, line] = tableLines(headings, [["\u001b[2J", "1", "a\nb\t\u202ec\u009b"]], pipe);
   expect(line).toBe("\\u001b[2J  1  a\\nb\\t\\u202ec\\u009b");
 });
 
-test("only a terminal cuts the last column", () => {
+test("the last column is truncated only in a terminal", () => {
   const rows = [["order-1", "1", "a long sentence about where it stands"]];
   const terminal = screenOf({ isTTY: true, columns: 30, getColorDepth: () => 1 });
   expect(tableLines(headings, rows, terminal)[1]).toBe("order-1  1  a long sentence a…");
@@ -43,7 +43,7 @@ function terminalOf(columns: number): Screen {
   return screenOf({ isTTY: true, columns, getColorDepth: () => 1 });
 }
 
-test("a long id is cut in its middle, to 40 % of the terminal", () => {
+test("a long id is truncated in the middle, to 40 % of the terminal", () => {
   const id = `order-4812${"x".repeat(200)}-fork`;
   const rows = [
     [id, "1", "failed"],
@@ -57,7 +57,7 @@ test("a long id is cut in its middle, to 40 % of the terminal", () => {
   expect(tableLines(headings, rows, pipe)[1]).toBe(`${id}  1  failed`);
 });
 
-test("empty and repeated columns are left out only as far as the terminal needs it", () => {
+test("empty and repeated columns are dropped only as needed to fit the terminal", () => {
   const names = ["WORKFLOW", "RUNNING", "NODES", "QUERIES", "SIGNALS"].map((name) => ({ name }));
   const rowsOn = (nodes: Cell) => [
     ["order@1", "3", nodes, "", "go"],
@@ -71,7 +71,7 @@ test("empty and repeated columns are left out only as far as the terminal needs 
   expect(head({ text: "none", style: "bad" }, 32)).toBe("WORKFL…  RUNNING  NODES  SIGNALS");
 });
 
-test("no line is wider than the terminal, also of rows that come later", () => {
+test("no line is wider than the terminal, including rows added later", () => {
   const cell = fc.string({ unit: fc.constantFrom("a", "日"), maxLength: 60, size: "max" });
   const row = fc.array(cell, { minLength: 5, maxLength: 5 });
   const names = ["A", "B", "C", "D", "E"].map((name) => ({ name }));
@@ -88,7 +88,7 @@ test("no line is wider than the terminal, also of rows that come later", () => {
   fc.assert(fits, { seed: 32, numRuns: 30 });
 });
 
-test("colours are for terminals that have them", () => {
+test("colours are used only in terminals that support them", () => {
   const rows = [["a", "1", { text: "failed", style: "bad" as const }]];
   const colored = screenOf({ isTTY: true, columns: 80, getColorDepth: () => 8 });
   const plain = screenOf({ isTTY: true, columns: 80, getColorDepth: () => 1 });
@@ -96,7 +96,7 @@ test("colours are for terminals that have them", () => {
   expect(tableLines(headings, rows, plain)[1]).toBe("a   1  failed");
 });
 
-test("a text is cut between letters, not within them", () => {
+test("text is truncated at character boundaries", () => {
   expect(cutText("日本語", 5)).toBe("日本…");
   expect(cutText("日本語", 4)).toBe("日…");
   expect(cutText("日本語", 6)).toBe("日本語");

@@ -9,7 +9,7 @@ import { Shell } from "./support/transcripts.ts";
 
 const hello = defineWorkflow({ name: "hello", version: 1 }, async () => "hello");
 
-test("a token of role read lists runs and ends none", async () => {
+test("a token of role read can list runs but not end them", async () => {
   const directory = mkdtempSync(join(tmpdir(), "raftwork-tokens-"));
   const tokensFile = join(directory, "tokens.yaml");
   writeFileSync(tokensFile, "[]");

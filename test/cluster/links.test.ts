@@ -74,7 +74,7 @@ describe("a broken link", () => {
     expect(checks.leader.say).toContain("The leader, n1, cannot reach this node at n3:7003");
     for (const nodeId of NODES) {
       expect(textAt(cluster, nodeId)).toBe(
-        "2 of 3 voters answer the leader: the cluster works. Broken links: n1 cannot reach n3 at n3:7003; n2 cannot reach n3 at n3:7003.",
+        "2 of 3 voters are connected to the leader: the cluster is available. Broken links: n1 cannot reach n3 at n3:7003; n2 cannot reach n3 at n3:7003.",
       );
     }
     const stats = await cluster.wait(cluster.node("n3").cluster.stats());
@@ -85,7 +85,9 @@ describe("a broken link", () => {
     await cluster.advance(4000);
     expect(await probe()).toMatchObject({ ready: true });
     for (const nodeId of NODES) {
-      expect(textAt(cluster, nodeId)).toMatch(/^3 of 3 voters answer: the cluster works/);
+      expect(textAt(cluster, nodeId)).toMatch(
+        /^3 of 3 voters are reachable: the cluster is available/,
+      );
       expect(logged(cluster, nodeId, "has recovered")).toHaveLength(2);
     }
     expect(logged(cluster, "n3", "cannot reach this node at its address")).toEqual(
@@ -99,8 +101,8 @@ describe("a broken link", () => {
     cluster.network.cut("n1", "n3");
     await cluster.advance(DETECTED_MS);
     const link = "Broken link: n1 and n3 cannot reach each other";
-    const works = `2 of 3 voters answer the leader: the cluster works. ${link}.`;
-    const leaderless = `This node knows no leader. ${link}`;
+    const works = `2 of 3 voters are connected to the leader: the cluster is available. ${link}.`;
+    const leaderless = `No leader is known. ${link}`;
     expect(NODES.map((id) => textAt(cluster, id))).toEqual([works, works, `${leaderless}.`]);
     expect(await probe()).toMatchObject({ ready: false, checks: { leader: { say: leaderless } } });
     for (const nodeId of NODES) expect(logged(cluster, nodeId, "cannot reach")).toHaveLength(2);
@@ -114,7 +116,7 @@ describe("a broken link", () => {
     expect(await probe()).toMatchObject({ ready: true });
     for (const nodeId of NODES) {
       expect(textAt(cluster, nodeId)).toBe(
-        "3 of 3 voters answer the leader: the cluster works. Broken link: n2 and n3 cannot reach each other.",
+        "3 of 3 voters are connected to the leader: the cluster is available. Broken link: n2 and n3 cannot reach each other.",
       );
     }
   });
@@ -201,9 +203,9 @@ describe("no link is reported as broken", () => {
     cluster.network.resume("n3");
     await cluster.advance(DETECTED_MS);
     for (const nodeId of NODES) expect(logged(cluster, nodeId, "cannot reach")).toEqual([]);
-    expect(textAt(cluster, "n1")).toMatch(/^2 of 3 voters answer: the cluster works/);
+    expect(textAt(cluster, "n1")).toMatch(/^2 of 3 voters are reachable: the cluster is available/);
     const { checks } = await probe();
-    expect(checks.leader.say).toContain("This node reaches no quorum");
+    expect(checks.leader.say).toContain("This node cannot reach a quorum");
   });
 });
 
@@ -216,7 +218,7 @@ test("a follower that reaches a majority but not the leader does not report a lo
   cluster.network.cut("n1", "n3");
   await cluster.advance(DETECTED_MS);
   const { checks } = await probe();
-  expect(checks.leader.say).toContain("This node knows no leader: these nodes do not answer: n1");
+  expect(checks.leader.say).toContain("No leader is known: these nodes are not responding: n1");
 });
 
 test("a follower that is far behind is not ready until it has caught up", async () => {

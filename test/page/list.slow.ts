@@ -65,7 +65,7 @@ function row(page: Page, workflowId: string) {
   return page.locator(".row", { has: page.getByText(workflowId, { exact: true }) });
 }
 
-test("on a phone one comes back to one's place in the list", async () => {
+test("on a phone, going back restores the scroll position of the list", async () => {
   for (let number = 90_000; number < 90_020; number += 1) {
     await place(runtime, orderOf(number, "well"));
   }
@@ -90,7 +90,7 @@ test("a run that is too old for the search is found by its id", async () => {
     await route.fulfill({ json: { ...answer, runs: [], nextCursor: "older" } });
   });
   await page.goto(`${server.url}?q=order-40001`);
-  await page.getByRole("button", { name: "Look further back" }).waitFor();
+  await page.getByRole("button", { name: "Search older runs" }).waitFor();
   await row(page, "order-40001").waitFor();
   await page.unrouteAll({ behavior: "ignoreErrors" });
   await page.context().close();
@@ -124,17 +124,17 @@ test("a click or a key opens the listed run, not the newest of its id", async ()
   await page.context().close();
 });
 
-test("Mark all also marks the runs that are not loaded yet", async () => {
+test("Select all also selects the runs that are not loaded yet", async () => {
   await Promise.all(Array.from({ length: 80 }, (_, at) => printed(`invoice-${at}`, "A0")));
   const { page } = await openPage(browser, `${server.url}?q=invoice-&show=look`);
   await page.locator(".pick").first().check();
-  await page.getByRole("button", { name: "Mark all 80", exact: true }).click();
-  await page.getByText("80 marked").waitFor();
-  expect(await page.getByRole("button", { name: /^Mark all/ }).count()).toBe(0);
+  await page.getByRole("button", { name: "Select all 80", exact: true }).click();
+  await page.getByText("80 selected").waitFor();
+  expect(await page.getByRole("button", { name: /^Select all/ }).count()).toBe(0);
   await page.context().close();
 });
 
-test("one signs in at a plain http name; only a network error is blamed on the node", async () => {
+test("sign-in works over plain http; only network errors are reported as an unresponsive node", async () => {
   const tokensFile = join(dataDir, "tokens.yaml");
   const { token, line } = newToken({ name: "ada", role: "read" });
   await writeFile(tokensFile, line);
@@ -145,7 +145,7 @@ test("one signs in at a plain http name; only a network error is blamed on the n
   await page.getByLabel("Token").fill(token);
   await page.route("**/session", (route) => route.abort(), { times: 1 });
   await signIn();
-  await page.getByText("The node does not answer.").waitFor();
+  await page.getByText("The node is not responding.").waitFor();
   await page.evaluate(() => {
     crypto.getRandomValues = () => {
       Reflect.deleteProperty(crypto, "getRandomValues");
@@ -159,7 +159,7 @@ test("one signs in at a plain http name; only a network error is blamed on the n
   await page.context().close();
 });
 
-test("a workflow whose input resembles that of a graph has its timeline", async () => {
+test("a workflow whose input resembles that of a graph is shown as a timeline", async () => {
   await printed("flyer", "A6");
   const { page } = await openPage(browser, `${server.url}?run=flyer`);
   await page.locator(".timeline .line", { hasText: "render" }).waitFor();
@@ -185,7 +185,7 @@ test("a failed graph shows which execution failed, or its timeline if it cannot 
   await page.context().close();
 });
 
-test("a slow node is shown by placeholders, then by its name", async () => {
+test("a slow node causes placeholders, then a notice with its name", async () => {
   await printed("poster", "A6");
   const { page } = await openPage(browser, "about:blank");
   let release = (): void => {};
@@ -202,7 +202,7 @@ test("a slow node is shown by placeholders, then by its name", async () => {
     await page.getByRole("region", { name, exact: true }).getByRole("progressbar").waitFor();
   }
   await page.clock.fastForward(3000);
-  await page.getByText("amber is slow to answer").waitFor();
+  await page.getByText("amber is responding slowly").waitFor();
   release();
   await row(page, "poster").waitFor();
   await page.getByRole("heading", { name: "poster" }).waitFor();

@@ -60,15 +60,15 @@ test(`${RUNS} runs: the list scrolls, and finds any of them`, async () => {
   const top = await page.locator(".lines").evaluate((list) => list.scrollTop);
   expect(top).toBeGreaterThan(20_000);
   await page.locator(".pick").first().check();
-  await page.getByRole("button", { name: /^Mark [\d,]+ listed of 100,001$/ }).click();
-  await page.getByText(/^[\d,]{3,} marked/).waitFor();
+  await page.getByRole("button", { name: /^Select [\d,]+ listed of 100,001$/ }).click();
+  await page.getByText(/^[\d,]{3,} selected/).waitFor();
   await page.getByRole("button", { name: "Clear" }).click();
   await page.getByRole("searchbox").fill("note-77777");
   await page.locator(".row", { hasText: "note-77777" }).waitFor();
   await page.context().close();
 });
 
-test(`a run of ${EVENTS} events is drawn, and one gets to any of them`, async () => {
+test(`a run of ${EVENTS} events is drawn, and every event is reachable`, async () => {
   const { page } = await openPage(browser, `${server.url}?show=running`);
   await page.locator(".row", { hasText: "count-1" }).waitFor();
   await page.locator(".row", { hasText: "count-1" }).click();

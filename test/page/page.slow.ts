@@ -46,7 +46,7 @@ function row(page: Page, workflowId: string) {
   return page.locator(".row", { has: page.getByText(workflowId, { exact: true }) });
 }
 
-test("a run that fails is found, understood and mended", async () => {
+test("a failing run can be found, diagnosed and retried", async () => {
   depot.isOpen = false;
   await place(runtime, orderOf(50_001, "stuck"));
   const { page, complaints } = await openPage(browser, server.url);
@@ -68,14 +68,14 @@ test("a run that fails is found, understood and mended", async () => {
   await page.getByRole("button", { name: "Back to now" }).click();
 
   depot.isOpen = true;
-  await page.getByRole("button", { name: "Try again now" }).click();
-  await sentence.getByText("Waits for signal delivered, 10 d left").waitFor();
+  await page.getByRole("button", { name: "Retry now" }).click();
+  await sentence.getByText("Waiting for signal delivered, 10 d left").waitFor();
   await page.getByRole("button", { name: "Send signal" }).click();
   const dialog = page.getByRole("dialog");
   expect(await dialog.getByLabel("Name").inputValue()).toBe("delivered");
   await dialog.getByLabel(/Payload/).fill("at noon");
   await dialog.getByRole("button", { name: "Send" }).click();
-  await dialog.getByText('A text needs quotes: "at noon"').waitFor();
+  await dialog.getByText('A string needs quotes: "at noon"').waitFor();
   await dialog.getByLabel(/Payload/).fill('{ "at": "noon" }');
   await dialog.getByRole("button", { name: "Send" }).click();
   await sentence.getByText(/^Completed in/).waitFor();
@@ -84,7 +84,7 @@ test("a run that fails is found, understood and mended", async () => {
   await page.context().close();
 });
 
-test("a run is paused, resumed, cancelled, started again and terminated; its id guards the last", async () => {
+test("a run is paused, resumed, cancelled, rerun and terminated; terminating requires typing its id", async () => {
   await place(runtime, orderOf(50_002, "well"));
   const { page, complaints } = await openPage(browser, `${server.url}?run=order-50002`);
   const sentence = page.locator(".says-why");
@@ -99,23 +99,23 @@ test("a run is paused, resumed, cancelled, started again and terminated; its id 
   await page.getByLabel(/^Reason/).fill("changed their mind");
   await page.getByRole("button", { name: "Cancel the run" }).click();
   await sentence.getByText(/^Cancelled after/).waitFor();
-  await page.getByRole("button", { name: "Start again" }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Start again" }).click();
+  await page.getByRole("button", { name: "Rerun" }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Rerun" }).click();
   await page.getByText(/, run 2, started/).waitFor();
   await page.getByRole("button", { name: "More actions" }).click();
   await page.getByRole("button", { name: "Terminate" }).click();
   const dialog = page.getByRole("dialog");
-  await dialog.getByLabel(/^Type its id/).fill("order-5000");
+  await dialog.getByLabel(/^Type the workflow id/).fill("order-5000");
   await dialog.getByRole("button", { name: "Terminate" }).click();
   expect(await dialog.isVisible()).toBe(true);
-  await dialog.getByLabel(/^Type its id/).fill("order-50002");
+  await dialog.getByLabel(/^Type the workflow id/).fill("order-50002");
   await dialog.getByRole("button", { name: "Terminate" }).click();
   await sentence.getByText(/^Terminated after/).waitFor();
   expect(complaints).toEqual([]);
   await page.context().close();
 });
 
-test("a run is started from the page of workflows", async () => {
+test("a run is started from the workflows page", async () => {
   const address = `${server.url}?page=workflows&workflow=count_stock`;
   const { page, complaints } = await openPage(browser, address);
   await page.getByRole("button", { name: "Start a run" }).click();
@@ -128,7 +128,7 @@ test("a run is started from the page of workflows", async () => {
   await page.context().close();
 });
 
-test("a run that fails shows by itself, wherever one looks", async () => {
+test("a failed run appears in the list while another run is open", async () => {
   const { page } = await openPage(browser, `${server.url}?run=refund-48117`);
   await page.getByText("Live", { exact: true }).waitFor();
   const declined = orderOf(50_003, "declined");
@@ -138,7 +138,7 @@ test("a run that fails shows by itself, wherever one looks", async () => {
   await page.context().close();
 });
 
-test("the page says when its node is gone, and goes on when that is back", async () => {
+test("the page reports a lost connection, and reconnects when the node is back", async () => {
   const { page } = await openPage(browser, `${server.url}?run=refund-48117`);
   await page.getByText("Live", { exact: true }).waitFor();
   const port = Number(new URL(server.url).port);
@@ -157,7 +157,7 @@ test("the page says when its node is gone, and goes on when that is back", async
   await page.context().close();
 });
 
-test("a run that begins does not move the rows that one looks at", async () => {
+test("a new run does not move the visible rows", async () => {
   const { page } = await openPage(browser, server.url, { viewport: { width: 1440, height: 500 } });
   await row(page, "order-48211").waitFor();
   const list = page.locator(".lines");
@@ -174,7 +174,7 @@ test("a run that begins does not move the rows that one looks at", async () => {
   await page.context().close();
 });
 
-test("with a token one signs in, and sees what its role may do", async () => {
+test("signing in with a token shows only the actions of its role", async () => {
   const tokensFile = join(dataDir, "tokens.yaml");
   const { token, line } = newToken({ name: "ada", role: "read" });
   await writeFile(tokensFile, line);
@@ -182,7 +182,7 @@ test("with a token one signs in, and sees what its role may do", async () => {
   const { page } = await openPage(browser, `${guarded.url}?run=order-48211`);
   await page.getByLabel("Token").fill("rw_wrong");
   await page.getByRole("button", { name: "Sign in" }).click();
-  await page.getByText("The server does not know this token.").waitFor();
+  await page.getByText("Invalid token.").waitFor();
   await page.getByLabel("Token").fill(token);
   await page.getByRole("button", { name: "Sign in" }).click();
   await page.getByRole("heading", { name: "order-48211" }).waitFor();
@@ -193,7 +193,7 @@ test("with a token one signs in, and sees what its role may do", async () => {
 });
 
 test.each([`<img src=x onerror="document.title='run'">'"\u202e../=1+1`, "~refund", ".."])(
-  "%j is a text of users, and stays one",
+  "the user input %j is displayed as plain text",
   async (nasty) => {
     const run = await runtime.startWorkflow("refund", 1, { workflowId: nasty });
     await run.signal(nasty, nasty);
@@ -214,7 +214,7 @@ test("a graph run is drawn as its graph", async () => {
   const graph = page.getByRole("region", { name: "Graph" });
   await graph.getByRole("button", { name: "translate, done, 5 times" }).click();
   await page.getByRole("heading", { name: "translate done" }).waitFor();
-  await graph.getByRole("button", { name: "review, works" }).waitFor();
+  await graph.getByRole("button", { name: "review, running" }).waitFor();
   await runtime.getRun("catalogue-spring").signal("reviewed", true);
   await graph.getByRole("button", { name: "publish, done" }).waitFor();
   await page.keyboard.press("g");
@@ -283,7 +283,7 @@ async function marked(page: Page): Promise<void> {
     await box.check();
     if ((await page.locator(".pick:checked").count()) > 2) break;
   }
-  await page.getByRole("region", { name: "Marked runs" }).waitFor();
+  await page.getByRole("region", { name: "Selected runs" }).waitFor();
 }
 
 interface Found {
@@ -293,7 +293,7 @@ interface Found {
   }[];
 }
 
-test("a long value is shown by its beginning and size, and whole on request", async () => {
+test("a long value is shown as a preview with its size, and in full on request", async () => {
   const [medium, long] = [`${"m".repeat(5000)}end`, `${"x".repeat(900_000)}end`];
   const report = defineWorkflow({ name: "report", version: 1 }, async (ctx) => {
     await ctx.replicatedVar("draft", medium);

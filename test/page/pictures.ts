@@ -63,7 +63,7 @@ async function take(picture: Picture): Promise<void> {
 /** Marks the runs that have failed. */
 async function markFailed(page: Page): Promise<void> {
   for (const workflowId of ["order-48209", "order-48203"]) {
-    await page.getByRole("checkbox", { name: `Mark ${workflowId}` }).check();
+    await page.getByRole("checkbox", { name: `Select ${workflowId}` }).check();
   }
 }
 

@@ -25,7 +25,7 @@ test("the page shows times in the schedule's zone, and links to the run that blo
   const schedules = page.getByRole("region", { name: "Schedules" });
   await schedules.getByText(/^\w{3},? 02:30 Tokyo, in \d/).waitFor();
   const { workflowId = "" } = (await stuck.describe()).skipped ?? {};
-  const skipped = schedules.getByText(/^Skipped \d+ times since .* has not ended$/);
+  const skipped = schedules.getByText(/^Skipped \d+ times since .* is still running$/);
   await skipped.getByRole("link", { name: workflowId }).click();
   await page.getByText('Schedule "stuck" is skipping runs until this run ends').first().waitFor();
 });

@@ -36,7 +36,7 @@ function row(page: Page, workflowId: string) {
   return page.locator("li.run", { has: page.getByText(workflowId, { exact: true }) });
 }
 
-test("what is marked starts again together; a run that refuses says so in its place", async () => {
+test("selected runs are rerun together; a refusal is shown in the run's row", async () => {
   for (let number = 60_003; number < 60_008; number += 1) {
     await place(runtime, orderOf(number, "well"));
     await runtime.getRun(`order-${number}`).terminate();
@@ -47,10 +47,10 @@ test("what is marked starts again together; a run that refuses says so in its pl
   await row(page, "order-60004")
     .getByRole("checkbox")
     .click({ modifiers: ["Shift"] });
-  const bar = page.getByRole("region", { name: "Marked runs" });
-  await bar.getByText("4 marked").waitFor();
+  const bar = page.getByRole("region", { name: "Selected runs" });
+  await bar.getByText("4 selected").waitFor();
   // Actions that do not apply to these runs are not offered.
-  expect(await bar.locator(".actions button").allTextContents()).toEqual(["Start again"]);
+  expect(await bar.locator(".actions button").allTextContents()).toEqual(["Rerun"]);
 
   // Another client starts one of them just before the request.
   await page.route("**/runs/order-60005/rerun**", async (route) => {
@@ -59,10 +59,10 @@ test("what is marked starts again together; a run that refuses says so in its pl
     await runtime.startWorkflow("process_order", order, options);
     await route.continue();
   });
-  await bar.getByRole("button", { name: "Start again" }).click();
-  await page.getByRole("button", { name: "Start 4 runs again" }).click();
-  await bar.getByText("Start again: done for 3 runs, 1 refused").waitFor();
-  await bar.getByText("1 marked").waitFor();
+  await bar.getByRole("button", { name: "Rerun" }).click();
+  await page.getByRole("button", { name: "Rerun 4 runs" }).click();
+  await bar.getByText("Rerun: done for 3 runs, 1 refused").waitFor();
+  await bar.getByText("1 selected").waitFor();
   await page.locator(".says.failed", { hasText: "order-60005" }).waitFor();
   expect((await runtime.getRun("order-60006").describe()).runNumber).toBe(2);
   expect((await runtime.getRun("order-60003").describe()).runNumber).toBe(1);
@@ -74,11 +74,11 @@ test("what is marked starts again together; a run that refuses says so in its pl
   await page.context().close();
 });
 
-test("marked runs are paused, go on, are terminated and start again; how many is asked before the worst", async () => {
+test("selected runs are paused, resumed, terminated and rerun; terminating requires typing their count", async () => {
   for (const number of [70_001, 70_002]) await place(runtime, orderOf(number, "well"));
   const { page } = await openPage(browser, `${server.url}?q=order-7000`);
   await row(page, "order-70002").waitFor();
-  const bar = page.getByRole("region", { name: "Marked runs" });
+  const bar = page.getByRole("region", { name: "Selected runs" });
   const all = async (verb: string, confirm: string | null, count = ""): Promise<void> => {
     await row(page, "order-70001").getByRole("checkbox").check();
     await row(page, "order-70002").getByRole("checkbox").check();
@@ -99,30 +99,30 @@ test("marked runs are paused, go on, are terminated and start again; how many is
   await row(page, "order-70002")
     .getByText(/^Terminated/)
     .waitFor();
-  await all("Start again", "Start 2 runs again");
+  await all("Rerun", "Rerun 2 runs");
   expect((await runtime.getRun("order-70001").describe()).runNumber).toBe(2);
   await page.context().close();
 });
 
-test("marked runs that have failed are forked into their queue", async () => {
+test("selected failed runs are forked into their queue", async () => {
   const declined = orderOf(75_001, "declined");
   await place(runtime, declined);
   await expect(runtime.getRun(declined.orderId).waitForCompletion()).rejects.toThrow();
   const { page } = await openPage(browser, `${server.url}?q=${declined.orderId}`);
   await row(page, declined.orderId).getByRole("checkbox").check();
-  const bar = page.getByRole("region", { name: "Marked runs" });
-  await bar.getByRole("button", { name: "Go on" }).click();
+  const bar = page.getByRole("region", { name: "Selected runs" });
+  await bar.getByRole("button", { name: "Resume from failure" }).click();
   const sent = page.waitForRequest("**/fork**");
   await page
     .getByRole("dialog")
-    .getByRole("button", { name: /^Go on with/ })
+    .getByRole("button", { name: /^Resume 1 run from failure/ })
     .click();
   expect((await sent).postDataJSON()).toEqual({ queued: true });
-  await bar.getByText("Go on: done for 1 run").waitFor();
+  await bar.getByText("Resume from failure: done for 1 run").waitFor();
   await page.context().close();
 });
 
-test("a workflow shows how its runs went, where their time goes, and starts one with an earlier input", async () => {
+test("the workflows page shows run and step statistics, and starts a run with an earlier input", async () => {
   await runtime.runWorkflow("count_stock", "porto", { workflowId: "stock-porto" });
   const { page, complaints } = await openPage(browser, `${server.url}?page=workflows`);
   await page.getByRole("link", { name: /^count_stock/ }).click();
@@ -131,7 +131,7 @@ test("a workflow shows how its runs went, where their time goes, and starts one 
   expect((await cells.allTextContents()).slice(0, 3)).toEqual(["0", "1", "0"]);
   await page.locator(".steps li", { hasText: "count" }).getByText("12 attempts").waitFor();
   await page.getByRole("button", { name: "Start a run" }).click();
-  await page.getByRole("button", { name: "Take that of the newest run" }).click();
+  await page.getByRole("button", { name: "Use the input of the newest run" }).click();
   await expect.poll(() => page.getByLabel(/^Input/).inputValue()).toBe('"porto"');
   await page.getByLabel(/^Workflow id/).fill("stock-faro");
   await page.getByRole("button", { name: "Start", exact: true }).click();
@@ -140,15 +140,15 @@ test("a workflow shows how its runs went, where their time goes, and starts one 
   await page.context().close();
 });
 
-test("a failed run goes on where it has failed, and a run that goes on is forked from a moment", async () => {
+test("a failed run resumes from its failure, and a running one is forked from an event", async () => {
   const declined = orderOf(80_001, "declined");
   const well = orderOf(80_002, "well");
   await place(runtime, declined);
   await place(runtime, well);
   await expect(runtime.getRun(declined.orderId).waitForCompletion()).rejects.toThrow();
   const { page, complaints } = await openPage(browser, `${server.url}?run=${declined.orderId}`);
-  await page.getByRole("button", { name: "Go on", exact: true }).click();
-  await page.getByRole("dialog").getByRole("button", { name: "Go on" }).click();
+  await page.getByRole("button", { name: "Resume from failure", exact: true }).click();
+  await page.getByRole("dialog").getByRole("button", { name: "Resume from failure" }).click();
   await page.getByRole("link", { name: `${declined.orderId} run 1` }).waitFor();
 
   await page.goto(`${server.url}?run=${well.orderId}`);
@@ -162,31 +162,31 @@ test("a failed run goes on where it has failed, and a run that goes on is forked
   await page.context().close();
 });
 
-test("an administrator has another node lead, and removes one", async () => {
+test("an administrator transfers leadership and removes a node", async () => {
   const nodes = await openThreeNodes(join(dataDir, "three"), PACE_MS);
   const [amber] = nodes;
   const served = await serve(amber, { port: 0 });
   const { page, complaints } = await openPage(browser, `${served.url}?page=cluster`);
   const line = (nodeId: string) => page.getByRole("row", { name: nodeId });
-  await page.getByText("3 of 3 voters answer").waitFor();
+  await page.getByText("3 of 3 voters are reachable").waitFor();
   const other = amber.cluster.info().leaderNodeId === "birch" ? "cedar" : "birch";
   await line(other)
-    .getByRole("button", { name: `Have ${other} lead` })
+    .getByRole("button", { name: `Make leader: ${other}` })
     .click();
-  await page.getByRole("button", { name: "Hand over" }).click();
-  await line(other).getByRole("cell", { name: "leads" }).waitFor();
+  await page.getByRole("button", { name: "Transfer" }).click();
+  await line(other).getByRole("cell", { name: "leader", exact: true }).waitFor();
   const third = other === "birch" ? "cedar" : "birch";
   await line(third)
     .getByRole("button", { name: `Remove ${third}` })
     .click();
-  await page.getByLabel(/^Type its name/).fill(third);
-  await page.getByRole("button", { name: "Remove it for ever" }).click();
+  await page.getByLabel(/^Type the node id/).fill(third);
+  await page.getByRole("button", { name: "Remove permanently" }).click();
   await line(third).waitFor({ state: "detached" });
   expect(complaints).toEqual([]);
   await page.context().close();
 });
 
-test("the page of the cluster draws its last minutes", async () => {
+test("the cluster page charts the last minutes", async () => {
   const { page, complaints } = await openPage(browser, `${server.url}?page=cluster`);
   const chart = page.getByRole("figure").filter({ hasText: "Commits per second" });
   // A node takes a sample every 5 s.

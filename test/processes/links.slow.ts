@@ -67,7 +67,7 @@ test("a follower that cannot be dialled is not ready, and reports why", async ()
   await expect
     .poll(info, EVENTUALLY)
     .toContain(
-      `2 of 3 voters answer the leader: the cluster works. Broken links: n1 cannot reach n3 at ${address}; n2 cannot reach n3`,
+      `2 of 3 voters are connected to the leader: the cluster is available. Broken links: n1 cannot reach n3 at ${address}; n2 cannot reach n3`,
     );
   expect(await info()).toMatch(/^n3\s.*\sunreachable/m);
 

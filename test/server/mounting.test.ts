@@ -136,7 +136,7 @@ test("a request from an unknown socket needs auth", async () => {
   const request = new Request("http://localhost/raftwork/api/v1/runs");
   const answer = await served.server.fetch(request);
   expect(answer.status).toBe(403);
-  expect(await answer.text()).toContain("the option auth of serve");
+  expect(await answer.text()).toContain("the auth option of serve");
 });
 
 test("the page also loads its files from a URL without a trailing slash", async () => {

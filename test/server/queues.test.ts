@@ -22,7 +22,7 @@ test("a queue is described, paused, limited and resumed; a run reports that it i
     expect((await served.post("/runs", body)).status).toBe(201);
   }
   const { body: run } = await served.get<RunAnswer>("/runs/2");
-  expect([run.waitingFor, run.standing]).toEqual(["queue", "Waits for its turn in its queue"]);
+  expect([run.waitingFor, run.standing]).toEqual(["queue", "Queued"]);
   expect((await served.post(`${path}/pause`, {})).status).toBe(204);
   const limits = { perKey: { concurrency: 3, rate: { limit: 9, per: "1s" } } };
   expect((await served.post(`${path}/limits`, { limits })).status).toBe(204);

@@ -194,7 +194,7 @@ test.each([
   ["/runs/nobody", 404, "ERR_WORKFLOW_NOT_FOUND", '"nobody"'],
   ["/runs/order%2Fwaits?run=7", 404, "ERR_WORKFLOW_NOT_FOUND", "7"],
   ["/runs?limt=3", 400, "ERR_INVALID_ARGUMENT", "limt in the query to be one of status"],
-  ["/runs?limit=0", 400, "ERR_INVALID_ARGUMENT", "a whole number of 1 to 1000"],
+  ["/runs?limit=0", 400, "ERR_INVALID_ARGUMENT", "an integer from 1 to 1000"],
   ["/runs?status=done", 400, "ERR_INVALID_ARGUMENT", '"running"'],
   ["/runs?startedAfter=day+5", 400, "ERR_INVALID_ARGUMENT", '"day 5"'],
   ["/runs/order%2Fwaits/history?from=1&last=2", 400, "ERR_INVALID_ARGUMENT", "last"],

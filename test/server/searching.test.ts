@@ -51,8 +51,8 @@ test("run counts are grouped by status, workflow or attribute", async () => {
 
 test.each([
   { query: "attribute=customer", says: "name=value" },
-  { query: "attribute=a=1&attribute=a^=b", says: "fits to the others" },
-  { query: "attribute=a>=1&attribute=a>=2", says: "fits to the others" },
+  { query: "attribute=a=1&attribute=a^=b", says: "compatible with the other terms" },
+  { query: "attribute=a>=1&attribute=a>=2", says: "compatible with the other terms" },
   { query: "attribute=total<=200", says: '\\"total<=200\\"' },
   { query: "attribute=customer!=c-7", says: '\\"customer!=c-7\\"' },
   { query: "attribute=!hold=true", says: '\\"!hold=true\\"' },

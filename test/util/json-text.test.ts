@@ -74,7 +74,7 @@ test("a replacement character that is properly encoded is kept", () => {
 test.each([
   ['{"payment":9007199254740993}', 'write it as a string: "9007199254740993"'],
   ["[1,]", "a trailing comma at line 1, column 3"],
-  ["Ada", 'A text needs quotes: "Ada"'],
+  ["Ada", 'A string needs quotes: "Ada"'],
 ])("a field of the page refuses %s", (text, message) => {
   const form = new FormData();
   form.set("input", text);

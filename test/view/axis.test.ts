@@ -21,7 +21,7 @@ describe("a time axis", () => {
     expect(axis.figures.find(({ isLength }) => isLength)?.text).toBe("10 d");
   });
 
-  test("does not fold when nothing worked, or when the pauses are short", () => {
+  test("does not fold when no step ran, or when the idle periods are short", () => {
     expect(axisOf({ from: 0, to: 1e9 }, [], size).segments).toHaveLength(1);
     const busy = [
       { from: 0, to: 100 },
@@ -46,7 +46,7 @@ describe("a time axis", () => {
       idle: 864e6,
       texts: "0, 10 d, 10 d 0:00:05, 10 d 0:00:10, 10 d 0:00:15, 10 d 0:00:20, 10 d 0:00:25",
     },
-  ])("tells times apart after a fold of $idle ms", ({ idle, texts }) => {
+  ])("shows distinct labels after a fold of $idle ms", ({ idle, texts }) => {
     const busy = [
       { from: 0, to: 2000 },
       { from: idle, to: idle + 30_000 },
@@ -55,13 +55,13 @@ describe("a time axis", () => {
     expect(figures.map(({ text }) => text).join(", ")).toBe(texts);
   });
 
-  test("has one figure for a run without any length", () => {
+  test("has one label for a run of zero duration", () => {
     const axis = axisOf({ from: 5, to: 5 }, [], size);
     expect(axis.figures).toEqual([{ at: 0, text: "0", isLength: false }]);
     expect(axis.positionOf(5)).toBe(0);
   });
 
-  test("places every time once, in order, and finds it again", () => {
+  test("maps times to positions in order, and back", () => {
     const span = fc
       .tuple(fc.nat(1e9), fc.nat(1e6))
       .map(([from, took]) => ({ from, to: from + took }));

@@ -15,7 +15,7 @@ const run: StatusInput = {
 const operation = { attempt: 0, nextAttemptAt: null, lastError: null };
 const failing = { key: "step:book#0", kind: "step", lastError: "503", nextAttemptAt: 9000 };
 
-function say(given: Partial<StatusInput>, now = 1000): string {
+function statusText(given: Partial<StatusInput>, now = 1000): string {
   const { mark, text } = summarizeStatus({ ...run, ...given }, now);
   return `${mark}: ${text}`;
 }
@@ -24,72 +24,69 @@ function waitsFor(...operations: readonly { key: string; kind: string; nextAttem
   return { pendingOperations: operations.map((one) => ({ ...operation, ...one })) };
 }
 
-describe("where a run stands", () => {
+describe("run status", () => {
   test.each([
-    ["works: Runs", {}],
-    ["works: Runs charge", waitsFor({ key: "step:charge#0", kind: "step" })],
+    ["works: Running", {}],
+    ["works: Running charge", waitsFor({ key: "step:charge#0", kind: "step" })],
     [
-      "works: Runs load, 2 at once",
+      "works: Running load, 2 in parallel",
       waitsFor({ key: "a#0/step:load#0", kind: "step" }, { key: "a#1/step:load#0", kind: "step" }),
     ],
-    ["waits: Sleeps, 4 s left", waitsFor({ key: "sleep#0", kind: "sleep", nextAttemptAt: 5000 })],
+    ["waits: Sleeping, 4 s left", waitsFor({ key: "sleep#0", kind: "sleep", nextAttemptAt: 5000 })],
     [
-      "waits: Waits for signal go/now and 1 more, 10 d left",
+      "waits: Waiting for signal go/now and 1 more, 10 d left",
       waitsFor(
         { key: "sleep#0", kind: "sleep", nextAttemptAt: 5000 },
         { key: "signal:go%2Fnow#0", kind: "signal", nextAttemptAt: 864e6 },
         { key: "$timeout", kind: "timeout", nextAttemptAt: 2000 },
       ),
     ],
-    ["waits: Begins in 4 s", waitsFor({ key: "$start", kind: "start", nextAttemptAt: 5000 })],
-    ["waits: Begins now", waitsFor({ key: "$start", kind: "start", nextAttemptAt: 1000 })],
-    ["waits: Waits for a condition", waitsFor({ key: "condition#0", kind: "condition" })],
-    ["works: Runs", waitsFor({ key: "var:status#0", kind: "var" })],
-    ["works: Runs", waitsFor({ key: "attributes#0", kind: "attributes" })],
-    ["works: Runs", waitsFor({ key: "patch:tax", kind: "patch" })],
-    ["works: Runs", waitsFor({ key: "send:go#0", kind: "send" })],
-    ["works: Runs", waitsFor({ key: "update:add#0", kind: "update" })],
+    ["waits: Starting in 4 s", waitsFor({ key: "$start", kind: "start", nextAttemptAt: 5000 })],
+    ["waits: Starting now", waitsFor({ key: "$start", kind: "start", nextAttemptAt: 1000 })],
+    ["waits: Waiting for a condition", waitsFor({ key: "condition#0", kind: "condition" })],
+    ["works: Running", waitsFor({ key: "var:status#0", kind: "var" })],
+    ["works: Running", waitsFor({ key: "attributes#0", kind: "attributes" })],
+    ["works: Running", waitsFor({ key: "patch:tax", kind: "patch" })],
+    ["works: Running", waitsFor({ key: "send:go#0", kind: "send" })],
+    ["works: Running", waitsFor({ key: "update:add#0", kind: "update" })],
     [
-      "waits: Waits for signal go",
+      "waits: Waiting for signal go",
       waitsFor({ key: "var:status#0", kind: "var" }, { key: "signal:go#0", kind: "signal" }),
     ],
     ["waits: Paused", { waitingFor: "paused" }],
     ["waits: Paused: stocktaking", { waitingFor: "paused", pauseReason: "stocktaking" }],
     ["look: Paused", { waitingFor: "paused", rootCause: "Error: 503" }],
-    ["look: Cannot go on", { waitingFor: "blocked" }],
-    ["look: No node has its workflow", { waitingFor: "definition" }],
+    ["look: Blocked", { waitingFor: "blocked" }],
+    ["look: Workflow not registered on any node", { waitingFor: "definition" }],
     [
-      "waits: book failed once, tries again in 8 s",
+      "waits: book failed once, retrying in 8 s",
       { pendingOperations: [{ ...failing, attempt: 1 }] },
     ],
     [
-      "look: book failed 4 times, tries again in 8 s",
+      "look: book failed 4 times, retrying in 8 s",
       { pendingOperations: [{ ...failing, attempt: 4 }] },
     ],
     ["done: Completed in 6.7 s", { status: "completed", closedAt: 6700 }],
     ["failed: Failed after 6.7 s", { status: "failed", closedAt: 6700 }],
     ["ended: Cancelled after 20 min", { status: "cancelled", closedAt: 12e5 }],
   ] as const)("%s", (expected, given) => {
-    expect(say(given)).toBe(expected);
+    expect(statusText(given)).toBe(expected);
   });
 
-  test("the error of a failing step stands below the sentence", () => {
-    const { cause } = summarizeStatus(
-      { ...run, pendingOperations: [{ ...failing, attempt: 3 }] },
-      0,
-    );
+  test("the error of a failing step is returned as the cause", () => {
+    const { cause } = summarizeStatus({ ...run, pendingOperations: [{ ...failing, attempt: 3 }] }, 0);
     expect(cause).toBe("503");
   });
 });
 
-test("a list names the error of a run that has failed or cannot go on", () => {
+test("a list names the error of a run that has failed or is blocked", () => {
   const rootCause = "CardError: declined: 4242";
   const failed = summarizeStatus({ ...run, status: "failed", closedAt: 5, rootCause }, 5);
   expect(briefOf(failed)).toBe("declined: 4242");
   expect(briefOf(summarizeStatus({ ...run, waitingFor: "blocked", rootCause }, 5))).toBe(
     "declined: 4242",
   );
-  expect(briefOf(summarizeStatus(run, 5))).toBe("Runs");
+  expect(briefOf(summarizeStatus(run, 5))).toBe("Running");
 });
 
 test.each([
@@ -106,7 +103,7 @@ test.each([
   expect(lengthText(ms)).toBe(expected);
 });
 
-test("events are named as people read them", () => {
+test("events have readable descriptions", () => {
   const event = { index: 0, time: 0 };
   const texts = [
     { type: "RunStart", key: null },
@@ -130,8 +127,8 @@ test("events are named as people read them", () => {
     "reserve in pick 2 done",
     "charge failed",
     "book failed, attempt 2",
-    "sleep is over",
-    "The time of the run is over",
+    "sleep ended",
+    "Run timeout expired",
     "signal delivered",
     "Child ended invoice",
   ]);

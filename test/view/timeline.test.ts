@@ -34,7 +34,7 @@ function text({ rows }: Timeline): string[] {
 }
 
 describe("rows", () => {
-  test("a variable that is being written is no wait", () => {
+  test("a variable that is being written is not shown as a wait", () => {
     const write = {
       key: "var:status#0",
       kind: "var",
@@ -46,7 +46,7 @@ describe("rows", () => {
     expect(text(timelineOf(source, 10))).toEqual([]);
   });
 
-  test("what a forked run has copied took none of its time", () => {
+  test("events copied by a fork take no time", () => {
     const events = history(
       { key: "step:pick#0", time: 40, startedAt: 10 },
       { key: "step:charge#0", time: 1030, startedAt: 1010 },
@@ -57,7 +57,7 @@ describe("rows", () => {
     expect(text(drawn)).toEqual(["pick: work 1000-1000 @0", "charge: work 1010-1030 @0"]);
   });
 
-  test("a real run: its steps, retries, waits and variables, in the order in which they began", async () => {
+  test("a real run: its steps, retries, waits and variables, in start order", async () => {
     let calls = 0;
     const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
       const status = await ctx.replicatedVar("status", "received");
@@ -92,7 +92,7 @@ describe("rows", () => {
     ]);
   });
 
-  test("steps that overlap lie in lanes, those that follow each other in one", () => {
+  test("overlapping steps get separate lanes, consecutive ones share a lane", () => {
     const events = history(
       { key: "a#0/step:load#0", startedAt: 0, time: 10 },
       { key: "a#1/step:load#0", startedAt: 5, time: 20 },
@@ -101,7 +101,7 @@ describe("rows", () => {
     expect(text(draw(events, 30))).toEqual(["a / load: work 0-10 @0, work 5-20 @1, work 10-30 @0"]);
   });
 
-  test("a wait begins where its own branch stood, not where another one did", () => {
+  test("a wait starts at the last event of its own branch", () => {
     const events = history(
       { key: "step:first#0", startedAt: 0, time: 10 },
       { key: "a#0/step:x#0", startedAt: 10, time: 50 },
@@ -110,7 +110,7 @@ describe("rows", () => {
     expect(text(draw(events, 100)).at(-1)).toBe("a / sleep: wait 10-100 @0");
   });
 
-  test("a signal ends a wait; while something works it is a moment", () => {
+  test("a signal ends a wait, and is an instant if a step is running", () => {
     const idle = history({ type: "Signal", key: "go", time: 100 });
     expect(text(draw(idle, 100))).toEqual(["go: wait 0-100 @0"]);
     const busy = history(
@@ -129,7 +129,7 @@ describe("rows", () => {
     expect(text(draw(events, 20))).toEqual(["a: work 0-10 @0", "b: failed 10-20 @0"]);
   });
 
-  test("what a run waits for goes on to now", () => {
+  test("a pending operation extends to the present", () => {
     const pending = { kind: "step", attempt: 0, nextAttemptAt: null, lastError: null };
     const source = {
       startedAt: 0,
@@ -150,7 +150,7 @@ describe("rows", () => {
     );
   });
 
-  test("an update goes from its call to its answer", () => {
+  test("an update spans from its call to its result", () => {
     const events = history(
       { type: "Update", key: "add", time: 10 },
       { type: "UpdateCompleted", key: "update:add#0", time: 30 },

@@ -89,7 +89,7 @@ async function call(url: string, options: RequestInit): Promise<unknown> {
 
 /** `fetch` reports network errors as TypeError. Convert them here, because any other TypeError is a bug in the page. */
 function unreachable(error: unknown): never {
-  throw error instanceof TypeError ? new UnreachableError("The node does not answer.") : error;
+  throw error instanceof TypeError ? new UnreachableError("The node is not responding.") : error;
 }
 
 function queryOf(params: Params): string {

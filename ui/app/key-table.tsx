@@ -14,7 +14,7 @@ export function KeyTable() {
   return (
     <dialog ref={ref} aria-labelledby="keys" onClose={close}>
       <form method="dialog">
-        <h2 id="keys">Keys</h2>
+        <h2 id="keys">Keyboard shortcuts</h2>
         <dl class="keys">
           {KEYS.map(([key, text]) => (
             <div key={key}>

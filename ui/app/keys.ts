@@ -9,13 +9,13 @@ import { address, go, isOpen, runAddress } from "./address.ts";
 export const KEYS = [
   ["/", "search"],
   ["j", "next run"],
-  ["k", "run before"],
-  ["x", "mark the run, for what you do to several"],
-  ["[", "event before"],
-  ["]", "event after"],
-  ["g", "graph or timeline of a graph run"],
+  ["k", "previous run"],
+  ["x", "select the run for a bulk action"],
+  ["[", "previous event"],
+  ["]", "next event"],
+  ["g", "switch between graph and timeline"],
   ["Esc", "back to now"],
-  ["?", "these keys"],
+  ["?", "show shortcuts"],
 ] as const;
 
 /** True while the table is shown. */

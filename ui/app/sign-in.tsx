@@ -16,7 +16,7 @@ export function SignIn() {
       await connect();
     } catch (error) {
       const isWrong = error instanceof ProblemError && error.problem.status === 401;
-      problem.value = isWrong ? "The server does not know this token." : errorText(error);
+      problem.value = isWrong ? "Invalid token." : errorText(error);
     }
   };
   return (
@@ -37,8 +37,7 @@ export function SignIn() {
           Sign in
         </button>
         <p class="hint">
-          Whoever runs this cluster can make one:{" "}
-          <code>raftwork token create NAME --role read</code>
+          An operator can create a token with: <code>raftwork token create NAME --role read</code>
         </p>
       </form>
     </main>

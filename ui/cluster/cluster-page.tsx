@@ -40,19 +40,18 @@ interface Column {
 
 const COLUMNS: readonly Column[] = [
   { title: "Address", text: ({ address }) => address || null },
-  { title: "Role", text: ({ isLeader, role }) => (isLeader ? "leads" : role) },
+  { title: "Role", text: ({ isLeader, role }) => (isLeader ? "leader" : role) },
   {
-    title: "Behind",
+    title: "Lag",
     text: ({ nodeId, isConnected, behind }, brokenLinks) => {
-      if (!isConnected)
-        return hasBrokenLink(brokenLinks, nodeId) ? "unreachable" : "does not answer";
+      if (!isConnected) return hasBrokenLink(brokenLinks, nodeId) ? "unreachable" : "down";
       return behind === null ? null : behind.toLocaleString("en");
     },
   },
   { title: "Version", text: ({ version }) => version },
   { title: "Disk", text: ({ diskBytes }) => (diskBytes === null ? null : byteText(diskBytes)) },
   {
-    title: "Up for",
+    title: "Uptime",
     text: ({ openedAt }) => (openedAt === null ? null : lengthText(now.value - openedAt)),
   },
 ];

@@ -35,17 +35,17 @@ const DRAWINGS: readonly Drawing[] = [
     lines: ({ commits }) => [{ name: "", colour: "--river", figures: commits }],
   },
   {
-    title: "Time of a commit",
+    title: "Commit latency",
     isOfLeader: true,
     text: msText,
     least: 2,
     lines: ({ commitMedianMs, commitHighMs }) => [
-      { name: "half within", colour: "--river", figures: commitMedianMs },
-      { name: "95 % within", colour: "--soft", figures: commitHighMs },
+      { name: "median", colour: "--river", figures: commitMedianMs },
+      { name: "p95", colour: "--soft", figures: commitHighMs },
     ],
   },
   {
-    title: "Log entries behind",
+    title: "Lag in log entries",
     isOfSeveral: true,
     text: countText,
     least: 10,
@@ -84,9 +84,7 @@ export function Figures() {
     <section class="charts" aria-labelledby="charts">
       <h2 id="charts">{time === undefined ? spanText(known.times) : `At ${clockText(time)}`}</h2>
       {known.times.length < 2 ? (
-        <p class="nothing">
-          This node has just begun to note them: the first come in a few seconds.
-        </p>
+        <p class="nothing">No data yet. The first samples arrive in a few seconds.</p>
       ) : (
         DRAWINGS.filter((drawing) => saysSomething(drawing, known)).map((drawing) => (
           <Drawn key={drawing.title} drawing={drawing} answer={known} pointed={pointed} />
@@ -103,9 +101,7 @@ function saysSomething({ isOfSeveral, isOfLeader }: Drawing, answer: FiguresAnsw
 
 function spanText(times: readonly number[]): string {
   const [first = 0] = times;
-  return (times.at(-1) ?? 0) - first > WHOLE_MS
-    ? "The last 15 minutes"
-    : `Since ${clockText(first)}`;
+  return (times.at(-1) ?? 0) - first > WHOLE_MS ? "Last 15 minutes" : `Since ${clockText(first)}`;
 }
 
 interface DrawnProps {

@@ -19,8 +19,8 @@ export function MemberActions({ member }: { readonly member: MemberAnswer }) {
   return (
     <div class="actions">
       {!isLeader && isConnected && role === "voter" && (
-        <button type="button" aria-label={`Have ${nodeId} lead`} onClick={ask("lead")}>
-          Have it lead
+        <button type="button" aria-label={`Make leader: ${nodeId}`} onClick={ask("lead")}>
+          Make leader
         </button>
       )}
       <button type="button" aria-label={`Remove ${nodeId}`} onClick={ask("remove")}>
@@ -28,20 +28,20 @@ export function MemberActions({ member }: { readonly member: MemberAnswer }) {
       </button>
       {asked.value === "lead" && (
         <Dialog
-          title={`Have ${nodeId} lead?`}
-          verb="Hand over"
+          title={`Transfer leadership to ${nodeId}?`}
+          verb="Transfer"
           onClose={ask(null)}
           onSubmit={async () => {
             await send("/cluster/transfer", { to: nodeId });
           }}
         >
-          <p>Steps that run on the leader now get 10 s to end before that.</p>
+          <p>Steps running on the current leader get 10 s to finish first.</p>
         </Dialog>
       )}
       {asked.value === "remove" && (
         <Dialog
           title={`Remove ${nodeId}?`}
-          verb="Remove it for ever"
+          verb="Remove permanently"
           isDanger
           onClose={ask(null)}
           onSubmit={async () => {
@@ -50,10 +50,10 @@ export function MemberActions({ member }: { readonly member: MemberAnswer }) {
           }}
         >
           <p>
-            It is no member from then on, dead or alive, and its data directory is never used again.
+            The node is removed whether it is up or down. Its data directory cannot be used again.
           </p>
           <label>
-            Type its name to go on
+            Type the node id to confirm
             <input name="id" required autocomplete="off" pattern={exactly(nodeId)} />
           </label>
         </Dialog>

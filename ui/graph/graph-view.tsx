@@ -30,7 +30,8 @@ const STATES = [
   ["abandoned", "abandoned"],
 ] as const;
 /** If the graph has not loaded after this time, the timeline is shown instead. */
-const WAIT_MS = 2000;
+const WAIT_MS = 2000; /** Screen reader labels of the states whose CSS class is not the word to read out. */
+const STATE_LABELS: Readonly<Record<string, string>> = { works: "running", waits: "waiting" };
 
 /** Shows the graph or the timeline of one graph run. The layout code is loaded with the first graph. */
 export function GraphView() {
@@ -126,7 +127,7 @@ function Node({ node, graph }: { readonly node: PlacedNode; readonly graph: Grap
   return (
     <button type="button" class={state} style={style} aria-pressed={isChosen} onClick={choose}>
       <span aria-hidden>{name}</span>
-      <i class="unseen">{`${name}, ${state}, ${/^\d/.test(text) ? text : `${begun} times`}`}</i>
+      <i class="unseen">{`${name}, ${STATE_LABELS[state] ?? state}, ${/^\d/.test(text) ? text : `${begun} times`}`}</i>
       {text !== "" && <b aria-hidden>{text}</b>}
     </button>
   );

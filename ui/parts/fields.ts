@@ -16,7 +16,7 @@ export function jsonField(form: FormData, name: string): unknown {
   if (parsed.type === "rounded") throw new JsonError(`This integer is too long: ${parsed.found}`);
   const isMeantAsText = !/^[[{"]/.test(text);
   const help = isMeantAsText
-    ? `A text needs quotes: ${JSON.stringify(text)}`
+    ? `A string needs quotes: ${JSON.stringify(text)}`
     : `It has ${parsed.found}.`;
   throw new JsonError(`This is not valid JSON. ${help}`);
 }

@@ -3,9 +3,9 @@ import type { ComponentChildren } from "preact";
 import type { Mark } from "../../src/view/status.ts";
 
 const NAMES: Readonly<Record<Mark, string>> = {
-  works: "runs",
-  waits: "waits",
-  look: "needs a look",
+  works: "running",
+  waits: "waiting",
+  look: "needs attention",
   failed: "failed",
   done: "completed",
   ended: "ended",

@@ -77,18 +77,18 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
       )}
       {may("fork") && (
         <button type="button" class="main" onClick={ask("fork")}>
-          Go on
+          Resume from failure
         </button>
       )}
       {may("rerun") && (
         <button type="button" onClick={ask("rerun")}>
-          Start again
+          Rerun
         </button>
       )}
       <More>
         {may("pause") && <MenuItem text="Pause" onClick={ask("pause")} />}
         {may("terminate") && <MenuItem text="Terminate" onClick={ask("terminate")} />}
-        <MenuItem text="Copy command for a terminal" onClick={() => void copyCommand()} />
+        <MenuItem text="Copy CLI command" onClick={() => void copyCommand()} />
         <MenuItem text="Download history" onClick={downloadHistory} />
       </More>
       {copied.value && (
@@ -158,12 +158,7 @@ function Question({ asked, run, onClose }: QuestionProps) {
       await refresh();
     };
     return (
-      <Dialog
-        title={`Start ${run.workflowId} again?`}
-        verb="Start again"
-        onSubmit={submit}
-        onClose={onClose}
-      >
+      <Dialog title={`Rerun ${run.workflowId}?`} verb="Rerun" onSubmit={submit} onClose={onClose}>
         <p>{CHANGE_WORDS.rerun.text}</p>
       </Dialog>
     );
@@ -174,13 +169,13 @@ function Question({ asked, run, onClose }: QuestionProps) {
 function TypedId({ workflowId }: { readonly workflowId: string }) {
   return (
     <label>
-      Type its id to go on
+      Type the workflow id to confirm
       <input
         name="id"
         required
         autocomplete="off"
         pattern={exactly(workflowId)}
-        title="The id of the run"
+        title="The run's workflow id"
       />
     </label>
   );
@@ -189,7 +184,7 @@ function TypedId({ workflowId }: { readonly workflowId: string }) {
 function Reason() {
   return (
     <label>
-      Reason, for those who come after you
+      Reason (optional)
       <input name="reason" autocomplete="off" />
     </label>
   );
@@ -220,7 +215,7 @@ function SignalFields({ run }: { readonly run: RunAnswer }) {
         )}
       </label>
       <label>
-        Payload as JSON; empty for none
+        Payload (JSON, optional)
         <textarea name="payload" rows={5} spellcheck={false} />
       </label>
     </>

@@ -11,32 +11,32 @@ export interface ChangeWords {
 
 /** Texts by action. */
 export const CHANGE_WORDS: Readonly<Record<Change, ChangeWords>> = {
-  retry: { name: "Try again now", text: "", several: (runs) => `Try ${runs} again` },
+  retry: { name: "Retry now", text: "", several: (runs) => `Retry ${runs}` },
   resume: { name: "Resume", text: "", several: (runs) => `Resume ${runs}` },
   pause: {
     name: "Pause",
-    text: "No step begins and no timer fires until somebody resumes it. Signals wait.",
+    text: "No step starts and no timer fires until the run is resumed. Signals are buffered.",
     several: (runs) => `Pause ${runs}`,
   },
   cancel: {
     name: "Cancel",
-    text: "The run is asked to end. Its function may still clean up.",
+    text: "Requests cancellation. The workflow function can still clean up.",
     several: (runs) => `Cancel ${runs}`,
   },
   terminate: {
     name: "Terminate",
-    text: "The run ends at once. None of its code runs afterwards, so nothing is cleaned up.",
+    text: "The run ends immediately. None of its code runs afterwards, so nothing is cleaned up.",
     several: (runs) => `Terminate ${runs}`,
   },
   fork: {
-    name: "Go on",
-    text: "A new run begins with the same id, where this one has failed. What had ended before does not run again. If its workflow has a queue, it waits there for its turn.",
-    several: (runs) => `Go on with ${runs}`,
+    name: "Resume from failure",
+    text: "A new run with the same id starts from the failure. Completed steps do not run again. If the workflow has a queue, the new run is queued.",
+    several: (runs) => `Resume ${runs} from failure`,
   },
   rerun: {
-    name: "Start again",
-    text: "A new run begins with the same id and input. All its steps run anew.",
-    several: (runs) => `Start ${runs} again`,
+    name: "Rerun",
+    text: "A new run starts with the same id and input. All steps run again.",
+    several: (runs) => `Rerun ${runs}`,
   },
 };
 

@@ -38,18 +38,21 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
   };
   return (
     <Dialog
-      title={event === null ? `Go on with ${workflowId}?` : `Fork before "${eventText(event)}"?`}
-      verb={event === null ? "Go on" : "Fork"}
+      title={
+        event === null ? `Resume ${workflowId} from failure?` : `Fork before "${eventText(event)}"?`
+      }
+      verb={event === null ? "Resume from failure" : "Fork"}
       onSubmit={submit}
       onClose={onClose}
     >
       <p>
-        A new run begins with copies of all that had ended{" "}
-        {event === null ? "before the failure" : "before this event"}. That does not run again; what
-        follows does.
+        A new run starts with the results of the steps completed{" "}
+        {event === null ? "before the failure" : "before this event"}. Only the later steps run
+        again.
       </p>
       <label>
-        Workflow id{status === "running" ? ", as this run goes on" : "; empty for the same"}
+        Workflow id
+        {status === "running" ? " (required while this run is running)" : " (default: the same)"}
         <input
           name="id"
           autocomplete="off"
@@ -67,7 +70,7 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
       </label>
       <label class="check">
         <input type="checkbox" name="signals" checked />
-        Send it the signals that came later, too
+        Also copy the signals received later
       </label>
     </Dialog>
   );

@@ -33,7 +33,7 @@ const AHEAD = 40;
 
 const SHOWS: readonly (readonly [Show, string])[] = [
   ["all", "All"],
-  ["look", "Needs a look"],
+  ["look", "Needs attention"],
   ["running", "Running"],
   ["ended", "Ended"],
 ];
@@ -48,11 +48,11 @@ export function RunList() {
         id="search"
         type="search"
         value={q}
-        placeholder="Find by id, workflow or attribute=value"
-        aria-label="Find runs by id, workflow or attribute=value"
+        placeholder="Search by id, workflow or attribute=value"
+        aria-label="Search runs by id, workflow or attribute=value"
         onInput={(event) => go({ q: event.currentTarget.value.trim() }, { isStep: false })}
       />
-      <nav class="shows" aria-label="Which runs">
+      <nav class="shows" aria-label="Filter runs">
         {SHOWS.map(([name, text]) => (
           <a
             key={name}
@@ -170,9 +170,9 @@ function Lines() {
       </ul>
       {mayFindMore.value && (
         <p class="nothing">
-          {all.length === 0 ? "None of the newest runs fits. " : "Older runs may fit, too. "}
+          {all.length === 0 ? "No recent runs match. " : "Older runs may also match. "}
           <button type="button" class="plain" onClick={loadMore}>
-            Look further back
+            Search older runs
           </button>
         </p>
       )}
@@ -195,13 +195,10 @@ function Heading({ text, show }: { readonly text: string; readonly show: Show | 
 
 function Nothing() {
   const { q, show } = address.value;
-  if (termsIn(q) !== null) return <p class="nothing">No run has such attributes.</p>;
-  if (q !== "")
-    return (
-      <p class="nothing">No run has an id that begins with this, or a workflow of that name.</p>
-    );
-  if (show === "look") return <p class="nothing">All is well: no run needs a look.</p>;
-  return <p class="nothing">There are no runs here yet. They appear as soon as they start.</p>;
+  if (termsIn(q) !== null) return <p class="nothing">No runs match these attributes.</p>;
+  if (q !== "") return <p class="nothing">No runs match this id prefix or workflow name.</p>;
+  if (show === "look") return <p class="nothing">No runs need attention.</p>;
+  return <p class="nothing">No runs yet. They appear as soon as they start.</p>;
 }
 
 function Row({ row }: { readonly row: RunRow }) {
@@ -214,7 +211,7 @@ function Row({ row }: { readonly row: RunRow }) {
         type="checkbox"
         class="pick"
         tabIndex={-1}
-        aria-label={`Mark ${row.workflowId}`}
+        aria-label={`Select ${row.workflowId}`}
         checked={marked.value.has(key)}
         onClick={(event) => toggle(row, event.shiftKey)}
       />

@@ -38,9 +38,9 @@ export function MarkedBar() {
     else asked.value = change;
   };
   return (
-    <section class="marked" aria-label="Marked runs">
+    <section class="marked" aria-label="Selected runs">
       <header>
-        <b>{size === 0 ? "None marked" : `${size.toLocaleString("en")} marked`}</b>
+        <b>{size === 0 ? "None selected" : `${size.toLocaleString("en")} selected`}</b>
         {!isBusy && size > 0 && <MarkAll isLoading={isLoading} />}
         {!isBusy && !isLoading.value && (
           <button type="button" class="plain" onClick={clearMarks}>
@@ -106,8 +106,8 @@ function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
     <>
       <button type="button" class="plain" disabled={isWaiting} onClick={mark}>
         {isTooMany && !isComplete
-          ? `Mark ${size.toLocaleString("en")} listed of ${totalText}`
-          : `Mark all ${totalText}`}
+          ? `Select ${size.toLocaleString("en")} listed of ${totalText}`
+          : `Select all ${totalText}`}
       </button>
       {problem.value !== "" && <span class="problem">{problem}</span>}
     </>
@@ -139,7 +139,7 @@ function Progress({ doing }: { readonly doing: Work }) {
   const well = isOver
     ? `${name}: done for ${runsText(done - failed)}`
     : `${name}: ${done} of ${all}`;
-  const left = isOver && done < all ? `, ${all - done} left alone` : "";
+  const left = isOver && done < all ? `, ${all - done} skipped` : "";
   return (
     <div class="progress">
       <p role="status">
@@ -187,7 +187,7 @@ function Question({ change, onClose }: QuestionProps) {
       <p>{text}</p>
       {isDanger && (
         <label>
-          Type {count} to go on
+          Type {count} to confirm
           <input
             name="count"
             required
@@ -199,7 +199,7 @@ function Question({ change, onClose }: QuestionProps) {
       )}
       {change !== "rerun" && change !== "fork" && (
         <label>
-          Reason, for those who come after you
+          Reason (optional)
           <input name="reason" autocomplete="off" />
         </label>
       )}

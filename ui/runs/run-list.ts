@@ -68,11 +68,11 @@ export const lines: ReadonlySignal<readonly Line[]> = computed(() => {
   if (top.length === 0) return rest;
   const hasMore = (looking.value?.rows.value.length ?? 0) > LOOK_MAX;
   return [
-    { type: "heading", text: "Needs a look", show: hasMore ? "look" : null },
+    { type: "heading", text: "Needs attention", show: hasMore ? "look" : null },
     ...top.map((row): Line => ({ type: "run", row })),
     ...(rest.length === 0
       ? []
-      : [{ type: "heading", text: "Everything else, newest first", show: null } as const]),
+      : [{ type: "heading", text: "Other runs, newest first", show: null } as const]),
     ...rest,
   ];
 });

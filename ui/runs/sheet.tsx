@@ -33,7 +33,7 @@ export function Sheet() {
 
 function NoRun() {
   if (address.value.run === null)
-    return <p class="hint">Choose a run to see what it did, and when.</p>;
+    return <p class="hint">Select a run to see its timeline and history.</p>;
   return runError.value === null ? (
     <Loading />
   ) : (
@@ -77,13 +77,13 @@ function Others({ run }: { readonly run: RunAnswer }) {
   const newest = { run: workflowId, number: null, at: null };
   return (
     <>
-      {forkedFrom !== null && <Fork text="goes on from" {...forkedFrom} />}
-      {forkedTo !== null && <Fork text="goes on as" {...forkedTo} />}
+      {forkedFrom !== null && <Fork text="forked from" {...forkedFrom} />}
+      {forkedTo !== null && <Fork text="forked to" {...forkedTo} />}
       {runNumber > 1 && (
         <>
           {" · "}
           <a href={linkTo(before)} onClick={follow(before)}>
-            run before
+            previous run
           </a>
         </>
       )}

@@ -78,7 +78,7 @@ export function TimelineView() {
             limit.value *= 4;
           }}
         >
-          Show more of {Math.max(hidden, 1)} other rows
+          Show more rows ({Math.max(hidden, 1)} hidden)
         </button>
       )}
     </section>

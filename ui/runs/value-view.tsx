@@ -123,5 +123,5 @@ function textOf(event: HistoryEventAnswer): string {
   const error = errorOfEvent(event);
   if (error !== null) return error;
   if (value !== undefined) return prettyText(value);
-  return run.value?.areValuesHidden === true ? "Values are hidden here." : "Nothing";
+  return run.value?.areValuesHidden === true ? "Values are hidden." : "No value";
 }

@@ -28,7 +28,9 @@ export function VariablesView() {
           </button>
         )}
       </header>
-      {rows.length === 0 && <p class="nothing">{moment === null ? "It has none." : "None yet."}</p>}
+      {rows.length === 0 && (
+        <p class="nothing">{moment === null ? "No variables." : "None yet."}</p>
+      )}
       <Values rows={rows} />
       <Given title="Attributes" values={run.value?.attributes} isSearchable />
       <Given title="Memo" values={run.value?.memo} />
@@ -81,7 +83,11 @@ function Values({ rows, isSearchable }: ValuesProps) {
             <dt>{name}</dt>
             <dd>
               {isSearchable === true && isPlain ? (
-                <a href={linkTo(alike)} onClick={follow(alike)} title="Show runs with the same">
+                <a
+                  href={linkTo(alike)}
+                  onClick={follow(alike)}
+                  title="Show runs with the same value"
+                >
                   {text}
                 </a>
               ) : (

@@ -134,7 +134,7 @@ function Skipped({ schedule }: { readonly schedule: ScheduleAnswer }) {
       <a href={linkTo(target)} onClick={follow(target)}>
         {workflowId}
       </a>{" "}
-      has not ended
+      is still running
     </div>
   );
 }

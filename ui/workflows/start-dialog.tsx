@@ -52,7 +52,7 @@ export function StartDialog({ workflow, onClose }: StartProps) {
         </select>
       </label>
       <label>
-        Workflow id; empty for a new one
+        Workflow id (default: generated)
         <input name="id" autocomplete="off" />
       </label>
       <Input workflowName={workflow.name} />
@@ -77,12 +77,12 @@ function Input({ workflowName }: { readonly workflowName: string }) {
   return (
     <div class="field">
       <label>
-        Input as JSON; empty for none
+        Input (JSON, optional)
         <textarea ref={field} name="input" rows={7} spellcheck={false} />
       </label>
       {me.value?.areValuesHidden !== true && (
         <button type="button" class="plain" onClick={() => void take()}>
-          Take that of the newest run
+          Use the input of the newest run
         </button>
       )}
       {problem.value !== null && <span class="hint"> {problem}</span>}

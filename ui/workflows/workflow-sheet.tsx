@@ -30,7 +30,11 @@ export function WorkflowSheet({ workflow, since }: WorkflowProps) {
       <header class="title">
         <div>
           <h1>{name}</h1>
-          <p>{isAnywhere ? nodesText(workflow) : "No node has it, so its runs wait"}</p>
+          <p>
+            {isAnywhere
+              ? nodesText(workflow)
+              : "Not registered on any node, so its runs are waiting"}
+          </p>
         </div>
         <div class="actions">
           {mayOperate.value && isAnywhere && (
@@ -45,13 +49,13 @@ export function WorkflowSheet({ workflow, since }: WorkflowProps) {
             </button>
           )}
           <a class="button" href={linkTo(runs)} onClick={follow(runs)}>
-            Show its runs
+            Show runs
           </a>
         </div>
       </header>
-      <h2>{isDay ? "In the last day" : `Since ${clockText(since)}`}</h2>
+      <h2>{isDay ? "Last 24 hours" : `Since ${clockText(since)}`}</h2>
       <Versions workflow={workflow} />
-      <h2>Where time goes</h2>
+      <h2>Time per step</h2>
       {steps.length === 0 ? <p class="nothing">No step has ended yet.</p> : <Steps steps={steps} />}
       <Schedules workflowName={name} />
       <NewestRuns workflow={workflow} />
@@ -84,18 +88,18 @@ function Versions({ workflow: { versions } }: Pick<WorkflowProps, "workflow">) {
             <th>Completed</th>
             <th>Failed</th>
             <th>
-              <abbr title="Half of the newest completed runs took no longer">Median</abbr>
+              <abbr title="Median duration of recent completed runs">Median</abbr>
             </th>
             <th>
-              <abbr title="95 of 100 of the newest completed runs took no longer">95 %</abbr>
+              <abbr title="95th percentile duration of recent completed runs">p95</abbr>
             </th>
             <th>
-              <abbr title="Median and 95 % of the time in a start delay, debounce or queue">
+              <abbr title="Median and p95 of the time in a start delay, debounce or queue">
                 Wait
               </abbr>
             </th>
             <th>
-              <abbr title="Median and 95 % of the time after that wait">Execution</abbr>
+              <abbr title="Median and p95 of the time after that wait">Execution</abbr>
             </th>
             <th>Nodes</th>
           </tr>

@@ -98,6 +98,6 @@ function versionsText(versions: WorkflowAnswer["versions"]): string {
   const [newest, ...older] = versions.map(({ version }) => version);
   if (older.length === 0) return `version ${newest}`;
   return older.length > 3
-    ? `version ${newest} and ${older.length} older ones`
+    ? `version ${newest} and ${older.length} older`
     : `versions ${newest}, ${older.join(", ")}`;
 }
