@@ -64,8 +64,8 @@ test("runs are listed with their status", async () => {
     "order/fails",
     "order/completes",
   ]);
-  expect(all.runs[0]?.standing).toMatch(/sleeps/i);
-  expect(all.runs[1]?.standing).toMatch(/waits for signal go/i);
+  expect(all.runs[0]?.standing).toMatch(/sleeping/i);
+  expect(all.runs[1]?.standing).toMatch(/waiting for signal go/i);
   expect(all.runs[2]?.rootCause).toBe("RangeError: no luck");
 });
 
