@@ -4,13 +4,13 @@ import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { address, follow, linkTo } from "./app/address.ts";
 import { slowReads } from "./app/api.ts";
-import { KeyTable } from "./app/key-table.tsx";
-import { areKeysShown, listenToKeys } from "./app/keys.ts";
+import { areShortcutsShown, listenToKeys } from "./app/keys.ts";
 import { connect, connection, isSignedOut, me, signOut } from "./app/live.ts";
+import { ShortcutsDialog } from "./app/shortcuts-dialog.tsx";
 import { SignIn } from "./app/sign-in.tsx";
 import { ClusterPage } from "./cluster/cluster-page.tsx";
 import { cluster, watchCluster } from "./cluster/cluster-state.ts";
-import { Raft } from "./parts/marks.tsx";
+import { Raft } from "./parts/icons.tsx";
 import { RunsPage } from "./runs/runs-page.tsx";
 import { WorkflowsPage } from "./workflows/workflows-page.tsx";
 
@@ -79,7 +79,7 @@ function App() {
       {page === "runs" && <RunsPage />}
       {page === "workflows" && <WorkflowsPage />}
       {page === "cluster" && <ClusterPage />}
-      {areKeysShown.value && <KeyTable />}
+      {areShortcutsShown.value && <ShortcutsDialog />}
     </>
   );
 }

@@ -51,7 +51,7 @@ test("a failing run can be found, diagnosed and retried", async () => {
   await place(runtime, orderOf(50_001, "stuck"));
   const { page, complaints } = await openPage(browser, server.url);
   await row(page, "order-50001").click();
-  const sentence = page.locator(".says-why");
+  const sentence = page.locator(".status-banner");
   await sentence.getByText(/book_carrier failed [3-9]/).waitFor();
   await sentence.getByText("api.parcelhub.test answered 503").waitFor();
 
@@ -87,7 +87,7 @@ test("a failing run can be found, diagnosed and retried", async () => {
 test("a run is paused, resumed, cancelled, rerun and terminated; terminating requires typing its id", async () => {
   await place(runtime, orderOf(50_002, "well"));
   const { page, complaints } = await openPage(browser, `${server.url}?run=order-50002`);
-  const sentence = page.locator(".says-why");
+  const sentence = page.locator(".status-banner");
   await page.getByRole("button", { name: "More actions" }).click();
   await page.getByRole("button", { name: "Pause", exact: true }).click();
   await page.getByLabel(/^Reason/).fill("stocktaking");
@@ -151,7 +151,7 @@ test("the page reports a lost connection, and reconnects when the node is back",
   await page.getByText("Live", { exact: true }).waitFor();
   await runtime.getRun("refund-48117").signal("approved", true);
   await page
-    .locator(".says-why")
+    .locator(".status-banner")
     .getByText(/^Completed in/)
     .waitFor();
   await page.context().close();
@@ -238,7 +238,7 @@ describe.each([
     for (const [address, prepare] of STATES) {
       await page.goto(server.url + address);
       await page.addScriptTag({ content: axe });
-      await page.locator(".row:visible, .says-why:visible, table:visible").first().waitFor();
+      await page.locator(".row:visible, .status-banner:visible, table:visible").first().waitFor();
       await prepare?.(page);
       const { violations, isWide } = await page.evaluate(async () => {
         const { axe: run } = globalThis as unknown as { axe: { run: () => Promise<Found> } };

@@ -63,7 +63,7 @@ test("selected runs are rerun together; a refusal is shown in the run's row", as
   await page.getByRole("button", { name: "Rerun 4 runs" }).click();
   await bar.getByText("Rerun: done for 3 runs, 1 refused").waitFor();
   await bar.getByText("1 selected").waitFor();
-  await page.locator(".says.failed", { hasText: "order-60005" }).waitFor();
+  await page.locator(".summary.failed", { hasText: "order-60005" }).waitFor();
   expect((await runtime.getRun("order-60006").describe()).runNumber).toBe(2);
   expect((await runtime.getRun("order-60003").describe()).runNumber).toBe(1);
 

@@ -61,9 +61,12 @@ export function isOpen({ workflowId, runNumber, isNewest }: RunRow): boolean {
 }
 
 /** Navigates. With `isStep: false`, replaces the browser's history entry instead of adding one. */
-export function go(changes: Partial<Address>, { isStep = true }: { isStep?: boolean } = {}): void {
+export function navigate(
+  changes: Partial<Address>,
+  { addsHistoryEntry = true }: { addsHistoryEntry?: boolean } = {},
+): void {
   const url = linkTo(changes);
-  if (isStep) history.pushState(null, "", url);
+  if (addsHistoryEntry) history.pushState(null, "", url);
   else history.replaceState(null, "", url);
   address.value = read(location.search);
 }
@@ -73,7 +76,7 @@ export function follow(changes: Partial<Address>): (event: MouseEvent) => void {
   return (event) => {
     if (event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey) return;
     event.preventDefault();
-    go(changes);
+    navigate(changes);
   };
 }
 

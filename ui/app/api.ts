@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import type { AsOf, ProblemAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { heardTime } from "./clock.ts";
+import { syncClock } from "./clock.ts";
 
 /** Base URL of the API. It is relative to this script, so it does not depend on the page's URL. */
 export const API: string = new URL("api/v1", import.meta.url).href;
@@ -41,7 +41,7 @@ export async function read<T extends object>(
   }, SLOW_MS);
   try {
     const answer = (await call(path + queryOf(params), { signal: abortSignal })) as T;
-    if ("asOf" in answer) heardTime((answer.asOf as AsOf).time);
+    if ("asOf" in answer) syncClock((answer.asOf as AsOf).time);
     return answer;
   } finally {
     clearTimeout(timer);
@@ -93,10 +93,12 @@ function unreachable(error: unknown): never {
 }
 
 function queryOf(params: Params): string {
-  const given = Object.entries(params).flatMap(([name, value]) =>
+  const entries = Object.entries(params).flatMap(([name, value]) =>
     [value].flat().map((one) => [name, one] as const),
   );
-  const kept = given.filter(([, value]) => value !== null && value !== "");
-  const text = new URLSearchParams(kept.map(([name, value]) => [name, String(value)])).toString();
+  const nonEmpty = entries.filter(([, value]) => value !== null && value !== "");
+  const text = new URLSearchParams(
+    nonEmpty.map(([name, value]) => [name, String(value)]),
+  ).toString();
   return text === "" ? "" : `?${text}`;
 }

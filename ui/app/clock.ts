@@ -16,7 +16,7 @@ setInterval(() => {
 }, TICK_MS);
 
 /** Updates the estimate with the time that a response carries. */
-export function heardTime(time: number): void {
+export function syncClock(time: number): void {
   const ahead = time - Date.now();
   // The cluster's clock was set back, or this machine was asleep.
   const isOther = ahead < aheadMs - 60_000;

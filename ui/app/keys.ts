@@ -1,9 +1,9 @@
 /** Keyboard shortcuts. They are ignored in form fields and dialogs, and with Ctrl, Meta or Alt. */
 import { signal } from "@preact/signals";
-import { isGraph, switchDrawing } from "../graph/graph-run.ts";
+import { isGraph, toggleTimeline } from "../graph/graph-run.ts";
 import { events } from "../runs/open-run.ts";
 import { lines } from "../runs/run-list.ts";
-import { address, go, isOpen, runAddress } from "./address.ts";
+import { address, isOpen, navigate, runAddress } from "./address.ts";
 
 /** The shortcuts and their descriptions, for the table that `?` shows. */
 export const KEYS = [
@@ -19,15 +19,14 @@ export const KEYS = [
 ] as const;
 
 /** True while the table is shown. */
-export const areKeysShown = signal(false);
+export const areShortcutsShown = signal(false);
 
 /** Installs the key handler and returns a function that removes it. */
 export function listenToKeys(): () => void {
   const pressed = (event: KeyboardEvent): void => {
     const target = event.target as HTMLElement;
-    const isWriting =
-      target.matches("input, textarea, select") || target.closest("dialog") !== null;
-    if (isWriting || event.ctrlKey || event.metaKey || event.altKey) return;
+    const isTyping = target.matches("input, textarea, select") || target.closest("dialog") !== null;
+    if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
     if (act(event.key)) event.preventDefault();
   };
   addEventListener("keydown", pressed);
@@ -37,16 +36,16 @@ export function listenToKeys(): () => void {
 }
 
 function act(key: string): boolean {
-  if (key === "?") areKeysShown.value = true;
+  if (key === "?") areShortcutsShown.value = true;
   else if (address.peek().page !== "runs") return false;
   else if (key === "/") document.getElementById("search")?.focus();
   else if (key === "j") nextRun(1);
   else if (key === "k") nextRun(-1);
-  else if (key === "x") markRun();
+  else if (key === "x") selectRun();
   else if (key === "]") nextEvent(1);
   else if (key === "[") nextEvent(-1);
-  else if (key === "g" && isGraph.peek()) switchDrawing();
-  else if (key === "Escape") go({ at: null }, { isStep: false });
+  else if (key === "g" && isGraph.peek()) toggleTimeline();
+  else if (key === "Escape") navigate({ at: null }, { addsHistoryEntry: false });
   else return false;
   return true;
 }
@@ -55,11 +54,11 @@ function nextRun(by: 1 | -1): void {
   const rows = lines.peek().flatMap((line) => (line.type === "run" ? [line.row] : []));
   const at = rows.findIndex(isOpen);
   const row = rows[at < 0 ? 0 : at + by];
-  if (row !== undefined) go(runAddress(row), { isStep: false });
+  if (row !== undefined) navigate(runAddress(row), { addsHistoryEntry: false });
 }
 
-/** Toggles the mark of the focused run, or otherwise of the open run. */
-function markRun(): void {
+/** Toggles the selection of the focused run, or otherwise of the open run. */
+function selectRun(): void {
   const row =
     document.activeElement?.closest("li.run") ??
     document.querySelector(".row[aria-current]")?.closest("li.run");
@@ -69,5 +68,5 @@ function markRun(): void {
 function nextEvent(by: 1 | -1): void {
   const { length } = events.peek();
   const at = (address.peek().at ?? length) + by;
-  if (at >= 0) go({ at: at < length ? at : null }, { isStep: false });
+  if (at >= 0) navigate({ at: at < length ? at : null }, { addsHistoryEntry: false });
 }

@@ -5,12 +5,12 @@
 import { computed, signal } from "@preact/signals";
 import type { ChangesEvent, MeAnswer } from "../../src/server/answers.ts";
 import { API, ProblemError, read, send } from "./api.ts";
-import { heardTime } from "./clock.ts";
+import { syncClock } from "./clock.ts";
 
 /** State of the page's connection to its node. */
 export type Connection = "connecting" | "live" | "lost";
 
-const AGAIN_MS = 1000;
+const RECONNECT_MS = 1000;
 
 /** The current connection state. */
 export const connection = signal<Connection>("connecting");
@@ -69,7 +69,7 @@ function open(): void {
   source = opened;
   opened.addEventListener("changes", (event: MessageEvent<string>) => {
     const change = JSON.parse(event.data) as ChangesEvent;
-    heardTime(change.asOf.time);
+    syncClock(change.asOf.time);
     connection.value = "live";
     for (const listener of listeners) listener(change);
   });
@@ -82,5 +82,5 @@ function open(): void {
 function lost(): void {
   if (!isSignedOut.value) connection.value = "lost";
   clearTimeout(timer);
-  if (!isSignedOut.value) timer = setTimeout(() => void connect(), AGAIN_MS);
+  if (!isSignedOut.value) timer = setTimeout(() => void connect(), RECONNECT_MS);
 }

@@ -1,7 +1,7 @@
 /** The sign-in form, which exchanges a token for a session cookie. */
 import { useSignal } from "@preact/signals";
 import { textField } from "../parts/fields.ts";
-import { Raft } from "../parts/marks.tsx";
+import { Raft } from "../parts/icons.tsx";
 import { errorText, ProblemError, send } from "./api.ts";
 import { connect } from "./live.ts";
 

@@ -27,14 +27,14 @@ export interface ChartOptions {
 
 /** Longest and shortest time span of a chart, in s. */
 const SPAN_S = 15 * 60;
-const SPAN_LEAST_S = 60;
+const SPAN_MIN_S = 60;
 const HEIGHT = 150;
 const CLOCK = new Intl.DateTimeFormat("en-GB", { hour: "2-digit", minute: "2-digit" });
 /** Charts with the same key share their cursor. */
 const SYNC = { key: "cluster" };
 
 /** Snaps the cursor to the sample whose values are shown. */
-function toMoment(plot: uPlot, left: number, top: number): [number, number] {
+function snapToSample(plot: uPlot, left: number, top: number): [number, number] {
   const time = plot.data[0][plot.posToIdx(left)];
   return [left < 0 || time === undefined ? left : plot.valToPos(time, "x"), top];
 }
@@ -55,7 +55,7 @@ export class Chart {
       this.#plot?.setSize({ width: element.clientWidth, height: HEIGHT });
     });
     this.#observer.observe(element);
-    this.#theme.addEventListener("change", this.#drawAnew);
+    this.#theme.addEventListener("change", this.#redraw);
   }
 
   /** Replaces the data. */
@@ -66,19 +66,19 @@ export class Chart {
       data.lines.every(({ colour }, at) => colour === this.#data.lines[at]?.colour);
     this.#data = data;
     if (isSame) this.#plot?.setData(this.#columns());
-    else this.#drawAnew();
+    else this.#redraw();
   }
 
   /** Removes the chart from the page. */
   close(): void {
     this.#observer.disconnect();
-    this.#theme.removeEventListener("change", this.#drawAnew);
+    this.#theme.removeEventListener("change", this.#redraw);
     this.#plot?.destroy();
     this.#plot = null;
   }
 
   /** Recreates the plot with the current theme's colours. */
-  readonly #drawAnew = (): void => {
+  readonly #redraw = (): void => {
     this.#plot?.destroy();
     const { text, least, onPoint } = this.#options;
     const style = getComputedStyle(document.documentElement);
@@ -96,12 +96,12 @@ export class Chart {
           drag: { x: false, y: false },
           sync: SYNC,
           points: { size: 7 },
-          move: toMoment,
+          move: snapToSample,
         },
         scales: {
           x: {
             range: (_plot, from, to) => [
-              Math.max(to - SPAN_S, Math.min(from, to - SPAN_LEAST_S)),
+              Math.max(to - SPAN_S, Math.min(from, to - SPAN_MIN_S)),
               to,
             ],
           },

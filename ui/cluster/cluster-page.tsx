@@ -6,7 +6,7 @@ import { hasBrokenLink } from "../../src/view/cluster.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { now } from "../app/clock.ts";
 import { me } from "../app/live.ts";
-import { Loading } from "../parts/marks.tsx";
+import { Loading } from "../parts/icons.tsx";
 import { cluster } from "./cluster-state.ts";
 import { Figures } from "./figures.tsx";
 import { MemberActions } from "./member-actions.tsx";
@@ -73,14 +73,14 @@ function Members({ members, brokenLinks }: Pick<ClusterAnswer, "members" | "brok
             ))}
             {mayChange && (
               <th>
-                <span class="unseen">Actions</span>
+                <span class="visually-hidden">Actions</span>
               </th>
             )}
           </tr>
         </thead>
         <tbody>
           {members.map((member) => (
-            <tr key={member.nodeId} class={member.isConnected ? undefined : "gone"}>
+            <tr key={member.nodeId} class={member.isConnected ? undefined : "down"}>
               <th scope="row">{member.nodeId}</th>
               {columns.map(({ title, text }) => (
                 <td key={title}>{text(member, brokenLinks) ?? "–"}</td>

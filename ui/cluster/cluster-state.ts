@@ -13,13 +13,13 @@ export const cluster = signal<ClusterAnswer | null>(null);
 /** Keeps `cluster` up to date until the returned function is called. */
 export function watchCluster(): () => void {
   const stopListening = onChanges((change) => {
-    if (change.cluster) void ask();
+    if (change.cluster) void load();
   });
-  const stopAsking = effect(() => {
+  const stopLoading = effect(() => {
     if (address.value.page !== "cluster") return undefined;
-    void ask();
+    void load();
     const timer = setInterval(() => {
-      if (!document.hidden) void ask();
+      if (!document.hidden) void load();
     }, PERIOD_MS);
     return () => {
       clearInterval(timer);
@@ -27,11 +27,11 @@ export function watchCluster(): () => void {
   });
   return () => {
     stopListening();
-    stopAsking();
+    stopLoading();
   };
 }
 
-async function ask(): Promise<void> {
+async function load(): Promise<void> {
   try {
     cluster.value = await read<ClusterAnswer>("/cluster");
   } catch {

@@ -18,16 +18,16 @@ interface Line extends ChartLine {
   readonly name: string;
 }
 
-interface Drawing extends Pick<ChartOptions, "text" | "least"> {
+interface ChartSpec extends Pick<ChartOptions, "text" | "least"> {
   readonly title: string;
   readonly lines: (answer: FiguresAnswer) => readonly Line[];
   /** Shown only if the cluster has several nodes. */
-  readonly isOfSeveral?: true;
+  readonly needsPeers?: true;
   /** Shown only if this node has samples from a time when it was the leader. */
-  readonly isOfLeader?: true;
+  readonly needsLeader?: true;
 }
 
-const DRAWINGS: readonly Drawing[] = [
+const CHARTS: readonly ChartSpec[] = [
   {
     title: "Commits per second",
     text: countText,
@@ -36,7 +36,7 @@ const DRAWINGS: readonly Drawing[] = [
   },
   {
     title: "Commit latency",
-    isOfLeader: true,
+    needsLeader: true,
     text: msText,
     least: 2,
     lines: ({ commitMedianMs, commitHighMs }) => [
@@ -46,7 +46,7 @@ const DRAWINGS: readonly Drawing[] = [
   },
   {
     title: "Lag in log entries",
-    isOfSeveral: true,
+    needsPeers: true,
     text: countText,
     least: 10,
     lines: ({ behind }) =>
@@ -60,18 +60,18 @@ const DRAWINGS: readonly Drawing[] = [
 
 /** Shows the charts, and polls their data while the tab is visible. */
 export function Figures() {
-  const pointed = useSignal<number | null>(null);
+  const hovered = useSignal<number | null>(null);
   useEffect(() => {
-    const ask = async (): Promise<void> => {
+    const load = async (): Promise<void> => {
       try {
         figures.value = await read<FiguresAnswer>("/cluster/figures");
       } catch {
         // Keep the last response. The top bar reports a lost connection, and an older node does not have this route.
       }
     };
-    void ask();
+    void load();
     const timer = setInterval(() => {
-      if (!document.hidden) void ask();
+      if (!document.hidden) void load();
     }, PERIOD_MS);
     return () => {
       clearInterval(timer);
@@ -79,24 +79,24 @@ export function Figures() {
   }, []);
   const known = figures.value;
   if (known === null) return null;
-  const time = pointed.value === null ? undefined : known.times[pointed.value];
+  const time = hovered.value === null ? undefined : known.times[hovered.value];
   return (
     <section class="charts" aria-labelledby="charts">
       <h2 id="charts">{time === undefined ? spanText(known.times) : `At ${clockText(time)}`}</h2>
       {known.times.length < 2 ? (
-        <p class="nothing">No data yet. The first samples arrive in a few seconds.</p>
+        <p class="empty">No data yet. The first samples arrive in a few seconds.</p>
       ) : (
-        DRAWINGS.filter((drawing) => saysSomething(drawing, known)).map((drawing) => (
-          <Drawn key={drawing.title} drawing={drawing} answer={known} pointed={pointed} />
+        CHARTS.filter((spec) => hasData(spec, known)).map((spec) => (
+          <ChartFigure key={spec.title} spec={spec} answer={known} hovered={hovered} />
         ))
       )}
     </section>
   );
 }
 
-function saysSomething({ isOfSeveral, isOfLeader }: Drawing, answer: FiguresAnswer): boolean {
-  if (isOfSeveral === true) return answer.behind.length > 1;
-  return isOfLeader !== true || answer.commitMedianMs.some((length) => length !== null);
+function hasData({ needsPeers, needsLeader }: ChartSpec, answer: FiguresAnswer): boolean {
+  if (needsPeers === true) return answer.behind.length > 1;
+  return needsLeader !== true || answer.commitMedianMs.some((length) => length !== null);
 }
 
 function spanText(times: readonly number[]): string {
@@ -104,37 +104,37 @@ function spanText(times: readonly number[]): string {
   return (times.at(-1) ?? 0) - first > WHOLE_MS ? "Last 15 minutes" : `Since ${clockText(first)}`;
 }
 
-interface DrawnProps {
-  readonly drawing: Drawing;
+interface ChartFigureProps {
+  readonly spec: ChartSpec;
   readonly answer: FiguresAnswer;
-  readonly pointed: Signal<number | null>;
+  readonly hovered: Signal<number | null>;
 }
 
-function Drawn({ drawing, answer, pointed }: DrawnProps) {
-  const { title, text, least } = drawing;
+function ChartFigure({ spec, answer, hovered }: ChartFigureProps) {
+  const { title, text, least } = spec;
   const ref = useRef<HTMLDivElement>(null);
   const chart = useSignal<Chart | null>(null);
-  const lines = drawing.lines(answer);
+  const lines = spec.lines(answer);
   useEffect(() => {
-    let made: Chart | null = null;
+    let instance: Chart | null = null;
     let isGone = false;
-    void import("./charts.ts").then(({ Chart: Made }) => {
+    void import("./charts.ts").then(({ Chart: ChartClass }) => {
       if (isGone || ref.current === null) return;
       const onPoint = (at: number | null): void => {
-        pointed.value = at;
+        hovered.value = at;
       };
-      made = new Made(ref.current, { text, least, onPoint });
-      chart.value = made;
+      instance = new ChartClass(ref.current, { text, least, onPoint });
+      chart.value = instance;
     });
     return () => {
       isGone = true;
-      made?.close();
+      instance?.close();
     };
-  }, [text, least, pointed, chart]);
+  }, [text, least, hovered, chart]);
   useEffect(() => {
     chart.value?.show({ times: answer.times, lines });
   }, [chart.value, answer]);
-  const at = pointed.value ?? answer.times.length - 1;
+  const at = hovered.value ?? answer.times.length - 1;
   return (
     <figure>
       <figcaption>

@@ -7,30 +7,30 @@ import { send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { exactly } from "../parts/fields.ts";
 
-type Asked = "lead" | "remove" | null;
+type OpenDialog = "lead" | "remove" | null;
 
 /** The buttons of one member. */
 export function MemberActions({ member }: { readonly member: MemberAnswer }) {
-  const asked = useSignal<Asked>(null);
+  const dialog = useSignal<OpenDialog>(null);
   const { nodeId, isLeader, isConnected, role } = member;
-  const ask = (what: Asked) => () => {
-    asked.value = what;
+  const openDialog = (what: OpenDialog) => () => {
+    dialog.value = what;
   };
   return (
     <div class="actions">
       {!isLeader && isConnected && role === "voter" && (
-        <button type="button" aria-label={`Make leader: ${nodeId}`} onClick={ask("lead")}>
+        <button type="button" aria-label={`Make leader: ${nodeId}`} onClick={openDialog("lead")}>
           Make leader
         </button>
       )}
-      <button type="button" aria-label={`Remove ${nodeId}`} onClick={ask("remove")}>
+      <button type="button" aria-label={`Remove ${nodeId}`} onClick={openDialog("remove")}>
         Remove
       </button>
-      {asked.value === "lead" && (
+      {dialog.value === "lead" && (
         <Dialog
           title={`Transfer leadership to ${nodeId}?`}
           verb="Transfer"
-          onClose={ask(null)}
+          onClose={openDialog(null)}
           onSubmit={async () => {
             await send("/cluster/transfer", { to: nodeId });
           }}
@@ -38,12 +38,12 @@ export function MemberActions({ member }: { readonly member: MemberAnswer }) {
           <p>Steps running on the current leader get 10 s to finish first.</p>
         </Dialog>
       )}
-      {asked.value === "remove" && (
+      {dialog.value === "remove" && (
         <Dialog
           title={`Remove ${nodeId}?`}
           verb="Remove permanently"
           isDanger
-          onClose={ask(null)}
+          onClose={openDialog(null)}
           onSubmit={async () => {
             const path = `/cluster/members/${pathPart(nodeId)}`;
             await send(path, undefined, { method: "DELETE" });

@@ -25,11 +25,11 @@ const CONFIGS_PAGE = 1000;
 export const isGraph = computed(() => run.value?.isGraph === true && !run.value.areValuesHidden);
 
 /** True when the user has switched a graph run to its timeline. */
-export const isTimelineWanted = signal(false);
+export const showsTimeline = signal(false);
 
 /** Toggles between the graph and the timeline. */
-export function switchDrawing(): void {
-  isTimelineWanted.value = !isTimelineWanted.value;
+export function toggleTimeline(): void {
+  showsTimeline.value = !showsTimeline.value;
 }
 
 /** The run as a graph; null until it is known. */

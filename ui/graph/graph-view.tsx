@@ -1,16 +1,16 @@
 /** Draws a graph run: its nodes by depth, and the edges between them. */
 import { useSignal } from "@preact/signals";
 import { useEffect, useLayoutEffect } from "preact/hooks";
-import { go } from "../app/address.ts";
-import { chosen, events } from "../runs/open-run.ts";
+import { navigate } from "../app/address.ts";
+import { events, selectedEvent } from "../runs/open-run.ts";
 import { textWidth } from "../runs/text-width.ts";
 import { TimelineView } from "../runs/timeline-view.tsx";
 import {
   executionOf,
   type GraphRun,
   graphRun,
-  isTimelineWanted,
-  switchDrawing,
+  showsTimeline,
+  toggleTimeline,
   watchGraph,
 } from "./graph-run.ts";
 import type { Layout, PlacedNode } from "./layout.ts";
@@ -18,7 +18,7 @@ import type { DrawnNode } from "./read-drawing.ts";
 
 const HEIGHT = 38;
 /** Horizontal padding of a node, and the gap between its name and its count, in px. */
-const ASIDE = 30;
+const PADDING = 30;
 const GAP = 10;
 const NAME_MAX = 220;
 const OUTCOMES = ["done", "executing", "waiting", "failed", "abandoned"] as const;
@@ -54,7 +54,10 @@ export function GraphView() {
         if (node.name === "") return { width: 14, height: 14 };
         const { text } = summaryOf(node, graph);
         const count = text === "" ? 0 : textWidth(text) + GAP;
-        return { width: Math.min(NAME_MAX, textWidth(node.name)) + count + ASIDE, height: HEIGHT };
+        return {
+          width: Math.min(NAME_MAX, textWidth(node.name)) + count + PADDING,
+          height: HEIGHT,
+        };
       });
     });
   }, [graph, layout]);
@@ -62,10 +65,10 @@ export function GraphView() {
   if (isMissing && isLate.value) return <TimelineView />;
   return (
     <>
-      <button type="button" class="plain graph-switch" onClick={switchDrawing}>
-        {isTimelineWanted.value ? "Show the graph" : "Show the timeline"}
+      <button type="button" class="plain graph-switch" onClick={toggleTimeline}>
+        {showsTimeline.value ? "Show the graph" : "Show the timeline"}
       </button>
-      {isTimelineWanted.value ? (
+      {showsTimeline.value ? (
         <TimelineView />
       ) : graph === null || layout.value === null ? (
         <p class="hint">Drawing the graph…</p>
@@ -77,12 +80,12 @@ export function GraphView() {
 }
 
 /** Returns the state of a node and the text beside its name: `× 40`, or `37 done, 1 failed, 2 abandoned`. */
-function summaryOf({ name, begun }: DrawnNode, graph: GraphRun): { state: string; text: string } {
+function summaryOf({ name, started }: DrawnNode, graph: GraphRun): { state: string; text: string } {
   const counts = graph.counts.get(name);
   const present = OUTCOMES.filter((outcome) => (counts?.[outcome] ?? 0) > 0);
   const [, state = "done"] = STATES.find(([outcome]) => present.includes(outcome)) ?? [];
   const isMixed = present.includes("failed") || present.includes("abandoned");
-  if (!isMixed) return { state, text: begun > 1 ? `× ${begun}` : "" };
+  if (!isMixed) return { state, text: started > 1 ? `× ${started}` : "" };
   return { state, text: present.map((outcome) => `${counts?.[outcome]} ${outcome}`).join(", ") };
 }
 
@@ -113,21 +116,21 @@ function Graph({ graph, layout }: { readonly graph: GraphRun; readonly layout: L
 }
 
 function Node({ node, graph }: { readonly node: PlacedNode; readonly graph: GraphRun }) {
-  const { name, x, y, width, height, begun } = node;
+  const { name, x, y, width, height, started } = node;
   const style = { left: `${x}px`, top: `${y}px`, width: `${width}px`, height: `${height}px` };
   if (name === "") return <i class="start" style={style} />;
   const { state, text } = summaryOf(node, graph);
-  const isChosen = executionOf(chosen.value?.key ?? null)?.name === name;
+  const isSelected = executionOf(selectedEvent.value?.key ?? null)?.name === name;
   const choose = (): void => {
     const own = events.value.filter(({ key }) => executionOf(key)?.name === name);
     const failure = state === "failed" ? own.findLast(({ hasFailed }) => hasFailed) : undefined;
     const event = failure ?? own.at(-1);
-    if (event !== undefined) go({ at: event.index }, { isStep: false });
+    if (event !== undefined) navigate({ at: event.index }, { addsHistoryEntry: false });
   };
   return (
-    <button type="button" class={state} style={style} aria-pressed={isChosen} onClick={choose}>
+    <button type="button" class={state} style={style} aria-pressed={isSelected} onClick={choose}>
       <span aria-hidden>{name}</span>
-      <i class="unseen">{`${name}, ${STATE_LABELS[state] ?? state}, ${/^\d/.test(text) ? text : `${begun} times`}`}</i>
+      <i class="visually-hidden">{`${name}, ${STATE_LABELS[state] ?? state}, ${/^\d/.test(text) ? text : `${started} times`}`}</i>
       {text !== "" && <b aria-hidden>{text}</b>}
     </button>
   );

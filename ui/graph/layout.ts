@@ -4,13 +4,13 @@ import type { DrawnGraph, DrawnNode } from "./read-drawing.ts";
 
 const MARGIN = 8;
 
-interface Place {
+interface Point {
   readonly x: number;
   readonly y: number;
 }
 
 /** A node with its box; x and y are its upper left corner. */
-export interface PlacedNode extends DrawnNode, Place {
+export interface PlacedNode extends DrawnNode, Point {
   readonly width: number;
   readonly height: number;
 }
@@ -20,7 +20,7 @@ export interface PlacedEdge {
   readonly path: string;
   readonly tip: string;
   readonly count: number;
-  readonly middle: Place;
+  readonly middle: Point;
 }
 
 /** Positions of all nodes and edges, in px. */
@@ -43,14 +43,14 @@ export function layOut(
   for (const { from, to } of edges) graph.setEdge(from, to);
   layout(graph);
   const placed = nodes.map((node): PlacedNode => {
-    const { x, y, width, height } = graph.node(node.id) as Place & {
+    const { x, y, width, height } = graph.node(node.id) as Point & {
       width: number;
       height: number;
     };
     return { ...node, x: x - width / 2, y: y - height / 2, width, height };
   });
   const paths = edges.map(({ from, to, count }): PlacedEdge => {
-    const { points } = graph.edge(from, to) as { points: readonly Place[] };
+    const { points } = graph.edge(from, to) as { points: readonly Point[] };
     return { ...pathOf(points), count, middle: points[points.length >> 1] ?? { x: 0, y: 0 } };
   });
   const { width = 0, height = 0 } = graph.graph() as { width?: number; height?: number };
@@ -58,7 +58,7 @@ export function layOut(
 }
 
 /** Returns a smooth path along the points, and its arrowhead. */
-function pathOf(points: readonly Place[]): { path: string; tip: string } {
+function pathOf(points: readonly Point[]): { path: string; tip: string } {
   const [first = { x: 0, y: 0 }, ...rest] = points;
   const last = rest.at(-1) ?? first;
   const bends = rest.slice(0, -1).map((point, at) => {
@@ -70,13 +70,13 @@ function pathOf(points: readonly Place[]): { path: string; tip: string } {
   const path = `M${round(first)}${bends.join("") || `L${round(last)}`}`;
   const before = rest.at(-2) ?? first;
   const angle = Math.atan2(last.y - before.y, last.x - before.x);
-  const side = (turn: number): Place => ({
+  const side = (turn: number): Point => ({
     x: last.x - 7 * Math.cos(angle + turn),
     y: last.y - 7 * Math.sin(angle + turn),
   });
   return { path, tip: `M${round(side(0.45))}L${round(last)}L${round(side(-0.45))}` };
 }
 
-function round({ x, y }: Place): string {
+function round({ x, y }: Point): string {
   return `${Math.round(x * 10) / 10} ${Math.round(y * 10) / 10}`;
 }

@@ -5,7 +5,7 @@ export interface DrawnNode {
   readonly id: string;
   readonly name: string;
   /** Number of times that the node has started. */
-  readonly begun: number;
+  readonly started: number;
 }
 
 /** An edge, with the number of times that `to` followed `from`. */
@@ -31,8 +31,8 @@ export function readDrawing(text: string): DrawnGraph {
     const [, from, count = "1", to] = EDGE.exec(line) ?? [];
     return from === undefined || to === undefined ? [] : [{ from, to, count: Number(count) }];
   });
-  const begun = new Map<string, number>();
-  for (const { to, count } of edges) begun.set(to, (begun.get(to) ?? 0) + count);
+  const started = new Map<string, number>();
+  for (const { to, count } of edges) started.set(to, (started.get(to) ?? 0) + count);
   const nodes = lines.flatMap((line): DrawnNode[] => {
     const [, id, label = ""] = NODE.exec(line) ?? [];
     if (id === undefined) return [];
@@ -40,7 +40,7 @@ export function readDrawing(text: string): DrawnGraph {
     const name = label.replaceAll(/#(\d+);/g, (_, code: string) =>
       String.fromCodePoint(Number(code)),
     );
-    return [{ id, name, begun: begun.get(id) ?? 0 }];
+    return [{ id, name, started: started.get(id) ?? 0 }];
   });
   return { nodes, edges };
 }

@@ -5,37 +5,37 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import type { RunAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
-import { go } from "../app/address.ts";
+import { navigate } from "../app/address.ts";
 import { errorText, runPath, send } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { exactly, jsonField, textField } from "../parts/fields.ts";
-import { allows, type Change } from "./allowed.ts";
-import { CHANGE_WORDS } from "./change-words.ts";
+import { ACTION_LABELS } from "./action-labels.ts";
+import { allows, type RunAction } from "./allowed.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
-import { readWholeEvents, refresh } from "./open-run.ts";
+import { readFullEvents, refresh } from "./open-run.ts";
 import { workflows } from "./run-list.ts";
 
-type Asked = "signal" | "pause" | "cancel" | "terminate" | "rerun" | "fork" | null;
+type OpenDialog = "signal" | "pause" | "cancel" | "terminate" | "rerun" | "fork" | null;
 
 /** How long the "Copied" notice is shown. */
 const COPIED_MS = 2000;
 
 /** The buttons of a run. */
 export function Actions({ run }: { readonly run: RunAnswer }) {
-  const asked = useSignal<Asked>(null);
+  const dialog = useSignal<OpenDialog>(null);
   const problem = useSignal<string | null>(null);
   const copied = useSignal(false);
   const isRunning = run.status === "running";
-  const may = (change: Change): boolean => mayOperate.value && allows(run, change);
-  const ask = (what: Asked) => () => {
-    asked.value = what;
+  const may = (action: RunAction): boolean => mayOperate.value && allows(run, action);
+  const openDialog = (what: OpenDialog) => () => {
+    dialog.value = what;
   };
-  const act = (change: Change) => async (): Promise<void> => {
+  const act = (action: RunAction) => async (): Promise<void> => {
     problem.value = null;
     try {
       const params = { run: run.runNumber };
-      await send(runPath(run.workflowId, `/${change}`), {}, { params });
+      await send(runPath(run.workflowId, `/${action}`), {}, { params });
       await refresh();
     } catch (error) {
       problem.value = errorText(error);
@@ -60,34 +60,34 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
   };
   return (
     <div class="actions">
-      {(["resume", "retry"] as const).filter(may).map((change) => (
-        <button key={change} type="button" class="main" onClick={() => void act(change)()}>
-          {CHANGE_WORDS[change].name}
+      {(["resume", "retry"] as const).filter(may).map((action) => (
+        <button key={action} type="button" class="main" onClick={() => void act(action)()}>
+          {ACTION_LABELS[action].name}
         </button>
       ))}
       {mayOperate.value && isRunning && (
-        <button type="button" onClick={ask("signal")}>
+        <button type="button" onClick={openDialog("signal")}>
           Send signal
         </button>
       )}
       {may("cancel") && (
-        <button type="button" onClick={ask("cancel")}>
+        <button type="button" onClick={openDialog("cancel")}>
           Cancel
         </button>
       )}
       {may("fork") && (
-        <button type="button" class="main" onClick={ask("fork")}>
+        <button type="button" class="main" onClick={openDialog("fork")}>
           Resume from failure
         </button>
       )}
       {may("rerun") && (
-        <button type="button" onClick={ask("rerun")}>
+        <button type="button" onClick={openDialog("rerun")}>
           Rerun
         </button>
       )}
       <More>
-        {may("pause") && <MenuItem text="Pause" onClick={ask("pause")} />}
-        {may("terminate") && <MenuItem text="Terminate" onClick={ask("terminate")} />}
+        {may("pause") && <MenuItem text="Pause" onClick={openDialog("pause")} />}
+        {may("terminate") && <MenuItem text="Terminate" onClick={openDialog("terminate")} />}
         <MenuItem text="Copy CLI command" onClick={() => void copyCommand()} />
         <MenuItem text="Download history" onClick={downloadHistory} />
       </More>
@@ -101,21 +101,21 @@ export function Actions({ run }: { readonly run: RunAnswer }) {
           {problem}
         </p>
       )}
-      <Question asked={asked.value} run={run} onClose={ask(null)} />
+      <ActionDialog dialog={dialog.value} run={run} onClose={openDialog(null)} />
     </div>
   );
 }
 
-interface QuestionProps {
-  readonly asked: Asked;
+interface ActionDialogProps {
+  readonly dialog: OpenDialog;
   readonly run: RunAnswer;
   readonly onClose: () => void;
 }
 
-function Question({ asked, run, onClose }: QuestionProps) {
+function ActionDialog({ dialog, run, onClose }: ActionDialogProps) {
   const path = (rest: string): string => runPath(run.workflowId, rest);
   const params = { run: run.runNumber };
-  if (asked === "signal") {
+  if (dialog === "signal") {
     const submit = async (form: FormData): Promise<void> => {
       const name = textField(form, "name");
       const payload = jsonField(form, "payload");
@@ -128,14 +128,14 @@ function Question({ asked, run, onClose }: QuestionProps) {
       </Dialog>
     );
   }
-  if (asked === "pause" || asked === "cancel" || asked === "terminate") {
+  if (dialog === "pause" || dialog === "cancel" || dialog === "terminate") {
     const submit = async (form: FormData): Promise<void> => {
       const reason = textField(form, "reason");
-      await send(path(`/${asked}`), reason === "" ? {} : { reason }, { params });
+      await send(path(`/${dialog}`), reason === "" ? {} : { reason }, { params });
       await refresh();
     };
-    const { name, text } = CHANGE_WORDS[asked];
-    const isDanger = asked === "terminate";
+    const { name, text } = ACTION_LABELS[dialog];
+    const isDanger = dialog === "terminate";
     return (
       <Dialog
         title={`${name} ${run.workflowId}?`}
@@ -145,28 +145,28 @@ function Question({ asked, run, onClose }: QuestionProps) {
         onClose={onClose}
       >
         <p>{text}</p>
-        {isDanger && <TypedId workflowId={run.workflowId} />}
+        {isDanger && <ConfirmId workflowId={run.workflowId} />}
         <Reason />
       </Dialog>
     );
   }
-  if (asked === "fork") return <ForkDialog run={run} event={null} onClose={onClose} />;
-  if (asked === "rerun") {
+  if (dialog === "fork") return <ForkDialog run={run} event={null} onClose={onClose} />;
+  if (dialog === "rerun") {
     const submit = async (): Promise<void> => {
       await send(path("/rerun"), {}, { params });
-      go({ number: null, at: null });
+      navigate({ number: null, at: null });
       await refresh();
     };
     return (
       <Dialog title={`Rerun ${run.workflowId}?`} verb="Rerun" onSubmit={submit} onClose={onClose}>
-        <p>{CHANGE_WORDS.rerun.text}</p>
+        <p>{ACTION_LABELS.rerun.text}</p>
       </Dialog>
     );
   }
   return null;
 }
 
-function TypedId({ workflowId }: { readonly workflowId: string }) {
+function ConfirmId({ workflowId }: { readonly workflowId: string }) {
   return (
     <label>
       Type the workflow id to confirm
@@ -287,7 +287,7 @@ function commandOf({ workflowId, runNumber }: RunAnswer): string {
 }
 
 async function download({ workflowId, runNumber }: RunAnswer): Promise<void> {
-  const events = await readWholeEvents({ workflowId, runNumber }, 0);
+  const events = await readFullEvents({ workflowId, runNumber }, 0);
   const text = JSON.stringify({ workflowId, runNumber, events }, null, 2);
   const link = document.createElement("a");
   link.href = URL.createObjectURL(new Blob([text], { type: "application/json" }));

@@ -2,10 +2,10 @@
 import type { RunRow } from "../../src/server/answers.ts";
 
 /** An action on runs, which is also the last segment of its API path. */
-export type Change = "retry" | "resume" | "fork" | "rerun" | "pause" | "cancel" | "terminate";
+export type RunAction = "retry" | "resume" | "fork" | "rerun" | "pause" | "cancel" | "terminate";
 
 /** All actions, in the order of their buttons. */
-export const CHANGES: readonly Change[] = [
+export const RUN_ACTIONS: readonly RunAction[] = [
   "retry",
   "resume",
   "fork",
@@ -16,15 +16,15 @@ export const CHANGES: readonly Change[] = [
 ];
 
 /** Returns true if the action applies to the run. */
-export function allows(run: RunRow, change: Change): boolean {
+export function allows(run: RunRow, action: RunAction): boolean {
   const { status, waitingFor, pendingOperations } = run;
   const isPaused = waitingFor === "paused";
-  if (change === "fork") return status === "failed";
-  if (change === "rerun") return status !== "running";
+  if (action === "fork") return status === "failed";
+  if (action === "rerun") return status !== "running";
   if (status !== "running") return false;
-  if (change === "resume") return isPaused;
-  if (change === "pause") return !isPaused;
-  if (change !== "retry") return true;
-  const isTrying = pendingOperations.some(({ attempt }) => attempt > 0);
-  return !isPaused && (waitingFor === "blocked" || isTrying);
+  if (action === "resume") return isPaused;
+  if (action === "pause") return !isPaused;
+  if (action !== "retry") return true;
+  const isRetrying = pendingOperations.some(({ attempt }) => attempt > 0);
+  return !isPaused && (waitingFor === "blocked" || isRetrying);
 }

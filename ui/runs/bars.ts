@@ -20,13 +20,13 @@ const RADIUS = 3;
 export type Paths = Readonly<Partial<Record<BarKind, string>>>;
 
 /** Returns true if a row is drawn as a density plot rather than bar by bar. */
-export function isCrowd(row: TimelineRow): boolean {
+export function isDenseRow(row: TimelineRow): boolean {
   return row.isDense || row.lanes > LANES_SHOWN_MAX;
 }
 
 /** Returns the height of a row in px. */
 export function rowHeight(row: TimelineRow): number {
-  if (isCrowd(row)) return DENSE_HEIGHT + 2 * PADDING;
+  if (isDenseRow(row)) return DENSE_HEIGHT + 2 * PADDING;
   return row.lanes <= 1 ? ROW_HEIGHT : row.lanes * LANE + 2 * PADDING - 2;
 }
 
@@ -46,8 +46,8 @@ export function barBox(
 
 /** Returns the paths of all bars of a row. */
 export function pathsOf(row: TimelineRow, axis: Axis): Paths {
-  if (isCrowd(row)) return crowdPaths(row, axis);
-  const parts: Record<BarKind, string[]> = { work: [], failed: [], delay: [], wait: [] };
+  if (isDenseRow(row)) return densePaths(row, axis);
+  const parts: Record<Look, string[]> = { work: [], failed: [], delay: [], wait: [] };
   /** Right edge of the last bar of each lane and kind. */
   const ends = new Map<string, number>();
   for (const bar of row.bars) {
@@ -92,7 +92,7 @@ function boxPath(
 }
 
 /** Returns a density plot: the height of each column shows how many bars overlap there. */
-function crowdPaths({ bars, lanes }: TimelineRow, axis: Axis): Paths {
+function densePaths({ bars, lanes }: TimelineRow, axis: Axis): Paths {
   const end = axis.segments.at(-1);
   const columns = Math.max(1, Math.ceil(((end?.at ?? 0) + (end?.width ?? 0)) / WIDTH_MIN));
   /** Change in the number of overlapping bars at each column. */
@@ -141,7 +141,7 @@ export function barAt(
     if (bar.index === null) continue;
     const { x, y, width, height } = barBox(bar, row, axis);
     const aside = Math.max(0, x - place.x, place.x - x - width);
-    const above = isCrowd(row) ? 0 : Math.max(0, y - place.y, place.y - y - height);
+    const above = isDenseRow(row) ? 0 : Math.max(0, y - place.y, place.y - y - height);
     // On a tie, prefer an attempt to a retry delay.
     const distance = aside + above + (bar.look === "delay" ? 0.5 : 0);
     if (distance < least) [nearest, least] = [bar, distance];

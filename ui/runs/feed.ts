@@ -8,7 +8,7 @@ import { type Params, read, runPath } from "../app/api.ts";
 
 const PAGE = 60;
 /** Number of runs in each page after the first. */
-const FURTHER = 200;
+const NEXT_PAGE = 200;
 /** Maximum number of changed runs beyond the first page that are fetched again individually. */
 const SINGLES_MAX = 20;
 
@@ -30,7 +30,7 @@ export class Feed {
   /** Counts of all runs, regardless of the query; null until the first response. */
   readonly counts: Signal<RunsAnswer["counts"] | null> = signal(null);
   /** True if the last page was empty, but there are older runs that have not been searched. */
-  readonly isAtLoss: Signal<boolean> = signal(false);
+  readonly isSearchCutShort: Signal<boolean> = signal(false);
   readonly #params: Params;
   #cursor: string | null = null;
   #isLoading = false;
@@ -44,7 +44,7 @@ export class Feed {
   async refresh(mayMove: boolean): Promise<void> {
     const answer = await this.#page(null);
     this.counts.value = answer.counts;
-    if (answer.runs.length > 0 || answer.nextCursor === null) this.isAtLoss.value = false;
+    if (answer.runs.length > 0 || answer.nextCursor === null) this.isSearchCutShort.value = false;
     const old = this.rows.peek();
     const isFirst = old.length === 0;
     const fresh = new Map(answer.runs.map((row) => [rowKey(row), row]));
@@ -53,10 +53,10 @@ export class Feed {
     if (isFirst || answer.nextCursor === null) {
       this.#cursor = answer.nextCursor;
       this.isComplete.value = answer.nextCursor === null;
-      this.isAtLoss.value = answer.nextCursor !== null && answer.runs.length === 0;
+      this.isSearchCutShort.value = answer.nextCursor !== null && answer.runs.length === 0;
     }
-    const begun = answer.runs.filter((row) => !known.has(rowKey(row)));
-    this.held.value = mayMove || isFirst ? 0 : begun.length;
+    const started = answer.runs.filter((row) => !known.has(rowKey(row)));
+    this.held.value = mayMove || isFirst ? 0 : started.length;
     // A row that is within the response's time range but missing from it no longer matches the query.
     const reaches = (row: RunRow): boolean =>
       answer.nextCursor === null || (oldest !== undefined && row.startedAt > oldest.startedAt);
@@ -64,7 +64,7 @@ export class Feed {
       const now = fresh.get(rowKey(row));
       return now !== undefined ? [now] : reaches(row) ? [] : [row];
     });
-    this.rows.value = this.held.value > 0 ? kept : sorted([...begun, ...kept]);
+    this.rows.value = this.held.value > 0 ? kept : sorted([...started, ...kept]);
   }
 
   /** Loads the next page, if there is one. */
@@ -75,7 +75,7 @@ export class Feed {
       const { runs, nextCursor } = await this.#page(this.#cursor);
       this.#cursor = nextCursor;
       this.isComplete.value = nextCursor === null;
-      this.isAtLoss.value = nextCursor !== null && runs.length === 0;
+      this.isSearchCutShort.value = nextCursor !== null && runs.length === 0;
       const known = new Set(this.rows.peek().map(rowKey));
       const others = runs.filter((row) => !known.has(rowKey(row)));
       this.rows.value = [...this.rows.peek(), ...others];
@@ -95,7 +95,7 @@ export class Feed {
     } while (cursor !== null);
     this.#cursor = null;
     this.isComplete.value = true;
-    this.isAtLoss.value = false;
+    this.isSearchCutShort.value = false;
     this.held.value = 0;
     this.rows.value = rows;
   }
@@ -112,12 +112,12 @@ export class Feed {
 
   /** Fetches again the runs in `ids` that are loaded and come after the first page. */
   async refreshSome(ids: ReadonlySet<string>): Promise<void> {
-    const behind = this.rows
+    const older = this.rows
       .peek()
       .slice(PAGE)
       .filter((row) => ids.has(row.workflowId));
     await Promise.all(
-      behind.slice(0, SINGLES_MAX).map(async ({ workflowId, runNumber, shape }) => {
+      older.slice(0, SINGLES_MAX).map(async ({ workflowId, runNumber, shape }) => {
         const row = await read<RunRow>(runPath(workflowId), { run: runNumber, valueBytesMax: 0 });
         const key = rowKey(row);
         const changed = { ...row, shape };
@@ -134,7 +134,7 @@ export class Feed {
   #page(cursor: string | null): Promise<RunsAnswer> {
     const params = {
       ...this.#params,
-      limit: cursor === null ? PAGE : FURTHER,
+      limit: cursor === null ? PAGE : NEXT_PAGE,
       shape: true,
       cursor,
     };

@@ -1,7 +1,7 @@
 /** The dialog that forks a run from an event. */
 import type { HistoryEventAnswer, RunAnswer, StartedAnswer } from "../../src/server/answers.ts";
-import { eventText } from "../../src/view/events.ts";
-import { go } from "../app/address.ts";
+import { eventText } from "../../src/view/event-text.ts";
+import { navigate } from "../app/address.ts";
 import { runPath, send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
@@ -33,7 +33,7 @@ export function ForkDialog({ run, event, onClose }: ForkProps) {
     };
     const path = runPath(workflowId, "/fork");
     const fork = await send<StartedAnswer>(path, request, { params: { run: runNumber } });
-    go({ run: fork.workflowId, number: null, at: null });
+    navigate({ run: fork.workflowId, number: null, at: null });
     await refresh();
   };
   return (

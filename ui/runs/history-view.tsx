@@ -2,14 +2,15 @@
 import { useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { HistoryEventAnswer } from "../../src/server/answers.ts";
-import { errorOfEvent, eventText } from "../../src/view/events.ts";
-import { lengthText } from "../../src/view/format.ts";
-import { go } from "../app/address.ts";
+import { eventText } from "../../src/view/event-text.ts";
+import { errorOfEvent } from "../../src/view/shown-event.ts";
+import { lengthText } from "../../src/view/words.ts";
+import { navigate } from "../app/address.ts";
 import { configOf } from "../graph/graph-run.ts";
-import { chosen, events, isWhole, run } from "./open-run.ts";
+import { events, isComplete, run, selectedEvent } from "./open-run.ts";
 
 const ROW = 26;
-const SPARE = 12;
+const OVERSCAN = 12;
 
 /** Lists the events, and scrolls the selected one into view. */
 export function HistoryView() {
@@ -17,25 +18,25 @@ export function HistoryView() {
   const top = useSignal(0);
   const height = useSignal(600);
   const all = events.value;
-  const at = chosen.value?.index ?? null;
+  const at = selectedEvent.value?.index ?? null;
   const startedAt = run.value?.startedAt ?? 0;
   useLayoutEffect(() => {
     const element = ref.current;
     if (element === null) return;
     height.value = element.clientHeight;
     if (at === null) return;
-    const place = at * ROW;
-    const isInSight =
-      place >= element.scrollTop && place + ROW <= element.scrollTop + element.clientHeight;
-    if (!isInSight) element.scrollTop = place - element.clientHeight / 2;
+    const offset = at * ROW;
+    const isVisible =
+      offset >= element.scrollTop && offset + ROW <= element.scrollTop + element.clientHeight;
+    if (!isVisible) element.scrollTop = offset - element.clientHeight / 2;
   }, [at, all.length, height]);
-  const first = Math.max(0, Math.floor(top.value / ROW) - SPARE);
-  const last = Math.min(all.length, Math.ceil((top.value + height.value) / ROW) + SPARE);
+  const first = Math.max(0, Math.floor(top.value / ROW) - OVERSCAN);
+  const last = Math.min(all.length, Math.ceil((top.value + height.value) / ROW) + OVERSCAN);
   return (
     <section class="history" aria-labelledby="history">
       <header>
         <h2 id="history">History</h2>
-        <span>{isWhole.value ? countText(all.length) : `${countText(all.length)} so far`}</span>
+        <span>{isComplete.value ? countText(all.length) : `${countText(all.length)} so far`}</span>
       </header>
       <div
         class="events"
@@ -47,7 +48,7 @@ export function HistoryView() {
         <ol style={{ height: `${all.length * ROW}px` }}>
           {all.slice(first, last).map((event) => (
             <li key={event.index} style={{ top: `${event.index * ROW}px` }}>
-              <Event event={event} isChosen={event.index === at} startedAt={startedAt} />
+              <Event event={event} isSelected={event.index === at} startedAt={startedAt} />
             </li>
           ))}
         </ol>
@@ -58,19 +59,19 @@ export function HistoryView() {
 
 interface EventProps {
   readonly event: HistoryEventAnswer;
-  readonly isChosen: boolean;
+  readonly isSelected: boolean;
   readonly startedAt: number;
 }
 
-function Event({ event, isChosen, startedAt }: EventProps) {
+function Event({ event, isSelected, startedAt }: EventProps) {
   const hasFailed = errorOfEvent(event) !== null;
   return (
     <button
       type="button"
       class={hasFailed ? "failed" : undefined}
-      aria-current={isChosen ? "true" : undefined}
+      aria-current={isSelected ? "true" : undefined}
       onClick={() => {
-        go({ at: isChosen ? null : event.index }, { isStep: false });
+        navigate({ at: isSelected ? null : event.index }, { addsHistoryEntry: false });
       }}
     >
       <time>+{lengthText(event.time - startedAt)}</time>

@@ -3,11 +3,9 @@ import { computed, type Signal, useSignal } from "@preact/signals";
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { RunRow } from "../../src/server/answers.ts";
-import { address, follow, go, isOpen, linkTo, type Show } from "../app/address.ts";
-import { Loading } from "../parts/marks.tsx";
+import { address, follow, isOpen, linkTo, navigate, type Show } from "../app/address.ts";
+import { Loading } from "../parts/icons.tsx";
 import { rowKey } from "./feed.ts";
-import { failures, marked, toggle } from "./marked.ts";
-import { MarkedBar } from "./marked-bar.tsx";
 import { RunLink } from "./run-link.tsx";
 import {
   counts,
@@ -23,11 +21,13 @@ import {
   showHeld,
   termsIn,
 } from "./run-list.ts";
+import { failures, selected, toggle } from "./selection.ts";
+import { SelectionBar } from "./selection-bar.tsx";
 
 const ROW = 58;
 const HEADING = 40;
 /** Number of extra lines rendered above and below the viewport. */
-const SPARE = 6;
+const OVERSCAN = 6;
 /** The next page is loaded when fewer than this many lines remain below. */
 const AHEAD = 40;
 
@@ -43,16 +43,18 @@ export function RunList() {
   const { q, show } = address.value;
   return (
     <section class="list" aria-label="Runs">
-      <h1 class="unseen">Runs</h1>
+      <h1 class="visually-hidden">Runs</h1>
       <input
         id="search"
         type="search"
         value={q}
         placeholder="Search by id, workflow or attribute=value"
         aria-label="Search runs by id, workflow or attribute=value"
-        onInput={(event) => go({ q: event.currentTarget.value.trim() }, { isStep: false })}
+        onInput={(event) =>
+          navigate({ q: event.currentTarget.value.trim() }, { addsHistoryEntry: false })
+        }
       />
-      <nav class="shows" aria-label="Filter runs">
+      <nav class="filters" aria-label="Filter runs">
         {SHOWS.map(([name, text]) => (
           <a
             key={name}
@@ -65,7 +67,7 @@ export function RunList() {
         ))}
       </nav>
       {listError.value === null ? <Lines /> : <p class="problem">{listError}</p>}
-      <MarkedBar />
+      <SelectionBar />
     </section>
   );
 }
@@ -74,7 +76,7 @@ export function RunList() {
 const offsets = computed(() => offsetsOf(lines.value));
 
 /** The visible part of the list, in px. */
-interface Sight {
+interface Viewport {
   readonly top: number;
   readonly height: number;
   /** False if the whole page scrolls instead of the list, as on a phone. */
@@ -82,16 +84,16 @@ interface Sight {
 }
 
 /** Tracks the viewport. When lines are added or removed above it, scrolls so that the visible lines stay in place. */
-function useSight(ref: RefObject<HTMLDivElement | null>): Signal<Sight> {
-  const sight = useSignal<Sight>({ top: 0, height: 900, isOwn: true });
+function useViewport(ref: RefObject<HTMLDivElement | null>): Signal<Viewport> {
+  const viewport = useSignal<Viewport>({ top: 0, height: 900, isOwn: true });
   const anchor = useRef<{ readonly key: string; readonly offset: number } | null>(null);
   useLayoutEffect(() => {
     const element = ref.current;
     if (element === null) return undefined;
-    const look = (): void => {
+    const measure = (): void => {
       const isOwn = getComputedStyle(element).overflowY === "auto";
       const top = isOwn ? element.scrollTop : Math.max(0, -element.getBoundingClientRect().top);
-      sight.value = { top, height: isOwn ? element.clientHeight : innerHeight, isOwn };
+      viewport.value = { top, height: isOwn ? element.clientHeight : innerHeight, isOwn };
       isAtTop.value = top < ROW;
       const at = lineAt(offsets.peek(), top);
       const line = lines.peek()[at];
@@ -99,25 +101,25 @@ function useSight(ref: RefObject<HTMLDivElement | null>): Signal<Sight> {
         line === undefined ? null : { key: lineKey(line), offset: offsets.peek()[at] ?? 0 };
       if (isAtTop.value && heldRuns.peek() > 0) showHeld();
     };
-    look();
-    element.addEventListener("scroll", look, { passive: true });
-    addEventListener("scroll", look, { passive: true });
-    addEventListener("resize", look);
+    measure();
+    element.addEventListener("scroll", measure, { passive: true });
+    addEventListener("scroll", measure, { passive: true });
+    addEventListener("resize", measure);
     return () => {
-      removeEventListener("scroll", look);
-      removeEventListener("resize", look);
+      removeEventListener("scroll", measure);
+      removeEventListener("resize", measure);
     };
-  }, [ref, sight]);
+  }, [ref, viewport]);
   const all = lines.value;
   useLayoutEffect(() => {
     const known = anchor.current;
-    const { top, isOwn } = sight.peek();
+    const { top, isOwn } = viewport.peek();
     if (known === null || top < ROW) return;
     const at = all.findIndex((line) => lineKey(line) === known.key);
     const moved = (offsets.peek()[at] ?? known.offset) - known.offset;
     if (at >= 0 && moved !== 0) (isOwn ? ref.current : globalThis)?.scrollBy(0, moved);
-  }, [all, ref, sight]);
-  return sight;
+  }, [all, ref, viewport]);
+  return viewport;
 }
 
 /** Scrolls the open run into view after navigation by a key or a link. */
@@ -137,17 +139,17 @@ function useOpenRun(ref: RefObject<HTMLDivElement | null>): void {
 
 function Lines() {
   const ref = useRef<HTMLDivElement>(null);
-  const { top, height } = useSight(ref).value;
+  const { top, height } = useViewport(ref).value;
   useOpenRun(ref);
   const toTop = (): void => {
     ref.current?.scrollTo(0, 0);
     scrollTo(0, 0);
   };
   const all = lines.value;
-  const places = offsets.value;
-  const total = places[all.length] ?? 0;
-  const first = Math.max(0, lineAt(places, top) - SPARE);
-  const last = Math.min(all.length, lineAt(places, top + height) + SPARE);
+  const tops = offsets.value;
+  const total = tops[all.length] ?? 0;
+  const first = Math.max(0, lineAt(tops, top) - OVERSCAN);
+  const last = Math.min(all.length, lineAt(tops, top + height) + OVERSCAN);
   useLayoutEffect(() => {
     if (last > all.length - AHEAD) loadMore();
   }, [last, all.length]);
@@ -159,17 +161,17 @@ function Lines() {
           {heldRuns.value === 1 ? "1 new run" : `${heldRuns.value} new runs`}
         </button>
       )}
-      {isEmpty.value && !mayFindMore.value && <Nothing />}
+      {isEmpty.value && !mayFindMore.value && <EmptyState />}
       {!isLoaded.value && all.length === 0 && <Loading />}
       <ul style={{ height: `${total}px` }}>
         {all.slice(first, last).map((line, at) => (
-          <li key={lineKey(line)} class={line.type} style={{ top: `${places[first + at]}px` }}>
+          <li key={lineKey(line)} class={line.type} style={{ top: `${tops[first + at]}px` }}>
             {line.type === "run" ? <Row row={line.row} /> : <Heading {...line} />}
           </li>
         ))}
       </ul>
       {mayFindMore.value && (
-        <p class="nothing">
+        <p class="empty">
           {all.length === 0 ? "No recent runs match. " : "Older runs may also match. "}
           <button type="button" class="plain" onClick={loadMore}>
             Search older runs
@@ -193,12 +195,12 @@ function Heading({ text, show }: { readonly text: string; readonly show: Show | 
   );
 }
 
-function Nothing() {
+function EmptyState() {
   const { q, show } = address.value;
-  if (termsIn(q) !== null) return <p class="nothing">No runs match these attributes.</p>;
-  if (q !== "") return <p class="nothing">No runs match this id prefix or workflow name.</p>;
-  if (show === "look") return <p class="nothing">No runs need attention.</p>;
-  return <p class="nothing">No runs yet. They appear as soon as they start.</p>;
+  if (termsIn(q) !== null) return <p class="empty">No runs match these attributes.</p>;
+  if (q !== "") return <p class="empty">No runs match this id prefix or workflow name.</p>;
+  if (show === "look") return <p class="empty">No runs need attention.</p>;
+  return <p class="empty">No runs yet. They appear as soon as they start.</p>;
 }
 
 function Row({ row }: { readonly row: RunRow }) {
@@ -212,7 +214,7 @@ function Row({ row }: { readonly row: RunRow }) {
         class="pick"
         tabIndex={-1}
         aria-label={`Select ${row.workflowId}`}
-        checked={marked.value.has(key)}
+        checked={selected.value.has(key)}
         onClick={(event) => toggle(row, event.shiftKey)}
       />
     </>

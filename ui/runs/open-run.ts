@@ -21,7 +21,7 @@ export const events = signal<readonly HistoryEventAnswer[]>([]);
 /** The error that prevents showing the run; null if there is none. */
 export const runError = signal<string | null>(null);
 /** False while the history is still loading. */
-export const isWhole = signal(false);
+export const isComplete = signal(false);
 
 /** The timeline of the open run. */
 export const timeline = computed(() => {
@@ -33,24 +33,24 @@ export const timeline = computed(() => {
 });
 
 /** The selected event; null for the present. */
-export const chosen = computed(() => {
+export const selectedEvent = computed(() => {
   const { at } = address.value;
   return at === null ? null : (events.value[at] ?? null);
 });
 
 /** Incremented when another run is opened, so that stale responses are discarded. */
-let turn = 0;
+let generation = 0;
 
 /** Keeps the run that the address names up to date until the returned function is called. */
 export function watchRun(): () => void {
   const target = computed(() => JSON.stringify([address.value.run, address.value.number]));
   const stop = effect(() => {
     const [workflowId] = JSON.parse(target.value) as [string | null];
-    turn += 1;
+    generation += 1;
     run.value = null;
     events.value = [];
     runError.value = null;
-    isWhole.value = false;
+    isComplete.value = false;
     if (workflowId !== null) void refresh();
   });
   const stopListening = onChanges(({ runs, more }) => {
@@ -64,7 +64,7 @@ export function watchRun(): () => void {
 }
 
 /** Reads the events of a run from `from` up to `end` with their full values, in responses of bounded size. */
-export async function readWholeEvents(
+export async function readFullEvents(
   { workflowId, runNumber }: Pick<RunAnswer, "workflowId" | "runNumber">,
   from: number,
   end = Number.POSITIVE_INFINITY,
@@ -83,22 +83,22 @@ export async function readWholeEvents(
   return all;
 }
 
-let isAsking = false;
-let isAskedAgain = false;
+let isLoading = false;
+let needsReload = false;
 
 /** Fetches the description and new events. Only one fetch is in flight; each continues where the last one ended. */
 export async function refresh(): Promise<void> {
-  isAskedAgain = true;
-  if (isAsking) return;
-  isAsking = true;
-  while (isAskedAgain) {
-    isAskedAgain = false;
-    await ask(turn);
+  needsReload = true;
+  if (isLoading) return;
+  isLoading = true;
+  while (needsReload) {
+    needsReload = false;
+    await load(generation);
   }
-  isAsking = false;
+  isLoading = false;
 }
 
-async function ask(own: number): Promise<void> {
+async function load(ownGeneration: number): Promise<void> {
   const { run: workflowId, number } = address.peek();
   if (workflowId === null) return;
   try {
@@ -110,19 +110,19 @@ async function ask(own: number): Promise<void> {
     for (let from: number | null = known.length; from !== null; ) {
       const page = { run: runNumber, from, limit: PAGE, valueBytesMax: VALUE_BYTES_MAX };
       const answer: HistoryAnswer = await read(path, page);
-      if (own !== turn) {
-        isAskedAgain = true;
+      if (ownGeneration !== generation) {
+        needsReload = true;
         return;
       }
       from = answer.events.length === 0 ? null : answer.next;
       if (answer.events.length > 0) known = [...known, ...answer.events];
       run.value = described;
       events.value = known;
-      isWhole.value = from === null;
+      isComplete.value = from === null;
     }
     runError.value = null;
   } catch (error) {
-    if (own !== turn) isAskedAgain = true;
+    if (ownGeneration !== generation) needsReload = true;
     else if (error instanceof ProblemError) runError.value = errorText(error);
   }
 }

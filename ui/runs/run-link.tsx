@@ -4,7 +4,7 @@ import { lengthText } from "../../src/view/format.ts";
 import { briefOf, summarizeStatus } from "../../src/view/status.ts";
 import { follow, isOpen, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
-import { RunMark } from "../parts/marks.tsx";
+import { StatusIcon } from "../parts/icons.tsx";
 import { Strip } from "./strip.tsx";
 
 interface RunLinkProps {
@@ -26,13 +26,13 @@ export function RunLink({ row, refusal }: RunLinkProps) {
       aria-current={isOpen(row) ? "true" : undefined}
       onClick={follow(target)}
     >
-      <RunMark mark={mark} />
+      <StatusIcon mark={mark} />
       <span class="id">{workflowId}</span>
       <span class="age">{lengthText(now.value - startedAt)}</span>
       {refusal === undefined ? (
-        <span class={`says ${mark}`}>{briefOf(standing)}</span>
+        <span class={`summary ${mark}`}>{briefOf(standing)}</span>
       ) : (
-        <span class="says failed" title={refusal}>
+        <span class="summary failed" title={refusal}>
           {refusal}
         </span>
       )}

@@ -14,7 +14,7 @@ import { onChanges } from "../app/live.ts";
 import { Feed, rowKey } from "./feed.ts";
 
 /** Maximum number of runs needing attention that are pinned to the top. A link shows the rest. */
-const LOOK_MAX = 8;
+const ATTENTION_ROWS_MAX = 8;
 /** Maximum number of workflows whose runs are listed because their name matches the search. */
 const NAMES_MAX = 3;
 /** Minimum delay between refreshes, in ms. It grows to three times the duration of the last refresh. */
@@ -34,7 +34,7 @@ export const listError = signal<string | null>(null);
 /** True if the list is scrolled to the top, so that new runs may push the others down. */
 export const isAtTop = signal(true);
 
-const looking = signal<Feed | null>(null);
+const attentionFeed = signal<Feed | null>(null);
 /** The queries whose rows make up the list. A search has several, and their rows may overlap. */
 export const feeds = signal<readonly Feed[]>([]);
 /** False until the first response for the current filter. */
@@ -58,7 +58,7 @@ const others = computed(() => {
 });
 
 const topRows: ReadonlySignal<readonly RunRow[]> = computed(
-  () => looking.value?.rows.value.slice(0, LOOK_MAX) ?? [],
+  () => attentionFeed.value?.rows.value.slice(0, ATTENTION_ROWS_MAX) ?? [],
 );
 
 /** The lines of the list: headings and runs. */
@@ -66,7 +66,7 @@ export const lines: ReadonlySignal<readonly Line[]> = computed(() => {
   const top = topRows.value;
   const rest = others.value.map((row): Line => ({ type: "run", row }));
   if (top.length === 0) return rest;
-  const hasMore = (looking.value?.rows.value.length ?? 0) > LOOK_MAX;
+  const hasMore = (attentionFeed.value?.rows.value.length ?? 0) > ATTENTION_ROWS_MAX;
   return [
     { type: "heading", text: "Needs attention", show: hasMore ? "look" : null },
     ...top.map((row): Line => ({ type: "run", row })),
@@ -81,7 +81,7 @@ export const lines: ReadonlySignal<readonly Line[]> = computed(() => {
 export const heldRuns = computed(() => feeds.value.reduce((sum, feed) => sum + feed.held.value, 0));
 
 /** True if older runs may match too. Searching them is slow, so the user has to request it. */
-export const mayFindMore = computed(() => feeds.value.some((feed) => feed.isAtLoss.value));
+export const mayFindMore = computed(() => feeds.value.some((feed) => feed.isSearchCutShort.value));
 
 /** True if no run matches. */
 export const isEmpty = computed(() => isLoaded.value && lines.value.length === 0);
@@ -93,10 +93,10 @@ export const counts: ReadonlySignal<Readonly<Partial<Record<Show, number>>>> = c
   const known = feed?.counts.value ?? null;
   if (feed === undefined || known === null) return {};
   const { running, needsLook: look } = known;
-  const isWhole = feed.isComplete.value && q === "";
-  const all = isWhole && show === "all" ? feed.rows.value.length + feed.held.value : null;
+  const isFullList = feed.isComplete.value && q === "";
+  const all = isFullList && show === "all" ? feed.rows.value.length + feed.held.value : null;
   if (all !== null) return { all, look, running, ended: all - running };
-  return isWhole && show === "ended"
+  return isFullList && show === "ended"
     ? { look, running, ended: feed.rows.value.length }
     : { look, running };
 });
@@ -123,17 +123,17 @@ export async function refreshWorkflows(): Promise<void> {
 
 /** Keeps the list up to date with the address until the returned function is called. */
 export function watchRuns(): () => void {
-  const question = computed(() => {
+  const queryKey = computed(() => {
     const { q, show } = address.value;
-    return JSON.stringify(questions(q, show, names(q)));
+    return JSON.stringify(queriesFor(q, show, names(q)));
   });
-  const stopAsking = effect(() => {
-    const asked = JSON.parse(question.value) as Params[];
-    for (const feed of [...feeds.peek(), looking.peek()]) feed?.close();
+  const stopLoading = effect(() => {
+    const requested = JSON.parse(queryKey.value) as Params[];
+    for (const feed of [...feeds.peek(), attentionFeed.peek()]) feed?.close();
     isLoaded.value = false;
     const { show, q } = address.peek();
-    looking.value = show === "all" && q === "" ? new Feed({ needsLook: true }) : null;
-    feeds.value = asked.map((params) => new Feed(params));
+    attentionFeed.value = show === "all" && q === "" ? new Feed({ needsLook: true }) : null;
+    feeds.value = requested.map((params) => new Feed(params));
     exact.value = null;
     if (q !== "" && termsIn(q) === null) void findExact(q);
     void refresh(null);
@@ -143,7 +143,7 @@ export function watchRuns(): () => void {
     if (cluster) void refreshWorkflows();
   });
   return () => {
-    stopAsking();
+    stopLoading();
     stopListening();
   };
 }
@@ -164,7 +164,7 @@ export function termsIn(q: string): readonly string[] | null {
   return q.split(/\s+(?=!?[^\s=<>^]+(?:\^=|>=|<|=))/);
 }
 
-function questions(q: string, show: Show, found: readonly string[]): Params[] {
+function queriesFor(q: string, show: Show, found: readonly string[]): Params[] {
   const shown: Params =
     show === "look"
       ? { needsLook: true }
@@ -200,9 +200,9 @@ async function refreshAgain(): Promise<void> {
     const runs = changedRuns;
     changedRuns = new Set();
     isAnythingChanged = false;
-    const began = performance.now();
+    const startedAt = performance.now();
     await refresh(runs);
-    const pause = Math.max(PAUSE_MS, 3 * (performance.now() - began));
+    const pause = Math.max(PAUSE_MS, 3 * (performance.now() - startedAt));
     await new Promise((resolve) => setTimeout(resolve, pause));
   }
   isRefreshing = false;
@@ -210,16 +210,16 @@ async function refreshAgain(): Promise<void> {
 
 /** Reloads the list. `runs` are the workflow ids that are known to have changed. */
 async function refresh(runs: ReadonlySet<string> | null): Promise<void> {
-  const asked = feeds.peek();
+  const requested = feeds.peek();
   const mayMove = isAtTop.peek();
   try {
     await Promise.all([
-      looking.peek()?.refresh(true),
-      ...asked.map((feed) => feed.refresh(mayMove)),
-      ...(runs === null ? [] : asked.map((feed) => feed.refreshSome(runs))),
+      attentionFeed.peek()?.refresh(true),
+      ...requested.map((feed) => feed.refresh(mayMove)),
+      ...(runs === null ? [] : requested.map((feed) => feed.refreshSome(runs))),
     ]);
     listError.value = null;
-    if (asked === feeds.peek()) isLoaded.value = true;
+    if (requested === feeds.peek()) isLoaded.value = true;
   } catch (error) {
     failed(error);
   }

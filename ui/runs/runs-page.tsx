@@ -2,11 +2,11 @@
 
 import { effect } from "@preact/signals";
 import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
-import { address, go, runAddress } from "../app/address.ts";
+import { address, navigate, runAddress } from "../app/address.ts";
 import { RunList } from "./list-view.tsx";
 import { watchRun } from "./open-run.ts";
+import { RunDetails } from "./run-details.tsx";
 import { lines, watchRuns } from "./run-list.ts";
-import { Sheet } from "./sheet.tsx";
 
 /** Matches if both panes are visible, as in style/narrow.css. */
 const wide = matchMedia("(min-width: 801px)");
@@ -16,23 +16,23 @@ export function RunsPage() {
   useEffect(openFirst, []);
   useEffect(watchRuns, []);
   useEffect(watchRun, []);
-  useListPlace(address.value.run === null);
+  useListScroll(address.value.run === null);
   return (
     <main class={address.value.run === null ? "runs" : "runs has-run"}>
       <RunList />
-      <Sheet />
+      <RunDetails />
     </main>
   );
 }
 
 /** Restores the list's scroll position when the user returns to it on a narrow screen. */
-function useListPlace(isList: boolean): void {
-  const place = useRef(0);
+function useListScroll(isList: boolean): void {
+  const offset = useRef(0);
   useLayoutEffect(() => {
-    scrollTo(0, isList ? place.current : 0);
+    scrollTo(0, isList ? offset.current : 0);
     if (!isList) return undefined;
     const keep = (): void => {
-      place.current = scrollY;
+      offset.current = scrollY;
     };
     addEventListener("scroll", keep, { passive: true });
     return () => {
@@ -47,6 +47,6 @@ function openFirst(): () => void {
     const { run, page } = address.value;
     if (run !== null || page !== "runs" || !wide.matches) return;
     const first = lines.value.find((line) => line.type === "run");
-    if (first?.type === "run") go(runAddress(first.row), { isStep: false });
+    if (first?.type === "run") navigate(runAddress(first.row), { addsHistoryEntry: false });
   });
 }

@@ -8,9 +8,9 @@ import { useLayoutEffect, useMemo, useRef } from "preact/hooks";
 import { type Axis, axisOf } from "../../src/view/axis.ts";
 import type { Timeline, TimelineRow } from "../../src/view/timeline.ts";
 import type { VariableRow } from "../../src/view/variables.ts";
-import { go } from "../app/address.ts";
-import { barAt, barBox, isCrowd, pathsOf, ROW_HEIGHT, rowHeight } from "./bars.ts";
-import { chosen, timeline } from "./open-run.ts";
+import { navigate } from "../app/address.ts";
+import { barAt, barBox, isDenseRow, pathsOf, ROW_HEIGHT, rowHeight } from "./bars.ts";
+import { selectedEvent, timeline } from "./open-run.ts";
 import { textWidth } from "./text-width.ts";
 
 /** Number of rows shown before the user requests more. */
@@ -61,14 +61,14 @@ export function TimelineView() {
         </div>
       </div>
       <div class="rows">
-        {width.value > 0 && <Behind axis={axis} />}
+        {width.value > 0 && <IdleBands axis={axis} />}
         {variables.slice(0, limit.value).map((variable) => (
           <Variable key={variable.name} variable={variable} axis={axis} end={drawn.to} />
         ))}
         {rows.slice(0, limit.value).map((row) => (
           <Work key={row.name} row={row} axis={axis} />
         ))}
-        {width.value > 0 && <Before axis={axis} timeline={drawn} />}
+        {width.value > 0 && <TimeMarkers axis={axis} timeline={drawn} />}
       </div>
       {Math.max(rows.length, variables.length) > limit.value && (
         <button
@@ -104,7 +104,7 @@ function Figures({ axis }: { readonly axis: Axis }) {
 }
 
 /** Background layer: the folds. */
-function Behind({ axis }: { readonly axis: Axis }) {
+function IdleBands({ axis }: { readonly axis: Axis }) {
   return (
     <div class="behind" aria-hidden="true">
       {axis.segments
@@ -117,8 +117,14 @@ function Behind({ axis }: { readonly axis: Axis }) {
 }
 
 /** Foreground layer: the lines for now and for the selected event. */
-function Before({ axis, timeline: { to } }: { readonly axis: Axis; readonly timeline: Timeline }) {
-  const moment = chosen.value;
+function TimeMarkers({
+  axis,
+  timeline: { to },
+}: {
+  readonly axis: Axis;
+  readonly timeline: Timeline;
+}) {
+  const moment = selectedEvent.value;
   return (
     <div class="before" aria-hidden="true">
       <i class="now" style={{ left: `${axis.positionOf(to)}px` }} />
@@ -136,17 +142,17 @@ interface RowProps {
   readonly height: number;
   readonly children: ComponentChildren;
   /** Returns the index of the event at a point in the row; for a null point, that of its last event. */
-  readonly onChoose: (place: { x: number; y: number } | null) => number | null | undefined;
+  readonly onSelect: (place: { x: number; y: number } | null) => number | null | undefined;
 }
 
-function Row({ name, note, kind, height, children, onChoose }: RowProps) {
+function Row({ name, note, kind, height, children, onSelect }: RowProps) {
   const choose = (event: MouseEvent & { currentTarget: HTMLElement }): void => {
     const box = event.currentTarget.querySelector("svg")?.getBoundingClientRect();
     // Keyboard activation has no coordinates.
     const isKey = event.detail === 0 || box === undefined;
     const place = isKey ? null : { x: event.clientX - box.left, y: event.clientY - box.top };
-    const at = onChoose(place);
-    if (at !== null && at !== undefined) go({ at }, { isStep: false });
+    const at = onSelect(place);
+    if (at !== null && at !== undefined) navigate({ at }, { addsHistoryEntry: false });
   };
   return (
     <button type="button" class={`line ${kind}`} onClick={choose}>
@@ -163,10 +169,10 @@ function Row({ name, note, kind, height, children, onChoose }: RowProps) {
 
 function Work({ row, axis }: { readonly row: TimelineRow; readonly axis: Axis }) {
   const paths = useMemo(() => pathsOf(row, axis), [row, axis]);
-  const at = chosen.value?.index;
+  const at = selectedEvent.value?.index;
   const bar =
     at === undefined ? undefined : row.bars.find((one) => one.index === at && one.look !== "delay");
-  const box = bar === undefined || isCrowd(row) ? undefined : barBox(bar, row, axis);
+  const box = bar === undefined || isDenseRow(row) ? undefined : barBox(bar, row, axis);
   const choose = (place: { x: number; y: number } | null): number | null | undefined =>
     place === null
       ? Math.max(...row.bars.map(({ index }) => index ?? -1), -1)
@@ -177,7 +183,7 @@ function Work({ row, axis }: { readonly row: TimelineRow; readonly axis: Axis })
       note={noteOf(row)}
       kind="work"
       height={rowHeight(row)}
-      onChoose={(place) => {
+      onSelect={(place) => {
         const found = choose(place);
         return found === -1 ? null : found;
       }}
@@ -218,7 +224,7 @@ function Variable({ variable, axis, end }: VariableProps) {
       note=""
       kind="variable"
       height={ROW_HEIGHT}
-      onChoose={(place) => {
+      onSelect={(place) => {
         if (place === null) return variable.bands.at(-1)?.index;
         return boxes.findLast(({ x }) => x <= place.x)?.index;
       }}

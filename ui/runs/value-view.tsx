@@ -7,7 +7,7 @@ import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { prettyText } from "../parts/pretty-text.ts";
 import { ForkDialog } from "./fork-dialog.tsx";
-import { chosen, events, readWholeEvents, run } from "./open-run.ts";
+import { events, readFullEvents, run, selectedEvent } from "./open-run.ts";
 
 /** Number of characters shown before the user requests all. */
 const CHARACTERS_SHOWN = 20_000;
@@ -19,13 +19,13 @@ export function ValueView() {
   const open = run.value;
   const last = events.value.at(-1);
   const end = last !== undefined && last.type in ENDS ? last : undefined;
-  const event = chosen.value ?? end ?? events.value[0];
+  const event = selectedEvent.value ?? end ?? events.value[0];
   if (open === null || event === undefined) return <section class="value" />;
   return (
     <section class="value" aria-labelledby="value">
       <header>
         <h2 id="value">{titleOf(event)}</h2>
-        {chosen.value !== null && <ForkHere event={chosen.value} />}
+        {selectedEvent.value !== null && <ForkHere event={selectedEvent.value} />}
       </header>
       <Value key={`${event.index} ${open.runNumber} ${open.workflowId}`} of={open} event={event} />
     </section>
@@ -41,11 +41,11 @@ function Value({ of, event }: { readonly of: RunAnswer; readonly event: HistoryE
   const { index } = event;
   const shown = loaded.value ?? event;
   const { preview } = shown;
-  const isWanted = preview !== undefined && (isAll.value || preview.bytes <= CHARACTERS_SHOWN);
-  const isLoading = isWanted && problem.value === null;
+  const shouldLoad = preview !== undefined && (isAll.value || preview.bytes <= CHARACTERS_SHOWN);
+  const isLoading = shouldLoad && problem.value === null;
   useEffect(() => {
     if (!isLoading) return;
-    readWholeEvents({ workflowId, runNumber }, index, index + 1).then(
+    readFullEvents({ workflowId, runNumber }, index, index + 1).then(
       ([whole]) => {
         loaded.value = whole;
       },
@@ -85,7 +85,7 @@ function Value({ of, event }: { readonly of: RunAnswer; readonly event: HistoryE
 
 /** The button that forks the run from the selected event. */
 function ForkHere({ event }: { readonly event: HistoryEventAnswer }) {
-  const isAsked = useSignal(false);
+  const isDialogOpen = useSignal(false);
   const open = run.value;
   if (!mayOperate.value || open === null || event.index === 0) return null;
   return (
@@ -94,17 +94,17 @@ function ForkHere({ event }: { readonly event: HistoryEventAnswer }) {
         type="button"
         class="plain"
         onClick={() => {
-          isAsked.value = true;
+          isDialogOpen.value = true;
         }}
       >
         Fork from here
       </button>
-      {isAsked.value && (
+      {isDialogOpen.value && (
         <ForkDialog
           run={open}
           event={event}
           onClose={() => {
-            isAsked.value = false;
+            isDialogOpen.value = false;
           }}
         />
       )}

@@ -2,14 +2,15 @@
 import type { HistoryEventAnswer, ValuePreview } from "../../src/server/answers.ts";
 import { lengthText, valueText } from "../../src/view/format.ts";
 import { bandAt } from "../../src/view/variables.ts";
-import { follow, go, linkTo } from "../app/address.ts";
-import { chosen, events, run, timeline } from "./open-run.ts";
+import { lengthText, valueText } from "../../src/view/words.ts";
+import { follow, linkTo, navigate } from "../app/address.ts";
+import { events, run, selectedEvent, timeline } from "./open-run.ts";
 
 const CHARACTERS_MAX = 300;
 
 /** Lists the variables, attributes and memo. */
 export function VariablesView() {
-  const moment = chosen.value;
+  const moment = selectedEvent.value;
   const startedAt = run.value?.startedAt ?? 0;
   const rows = (timeline.value?.variables ?? []).flatMap((variable) => {
     const band = bandAt(variable, moment?.index ?? Number.POSITIVE_INFINITY);
@@ -23,22 +24,24 @@ export function VariablesView() {
           Variables {moment === null ? "now" : `at +${lengthText(moment.time - startedAt)}`}
         </h2>
         {moment !== null && (
-          <button type="button" class="plain" onClick={() => go({ at: null }, { isStep: false })}>
+          <button
+            type="button"
+            class="plain"
+            onClick={() => navigate({ at: null }, { addsHistoryEntry: false })}
+          >
             Back to now
           </button>
         )}
       </header>
-      {rows.length === 0 && (
-        <p class="nothing">{moment === null ? "No variables." : "None yet."}</p>
-      )}
+      {rows.length === 0 && <p class="empty">{moment === null ? "No variables." : "None yet."}</p>}
       <Values rows={rows} />
-      <Given title="Attributes" values={run.value?.attributes} isSearchable />
-      <Given title="Memo" values={run.value?.memo} />
+      <ValueSection title="Attributes" values={run.value?.attributes} isSearchable />
+      <ValueSection title="Memo" values={run.value?.memo} />
     </section>
   );
 }
 
-interface GivenProps {
+interface ValueSectionProps {
   readonly title: string;
   readonly values?: object | undefined;
   /** If true, plain values link to a search for runs with the same value. */
@@ -46,18 +49,18 @@ interface GivenProps {
 }
 
 /** Lists attributes or memo entries; renders nothing if there are none. */
-function Given({ title, values, isSearchable }: GivenProps) {
+function ValueSection({ title, values, isSearchable }: ValueSectionProps) {
   const rows = Object.entries(values ?? {}).map(([name, value]) => ({ name, value }));
   if (rows.length === 0) return null;
   return (
     <>
-      <h2 class="given">{title}</h2>
+      <h2 class="section-title">{title}</h2>
       <Values rows={rows} isSearchable={isSearchable} />
     </>
   );
 }
 
-interface ValuesProps extends Pick<GivenProps, "isSearchable"> {
+interface ValuesProps extends Pick<ValueSectionProps, "isSearchable"> {
   readonly rows: readonly {
     readonly name: string;
     readonly value: unknown;
@@ -77,15 +80,15 @@ function Values({ rows, isSearchable }: ValuesProps) {
             <LongValue preview={event.preview} index={event.index} />
           );
         const isPlain = ["string", "number", "boolean"].includes(typeof value);
-        const alike = { q: `${name}=${String(value)}`, show: "all" } as const;
+        const sameValue = { q: `${name}=${String(value)}`, show: "all" } as const;
         return (
           <div key={name}>
             <dt>{name}</dt>
             <dd>
               {isSearchable === true && isPlain ? (
                 <a
-                  href={linkTo(alike)}
-                  onClick={follow(alike)}
+                  href={linkTo(sameValue)}
+                  onClick={follow(sameValue)}
                   title="Show runs with the same value"
                 >
                   {text}

@@ -13,9 +13,9 @@ export function NewestRuns({ workflow }: { readonly workflow: WorkflowAnswer }) 
   const runs = useSignal<readonly RunRow[]>([]);
   const { name } = workflow;
   useEffect(() => {
-    const asking = new AbortController();
+    const aborter = new AbortController();
     const params = { workflow: name, limit: SHOWN, shape: true };
-    read<RunsAnswer>("/runs", params, asking.signal).then(
+    read<RunsAnswer>("/runs", params, aborter.signal).then(
       (answer) => {
         runs.value = answer.runs;
       },
@@ -24,7 +24,7 @@ export function NewestRuns({ workflow }: { readonly workflow: WorkflowAnswer }) 
       },
     );
     return () => {
-      asking.abort();
+      aborter.abort();
     };
   }, [workflow, name, runs]);
   const own = runs.value.filter(({ workflowName }) => workflowName === name);

@@ -18,7 +18,7 @@ const PERIOD_MS = 5000;
 export function Schedules({ workflowName }: { readonly workflowName: string }) {
   const schedules = useSignal<readonly ScheduleAnswer[]>([]);
   const problem = useSignal<string | null>(null);
-  const ask = async (): Promise<void> => {
+  const load = async (): Promise<void> => {
     try {
       schedules.value = (await read<SchedulesAnswer>("/schedules", { limit: SHOWN })).schedules;
     } catch {
@@ -26,9 +26,9 @@ export function Schedules({ workflowName }: { readonly workflowName: string }) {
     }
   };
   useEffect(() => {
-    void ask();
+    void load();
     const timer = setInterval(() => {
-      if (!document.hidden) void ask();
+      if (!document.hidden) void load();
     }, PERIOD_MS);
     return () => {
       clearInterval(timer);
@@ -38,7 +38,7 @@ export function Schedules({ workflowName }: { readonly workflowName: string }) {
     problem.value = null;
     try {
       await send(`/schedules/${pathPart(scheduleId)}/${what}`);
-      await ask();
+      await load();
     } catch (error) {
       problem.value = errorText(error);
     }
@@ -57,7 +57,7 @@ export function Schedules({ workflowName }: { readonly workflowName: string }) {
               <th>Next run</th>
               {mayOperate.value && (
                 <th>
-                  <span class="unseen">Actions</span>
+                  <span class="visually-hidden">Actions</span>
                 </th>
               )}
             </tr>

@@ -7,7 +7,7 @@ import type {
   StartedAnswer,
   WorkflowAnswer,
 } from "../../src/server/answers.ts";
-import { go } from "../app/address.ts";
+import { navigate } from "../app/address.ts";
 import { errorText, read, runPath, send } from "../app/api.ts";
 import { me } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
@@ -22,9 +22,9 @@ interface StartProps {
 export function StartDialog({ workflow, onClose }: StartProps) {
   const submit = async (form: FormData): Promise<void> => {
     const workflowId = textField(form, "id");
-    const given = workflowId === "" ? {} : { workflowId };
+    const idField = workflowId === "" ? {} : { workflowId };
     const request = {
-      ...given,
+      ...idField,
       workflow: workflow.name,
       version: Number(form.get("version")),
       input: jsonField(form, "input"),
@@ -32,7 +32,7 @@ export function StartDialog({ workflow, onClose }: StartProps) {
       ifClosed: "startNew",
     };
     const answer = await send<StartedAnswer>("/runs", request);
-    go({ page: "runs", run: answer.workflowId, number: null, at: null, q: "", show: "all" });
+    navigate({ page: "runs", run: answer.workflowId, number: null, at: null, q: "", show: "all" });
   };
   return (
     <Dialog
@@ -64,7 +64,7 @@ export function StartDialog({ workflow, onClose }: StartProps) {
 function Input({ workflowName }: { readonly workflowName: string }) {
   const field = useRef<HTMLTextAreaElement>(null);
   const problem = useSignal<string | null>(null);
-  const take = async (): Promise<void> => {
+  const copyNewestInput = async (): Promise<void> => {
     problem.value = null;
     try {
       const input = await newestInput(workflowName);
@@ -81,7 +81,7 @@ function Input({ workflowName }: { readonly workflowName: string }) {
         <textarea ref={field} name="input" rows={7} spellcheck={false} />
       </label>
       {me.value?.areValuesHidden !== true && (
-        <button type="button" class="plain" onClick={() => void take()}>
+        <button type="button" class="plain" onClick={() => void copyNewestInput()}>
           Use the input of the newest run
         </button>
       )}

@@ -3,9 +3,9 @@ import { computed } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import type { WorkflowAnswer } from "../../src/server/answers.ts";
 import { address, follow, linkTo } from "../app/address.ts";
-import { Loading } from "../parts/marks.tsx";
+import { Loading } from "../parts/icons.tsx";
 import { refreshWorkflows, workflows } from "../runs/run-list.ts";
-import { WorkflowSheet } from "./workflow-sheet.tsx";
+import { WorkflowDetails } from "./workflow-details.tsx";
 
 const PERIOD_MS = 5000;
 
@@ -38,10 +38,10 @@ export function WorkflowsPage() {
   return (
     <main class={address.value.workflow === null ? "runs" : "runs has-run"}>
       <section class="list" aria-label="Workflows">
-        <h1 class="unseen">Workflows</h1>
+        <h1 class="visually-hidden">Workflows</h1>
         <div class="lines">
           {known.workflows.length === 0 && (
-            <p class="nothing">No node has registered a workflow yet.</p>
+            <p class="empty">No node has registered a workflow yet.</p>
           )}
           <ul class="plain-list">
             {known.workflows.map((workflow) => (
@@ -56,7 +56,7 @@ export function WorkflowsPage() {
         <a class="back" href={linkTo(all)} onClick={follow(all)}>
           All workflows
         </a>
-        {open.value !== undefined && <WorkflowSheet workflow={open.value} since={known.since} />}
+        {open.value !== undefined && <WorkflowDetails workflow={open.value} since={known.since} />}
       </section>
     </main>
   );
@@ -85,9 +85,9 @@ function Row({
       <span class="id">{name}</span>
       <span class="age">{activeRuns > 0 && `${activeRuns.toLocaleString("en")} running`}</span>
       {missing.length > 0 ? (
-        <span class="says look">No node has {versionsText(missing)}</span>
+        <span class="summary look">No node has {versionsText(missing)}</span>
       ) : (
-        <span class="says">{versionsText(versions)}</span>
+        <span class="summary">{versionsText(versions)}</span>
       )}
       <span class="age failed">{failed > 0 && `${failed.toLocaleString("en")} failed`}</span>
     </a>

@@ -1,42 +1,42 @@
 /** Labels and descriptions of the actions on runs. */
-import type { Change } from "./allowed.ts";
+import type { RunAction } from "./allowed.ts";
 
 /** The button label and description of an action. `text` is "" if the action needs no confirmation. */
-export interface ChangeWords {
+export interface ActionLabels {
   readonly name: string;
   readonly text: string;
   /** Returns the confirmation title for several runs; `runs` is a text such as `12 runs`. */
-  readonly several: (runs: string) => string;
+  readonly bulkLabel: (runs: string) => string;
 }
 
 /** Texts by action. */
-export const CHANGE_WORDS: Readonly<Record<Change, ChangeWords>> = {
-  retry: { name: "Retry now", text: "", several: (runs) => `Retry ${runs}` },
-  resume: { name: "Resume", text: "", several: (runs) => `Resume ${runs}` },
+export const ACTION_LABELS: Readonly<Record<RunAction, ActionLabels>> = {
+  retry: { name: "Retry now", text: "", bulkLabel: (runs) => `Retry ${runs}` },
+  resume: { name: "Resume", text: "", bulkLabel: (runs) => `Resume ${runs}` },
   pause: {
     name: "Pause",
     text: "No step starts and no timer fires until the run is resumed. Signals are buffered.",
-    several: (runs) => `Pause ${runs}`,
+    bulkLabel: (runs) => `Pause ${runs}`,
   },
   cancel: {
     name: "Cancel",
     text: "Requests cancellation. The workflow function can still clean up.",
-    several: (runs) => `Cancel ${runs}`,
+    bulkLabel: (runs) => `Cancel ${runs}`,
   },
   terminate: {
     name: "Terminate",
     text: "The run ends immediately. None of its code runs afterwards, so nothing is cleaned up.",
-    several: (runs) => `Terminate ${runs}`,
+    bulkLabel: (runs) => `Terminate ${runs}`,
   },
   fork: {
     name: "Resume from failure",
     text: "A new run with the same id starts from the failure. Completed steps do not run again. If the workflow has a queue, the new run is queued.",
-    several: (runs) => `Resume ${runs} from failure`,
+    bulkLabel: (runs) => `Resume ${runs} from failure`,
   },
   rerun: {
     name: "Rerun",
     text: "A new run starts with the same id and input. All steps run again.",
-    several: (runs) => `Rerun ${runs}`,
+    bulkLabel: (runs) => `Rerun ${runs}`,
   },
 };
 

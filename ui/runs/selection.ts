@@ -1,28 +1,28 @@
-/** Marked runs, and bulk actions on them. */
+/** Selected runs, and bulk actions on them. */
 import { computed, signal } from "@preact/signals";
 import type { RunRow } from "../../src/server/answers.ts";
 import { errorText, runPath, send } from "../app/api.ts";
-import { allows, type Change } from "./allowed.ts";
+import { allows, type RunAction } from "./allowed.ts";
 import { rowKey } from "./feed.ts";
 import { feeds, lines } from "./run-list.ts";
 
 /** Number of concurrent requests. A browser allows six connections, and the page needs some of them. */
-const AT_ONCE = 4;
+const CONCURRENCY = 4;
 
 /** Progress of the current or last bulk action. */
-export interface Work {
-  readonly change: Change;
+export interface BulkProgress {
+  readonly action: RunAction;
   readonly all: number;
   readonly done: number;
   readonly isOver: boolean;
 }
 
-/** Marked runs as they were when they were marked. */
+/** Selected runs as they were when they were selected. */
 const picked = signal<ReadonlyMap<string, RunRow>>(new Map());
 /** Error messages of the bulk action, by row key. */
 export const failures = signal<ReadonlyMap<string, string>>(new Map());
-/** Null if no bulk action has run since the marks last changed. */
-export const work = signal<Work | null>(null);
+/** Null if no bulk action has run since the selection last changed. */
+export const bulkProgress = signal<BulkProgress | null>(null);
 
 let isStopped = false;
 /** Key of the run that was toggled last: the anchor of a range. */
@@ -36,15 +36,15 @@ export const listed = computed(
     ),
 );
 
-/** The marked runs, with current data for those that are still listed. */
-export const marked = computed(
+/** The selected runs, with current data for those that are still listed. */
+export const selected = computed(
   () => new Map([...picked.value].map(([key, row]) => [key, listed.value.get(key) ?? row])),
 );
 
-/** Marks or unmarks a run. With `isRange`, does the same to all runs between it and the last toggled one. */
+/** Selects or deselects a run. With `isRange`, does the same to all runs between it and the last toggled one. */
 export function toggle(row: RunRow, isRange = false): void {
   const key = rowKey(row);
-  const isMarked = !picked.peek().has(key);
+  const isSelected = !picked.peek().has(key);
   const keys = [...listed.peek().keys()];
   const [from, to] = [keys.indexOf(last ?? key), keys.indexOf(key)].sort(
     (one, other) => one - other,
@@ -52,79 +52,80 @@ export function toggle(row: RunRow, isRange = false): void {
   const range =
     isRange && from !== undefined && from >= 0 ? keys.slice(from, (to ?? from) + 1) : [key];
   last = key;
-  change((all) => {
+  updateSelection((all) => {
     for (const one of range) {
-      if (isMarked) all.set(one, listed.peek().get(one) ?? row);
+      if (isSelected) all.set(one, listed.peek().get(one) ?? row);
       else all.delete(one);
     }
   });
 }
 
-/** Marks all runs that match the filter, after loading those that the list does not have yet. */
-export async function markAll(): Promise<void> {
+/** Selects all runs that match the filter, after loading those that the list does not have yet. */
+export async function selectAll(): Promise<void> {
   const current = feeds.peek();
   await Promise.all(current.map((feed) => feed.loadAll()));
-  if (current === feeds.peek()) markListed();
+  if (current === feeds.peek()) selectListed();
 }
 
-/** Marks the runs that the list has loaded. */
-export function markListed(): void {
-  change((all) => {
+/** Selects the runs that the list has loaded. */
+export function selectListed(): void {
+  updateSelection((all) => {
     for (const [key, row] of listed.peek()) all.set(key, row);
   });
 }
 
 /** Unmarks all runs. */
-export function clearMarks(): void {
-  change((all) => {
+export function clearSelection(): void {
+  updateSelection((all) => {
     all.clear();
   });
 }
 
-function change(edit: (all: Map<string, RunRow>) => void): void {
+function updateSelection(edit: (all: Map<string, RunRow>) => void): void {
   const all = new Map(picked.peek());
   edit(all);
   picked.value = all;
   failures.value = new Map([...failures.peek()].filter(([key]) => all.has(key)));
-  if (work.peek()?.isOver === true) work.value = null;
+  if (bulkProgress.peek()?.isOver === true) bulkProgress.value = null;
 }
 
-/** Returns the marked runs to which an action applies. */
-export function fitting(what: Change): RunRow[] {
-  return [...marked.value.values()].filter((row) => allows(row, what));
+/** Returns the selected runs to which an action applies. */
+export function applicableRuns(action: RunAction): RunRow[] {
+  return [...selected.value.values()].filter((row) => allows(row, action));
 }
 
-/** Performs an action on all marked runs to which it applies. Runs for which it succeeds are unmarked. */
-export async function changeAll(what: Change, body: object): Promise<void> {
-  const rows = fitting(what);
+/** Performs an action on all selected runs to which it applies. Runs for which it succeeds are deselected. */
+export async function applyToSelected(action: RunAction, body: object): Promise<void> {
+  const rows = applicableRuns(action);
   isStopped = false;
   failures.value = new Map();
-  work.value = { change: what, all: rows.length, done: 0, isOver: false };
+  bulkProgress.value = { action, all: rows.length, done: 0, isOver: false };
   const next = rows.values();
   const worker = async (): Promise<void> => {
     for (const row of next) {
       if (isStopped) return;
-      await changeOne(row, what, body);
+      await applyToRun(row, action, body);
     }
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
-  if (work.peek() !== null) work.value = { ...(work.peek() as Work), isOver: true };
+  await Promise.all(Array.from({ length: CONCURRENCY }, worker));
+  if (bulkProgress.peek() !== null)
+    bulkProgress.value = { ...(bulkProgress.peek() as BulkProgress), isOver: true };
 }
 
 /** Stops the bulk action. Runs that it has not reached stay unchanged. */
-export function stopChanging(): void {
+export function stopBulkAction(): void {
   isStopped = true;
 }
 
-async function changeOne(row: RunRow, what: Change, body: object): Promise<void> {
+async function applyToRun(row: RunRow, action: RunAction, body: object): Promise<void> {
   const { workflowId, runNumber } = row;
   const key = rowKey(row);
   try {
-    await send(runPath(workflowId, `/${what}`), body, { params: { run: runNumber } });
+    await send(runPath(workflowId, `/${action}`), body, { params: { run: runNumber } });
     picked.value = new Map([...picked.peek()].filter(([one]) => one !== key));
   } catch (error) {
     failures.value = new Map([...failures.peek(), [key, errorText(error)]]);
   }
-  const known = work.peek();
-  if (known !== null) work.value = { ...known, done: known.done + 1 };
+  const known = bulkProgress.peek();
+  if (known !== null) bulkProgress.value = { ...known, done: known.done + 1 };
 }

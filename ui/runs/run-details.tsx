@@ -8,7 +8,7 @@ import { now } from "../app/clock.ts";
 import { isGraph } from "../graph/graph-run.ts";
 import { GraphView } from "../graph/graph-view.tsx";
 import { clockText } from "../parts/clock-text.ts";
-import { Loading, RunMark } from "../parts/marks.tsx";
+import { Loading, StatusIcon } from "../parts/icons.tsx";
 import { Actions } from "./actions.tsx";
 import { rowKey } from "./feed.ts";
 import { HistoryView } from "./history-view.tsx";
@@ -18,7 +18,7 @@ import { ValueView } from "./value-view.tsx";
 import { VariablesView } from "./variables-view.tsx";
 
 /** Shows the run that the address names. */
-export function Sheet() {
+export function RunDetails() {
   const all = { run: null, number: null, at: null };
   const open = run.value;
   return (
@@ -54,12 +54,12 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
             {open.workflowName} version {open.workflowVersion}
             {open.runNumber > 1 && `, run ${open.runNumber}`}, started {clockText(open.startedAt)},{" "}
             <Duration run={open} />
-            <Others run={open} />
+            <RelatedRuns run={open} />
           </p>
         </div>
         <Actions run={open} />
       </header>
-      <Band run={open} />
+      <StatusBanner run={open} />
       {isGraph.value ? <GraphView key={rowKey(open)} /> : <TimelineView />}
       <div class="details">
         <VariablesView />
@@ -71,7 +71,7 @@ function Run({ run: open }: { readonly run: RunAnswer }) {
 }
 
 /** Links to related runs: forks, the previous run of the id, and the newest one. */
-function Others({ run }: { readonly run: RunAnswer }) {
+function RelatedRuns({ run }: { readonly run: RunAnswer }) {
   const { workflowId, runNumber, forkedFrom, forkedTo } = run;
   const before = { run: workflowId, number: runNumber - 1, at: null };
   const newest = { run: workflowId, number: null, at: null };
@@ -131,11 +131,11 @@ function Duration({ run: open }: { readonly run: RunAnswer }) {
 }
 
 /** The status sentence, with the underlying error below it. */
-function Band({ run: open }: { readonly run: RunAnswer }) {
+function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
   const { mark, text, cause } = summarizeStatus(open, now.value);
   return (
-    <div class={`says-why ${mark}`}>
-      <RunMark mark={mark} />
+    <div class={`status-banner ${mark}`}>
+      <StatusIcon mark={mark} />
       <p>{text}</p>
       {cause !== null && <code>{cause}</code>}
     </div>

@@ -1,60 +1,60 @@
-/** The bar below the list while runs are marked: bulk actions, their progress and their failures. */
+/** The bar below the list while runs are selected: bulk actions, their progress and their failures. */
 import { type Signal, useSignal } from "@preact/signals";
 import { useEffect } from "preact/hooks";
 import { errorText } from "../app/api.ts";
 import { mayOperate } from "../app/live.ts";
 import { Dialog } from "../parts/dialog.tsx";
 import { textField } from "../parts/fields.ts";
-import { CHANGES, type Change } from "./allowed.ts";
-import { CHANGE_WORDS, runsText } from "./change-words.ts";
-import {
-  changeAll,
-  clearMarks,
-  failures,
-  fitting,
-  listed,
-  markAll,
-  marked,
-  markListed,
-  stopChanging,
-  type Work,
-  work,
-} from "./marked.ts";
+import { ACTION_LABELS, runsText } from "./action-labels.ts";
+import { RUN_ACTIONS, type RunAction } from "./allowed.ts";
 import { feeds } from "./run-list.ts";
+import {
+  applicableRuns,
+  applyToSelected,
+  type BulkProgress,
+  bulkProgress,
+  clearSelection,
+  failures,
+  listed,
+  selectAll,
+  selected,
+  selectListed,
+  stopBulkAction,
+} from "./selection.ts";
 
-/** Maximum number of runs that "Mark all" loads. */
+/** Maximum number of runs that "Select all" loads. */
 const LOADED_MAX = 5000;
 
-/** Renders nothing unless runs are marked or a bulk action has progress to show. */
-export function MarkedBar() {
-  const asked = useSignal<Change | null>(null);
+/** Renders nothing unless runs are selected or a bulk action has progress to show. */
+export function SelectionBar() {
+  const pendingAction = useSignal<RunAction | null>(null);
   const isLoading = useSignal(false);
-  const { size } = marked.value;
-  const doing = work.value;
-  if (size === 0 && doing === null) return null;
-  const isBusy = doing !== null && !doing.isOver;
-  const act = (change: Change): void => {
-    if (CHANGE_WORDS[change].text === "") void changeAll(change, {});
-    else asked.value = change;
+  const { size } = selected.value;
+  const progress = bulkProgress.value;
+  if (size === 0 && progress === null) return null;
+  const isBusy = progress !== null && !progress.isOver;
+  const act = (action: RunAction): void => {
+    if (ACTION_LABELS[action].text === "") void applyToSelected(action, {});
+    else pendingAction.value = action;
   };
   return (
-    <section class="marked" aria-label="Selected runs">
+    <section class="selection" aria-label="Selected runs">
       <header>
         <b>{size === 0 ? "None selected" : `${size.toLocaleString("en")} selected`}</b>
-        {!isBusy && size > 0 && <MarkAll isLoading={isLoading} />}
+        {!isBusy && size > 0 && <SelectAll isLoading={isLoading} />}
         {!isBusy && !isLoading.value && (
-          <button type="button" class="plain" onClick={clearMarks}>
+          <button type="button" class="plain" onClick={clearSelection}>
             {size === 0 ? "Close" : "Clear"}
           </button>
         )}
       </header>
-      {doing !== null && <Progress doing={doing} />}
+      {progress !== null && <Progress progress={progress} />}
       {!isBusy && !isLoading.value && mayOperate.value && <Buttons onAct={act} />}
-      {asked.value !== null && (
-        <Question
-          change={asked.value}
+      {pendingAction.value !== null && (
+        <ActionDialog
+          action={pendingAction.value}
           onClose={() => {
-            asked.value = null;
+            pendingAction.value = null;
           }}
         />
       )}
@@ -62,8 +62,8 @@ export function MarkedBar() {
   );
 }
 
-/** Offers to mark all runs that match the filter, including those that are not loaded. */
-function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
+/** Offers to select all runs that match the filter, including those that are not loaded. */
+function SelectAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
   const counts = useSignal<readonly number[] | null>(null);
   const problem = useSignal("");
   const current = feeds.value;
@@ -80,22 +80,22 @@ function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
     }, fail);
   }, [current, isComplete]);
   const { size } = listed.value;
-  const areMarked = [...listed.value.keys()].every((key) => marked.value.has(key));
+  const areSelected = [...listed.value.keys()].every((key) => selected.value.has(key));
   const known = isComplete ? [size] : counts.value;
-  if (isComplete && areMarked) return null;
+  if (isComplete && areSelected) return null;
   const total = Math.max(size, ...(known ?? []));
   // The runs of several queries may overlap, so only the largest count is certain.
   const isExact = known?.filter((count) => count > 0).length === 1;
   const totalText = `${total.toLocaleString("en")}${isExact ? "" : "+"}`;
   const isTooMany = total > LOADED_MAX;
-  const mark = (): void => {
+  const select = (): void => {
     problem.value = "";
     if (isComplete || isTooMany) {
-      markListed();
+      selectListed();
       return;
     }
     isLoading.value = true;
-    void markAll()
+    void selectAll()
       .catch(fail)
       .finally(() => {
         isLoading.value = false;
@@ -104,7 +104,7 @@ function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
   const isWaiting = isLoading.value || (known === null && problem.value === "");
   return (
     <>
-      <button type="button" class="plain" disabled={isWaiting} onClick={mark}>
+      <button type="button" class="plain" disabled={isWaiting} onClick={select}>
         {isTooMany && !isComplete
           ? `Select ${size.toLocaleString("en")} listed of ${totalText}`
           : `Select all ${totalText}`}
@@ -114,17 +114,17 @@ function MarkAll({ isLoading }: { readonly isLoading: Signal<boolean> }) {
   );
 }
 
-/** Offers the actions that apply to at least one marked run, with a count if they do not apply to all. */
-function Buttons({ onAct }: { readonly onAct: (change: Change) => void }) {
-  const { size } = marked.value;
-  const offered = CHANGES.map((change) => ({ change, count: fitting(change).length }));
+/** Offers the actions that apply to at least one selected run, with a count if they do not apply to all. */
+function Buttons({ onAct }: { readonly onAct: (action: RunAction) => void }) {
+  const { size } = selected.value;
+  const offered = RUN_ACTIONS.map((action) => ({ action, count: applicableRuns(action).length }));
   return (
     <div class="actions">
       {offered
         .filter(({ count }) => count > 0)
-        .map(({ change, count }) => (
-          <button key={change} type="button" onClick={() => onAct(change)}>
-            {CHANGE_WORDS[change].name}
+        .map(({ action, count }) => (
+          <button key={action} type="button" onClick={() => onAct(action)}>
+            {ACTION_LABELS[action].name}
             {count < size && <span class="count"> {count}</span>}
           </button>
         ))}
@@ -132,25 +132,25 @@ function Buttons({ onAct }: { readonly onAct: (change: Change) => void }) {
   );
 }
 
-function Progress({ doing }: { readonly doing: Work }) {
-  const { change, done, all, isOver } = doing;
+function Progress({ progress }: { readonly progress: BulkProgress }) {
+  const { action, done, all, isOver } = progress;
   const failed = failures.value.size;
-  const { name } = CHANGE_WORDS[change];
-  const well = isOver
+  const { name } = ACTION_LABELS[action];
+  const summary = isOver
     ? `${name}: done for ${runsText(done - failed)}`
     : `${name}: ${done} of ${all}`;
   const left = isOver && done < all ? `, ${all - done} skipped` : "";
   return (
     <div class="progress">
       <p role="status">
-        {well}
+        {summary}
         {left}
         {failed > 0 && <span class="bad">, {failed} refused</span>}
       </p>
       {!isOver && (
         <>
           <progress max={all} value={done} aria-label={name} />
-          <button type="button" class="plain" onClick={stopChanging}>
+          <button type="button" class="plain" onClick={stopBulkAction}>
             Stop
           </button>
         </>
@@ -159,27 +159,27 @@ function Progress({ doing }: { readonly doing: Work }) {
   );
 }
 
-interface QuestionProps {
-  readonly change: Change;
+interface ActionDialogProps {
+  readonly action: RunAction;
   readonly onClose: () => void;
 }
 
-/** One confirmation dialog for all marked runs. */
-function Question({ change, onClose }: QuestionProps) {
-  const { text, several } = CHANGE_WORDS[change];
-  const count = fitting(change).length;
-  const isDanger = change === "terminate";
+/** One confirmation dialog for all selected runs. */
+function ActionDialog({ action, onClose }: ActionDialogProps) {
+  const { text, bulkLabel } = ACTION_LABELS[action];
+  const count = applicableRuns(action).length;
+  const isDanger = action === "terminate";
   const submit = (form: FormData): Promise<void> => {
     const reason = textField(form, "reason");
     // Do not wait for the action: the bar shows its progress.
-    if (change === "fork") void changeAll(change, { queued: true });
-    else void changeAll(change, reason === "" ? {} : { reason });
+    if (action === "fork") void applyToSelected(action, { queued: true });
+    else void applyToSelected(action, reason === "" ? {} : { reason });
     return Promise.resolve();
   };
   return (
     <Dialog
-      title={`${several(runsText(count))}?`}
-      verb={several(runsText(count))}
+      title={`${bulkLabel(runsText(count))}?`}
+      verb={bulkLabel(runsText(count))}
       isDanger={isDanger}
       onSubmit={submit}
       onClose={onClose}
@@ -197,7 +197,7 @@ function Question({ change, onClose }: QuestionProps) {
           />
         </label>
       )}
-      {change !== "rerun" && change !== "fork" && (
+      {action !== "rerun" && action !== "fork" && (
         <label>
           Reason (optional)
           <input name="reason" autocomplete="off" />

@@ -19,11 +19,11 @@ interface WorkflowProps {
 }
 
 /** Shows one workflow. */
-export function WorkflowSheet({ workflow, since }: WorkflowProps) {
+export function WorkflowDetails({ workflow, since }: WorkflowProps) {
   const isStarting = useSignal(false);
   const { name, versions, steps } = workflow;
   const runs = { page: "runs", run: null, q: name, show: "all" } as const;
-  const isAnywhere = versions.some(({ nodeIds }) => nodeIds.length > 0);
+  const isRegistered = versions.some(({ nodeIds }) => nodeIds.length > 0);
   const isDay = now.value - since > 0.95 * DAY_MS;
   return (
     <>
@@ -31,13 +31,13 @@ export function WorkflowSheet({ workflow, since }: WorkflowProps) {
         <div>
           <h1>{name}</h1>
           <p>
-            {isAnywhere
+            {isRegistered
               ? nodesText(workflow)
               : "Not registered on any node, so its runs are waiting"}
           </p>
         </div>
         <div class="actions">
-          {mayOperate.value && isAnywhere && (
+          {mayOperate.value && isRegistered && (
             <button
               type="button"
               class="main"
@@ -56,7 +56,7 @@ export function WorkflowSheet({ workflow, since }: WorkflowProps) {
       <h2>{isDay ? "Last 24 hours" : `Since ${clockText(since)}`}</h2>
       <Versions workflow={workflow} />
       <h2>Time per step</h2>
-      {steps.length === 0 ? <p class="nothing">No step has ended yet.</p> : <Steps steps={steps} />}
+      {steps.length === 0 ? <p class="empty">No step has ended yet.</p> : <Steps steps={steps} />}
       <Schedules workflowName={name} />
       <NewestRuns workflow={workflow} />
       {isStarting.value && (
@@ -106,7 +106,7 @@ function Versions({ workflow: { versions } }: Pick<WorkflowProps, "workflow">) {
         </thead>
         <tbody>
           {versions.map(({ version, nodeIds, activeRuns, ended }) => (
-            <tr key={version} class={nodeIds.length === 0 && activeRuns > 0 ? "gone" : undefined}>
+            <tr key={version} class={nodeIds.length === 0 && activeRuns > 0 ? "down" : undefined}>
               <th scope="row">{version}</th>
               <td>{activeRuns.toLocaleString("en")}</td>
               <td>{ended.completed.toLocaleString("en")}</td>
@@ -146,7 +146,7 @@ function Steps({ steps }: { readonly steps: readonly StepFigures[] }) {
             <i style={{ width: `${(100 * totalMs) / most}%` }} />
           </span>
           <span class="share">{all === 0 ? "0" : Math.round((100 * totalMs) / all)} %</span>
-          <span class="says">
+          <span class="summary">
             {lengthText(totalMs / attempts)} each, {attempts.toLocaleString("en")}{" "}
             {attempts === 1 ? "attempt" : "attempts"}
             {failed > 0 && <span class="bad">, {failed.toLocaleString("en")} failed</span>}

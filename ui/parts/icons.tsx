@@ -36,7 +36,7 @@ const SHAPES: Readonly<Record<Mark, ComponentChildren>> = {
 };
 
 /** The status icon of a run. */
-export function RunMark({ mark }: { readonly mark: Mark }) {
+export function StatusIcon({ mark }: { readonly mark: Mark }) {
   return (
     <svg class={`mark ${mark}`} viewBox="0 0 16 16" role="img" aria-label={NAMES[mark]}>
       {SHAPES[mark]}

@@ -1,15 +1,15 @@
 /** The list of keyboard shortcuts. */
 import { useEffect, useRef } from "preact/hooks";
-import { areKeysShown, KEYS } from "./keys.ts";
+import { areShortcutsShown, KEYS } from "./keys.ts";
 
 /** Shows the shortcuts in a modal dialog. */
-export function KeyTable() {
+export function ShortcutsDialog() {
   const ref = useRef<HTMLDialogElement>(null);
   useEffect(() => {
     ref.current?.showModal();
   }, []);
   const close = (): void => {
-    areKeysShown.value = false;
+    areShortcutsShown.value = false;
   };
   return (
     <dialog ref={ref} aria-labelledby="keys" onClose={close}>
