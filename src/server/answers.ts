@@ -73,7 +73,7 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   /** False when a later run has the same workflow id. */
   readonly isNewest: boolean;
   /**
-   * One-sentence status of the run at `asOf.time`, such as "charge failed 3 times, tries again in 8 s". `standingOf` in view/status.ts
+   * One-sentence status of the run at `asOf.time`, such as "charge failed 3 times, retrying in 8 s". `standingOf` in view/status.ts
    * recomputes it for a later time.
    */
   readonly standing: string;
@@ -505,7 +505,7 @@ export interface ClusterAnswer {
   readonly term: number;
   readonly members: readonly MemberAnswer[];
   readonly brokenLinks: readonly BrokenLinkAnswer[];
-  /** One-sentence status, such as "2 of 3 voters answer: the cluster works, and stops when one more is lost." */
+  /** One-sentence status, such as "2 of 3 voters are reachable: the cluster is available and tolerates no more failures." */
   readonly standing: string;
 }
 

@@ -74,7 +74,10 @@ describe("run status", () => {
   });
 
   test("the error of a failing step is returned as the cause", () => {
-    const { cause } = summarizeStatus({ ...run, pendingOperations: [{ ...failing, attempt: 3 }] }, 0);
+    const { cause } = summarizeStatus(
+      { ...run, pendingOperations: [{ ...failing, attempt: 3 }] },
+      0,
+    );
     expect(cause).toBe("503");
   });
 });

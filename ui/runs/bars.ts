@@ -47,7 +47,7 @@ export function barBox(
 /** Returns the paths of all bars of a row. */
 export function pathsOf(row: TimelineRow, axis: Axis): Paths {
   if (isDenseRow(row)) return densePaths(row, axis);
-  const parts: Record<Look, string[]> = { work: [], failed: [], delay: [], wait: [] };
+  const parts: Record<BarKind, string[]> = { work: [], failed: [], delay: [], wait: [] };
   /** Right edge of the last bar of each lane and kind. */
   const ends = new Map<string, number>();
   for (const bar of row.bars) {

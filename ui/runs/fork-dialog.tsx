@@ -1,6 +1,6 @@
 /** The dialog that forks a run from an event. */
 import type { HistoryEventAnswer, RunAnswer, StartedAnswer } from "../../src/server/answers.ts";
-import { eventText } from "../../src/view/event-text.ts";
+import { eventText } from "../../src/view/events.ts";
 import { navigate } from "../app/address.ts";
 import { runPath, send } from "../app/api.ts";
 import { Dialog } from "../parts/dialog.tsx";

@@ -2,9 +2,8 @@
 import { useSignal } from "@preact/signals";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { HistoryEventAnswer } from "../../src/server/answers.ts";
-import { eventText } from "../../src/view/event-text.ts";
-import { errorOfEvent } from "../../src/view/shown-event.ts";
-import { lengthText } from "../../src/view/words.ts";
+import { errorOfEvent, eventText } from "../../src/view/events.ts";
+import { lengthText } from "../../src/view/format.ts";
 import { navigate } from "../app/address.ts";
 import { configOf } from "../graph/graph-run.ts";
 import { events, isComplete, run, selectedEvent } from "./open-run.ts";

@@ -2,7 +2,6 @@
 import type { HistoryEventAnswer, ValuePreview } from "../../src/server/answers.ts";
 import { lengthText, valueText } from "../../src/view/format.ts";
 import { bandAt } from "../../src/view/variables.ts";
-import { lengthText, valueText } from "../../src/view/words.ts";
 import { follow, linkTo, navigate } from "../app/address.ts";
 import { events, run, selectedEvent, timeline } from "./open-run.ts";
 
