@@ -20,11 +20,11 @@ import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "./form.ts";
 import { type AddressBook, reasonOf } from "./gossip.ts";
 import {
   type BootstrapRequest,
-  decodeHelloAnswer,
   decodeJoinAnswer,
-  encodeHello,
-  encodeJoin,
+  HELLO_ANSWER_CODEC,
+  HELLO_CODEC,
   type HelloAnswer,
+  JOIN_CODEC,
   type JoinAnswer,
   type KnownNode,
   METHODS,
@@ -148,9 +148,11 @@ class Bootstrap {
   async #hello(address: string, founding: BootstrapRequest): Promise<HelloAnswer | null> {
     const { transport, self, book, logger, abortSignal } = this.#options;
     try {
-      const payload = encodeHello({ self, incarnation: 0, founding });
+      const payload = HELLO_CODEC.encode({ self, incarnation: 0, founding });
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
-      const answer = decodeHelloAnswer(await transport.call({ address }, METHODS.hello, call));
+      const answer = HELLO_ANSWER_CODEC.decode(
+        await transport.call({ address }, METHODS.hello, call),
+      );
       book.record(answer.self);
       this.answers.set(address, this.#describeAnswer(address, answer));
       return answer;
@@ -184,7 +186,12 @@ class Bootstrap {
     let answer: JoinAnswer;
     try {
       const { commandLevel } = this.#options;
-      const payload = encodeJoin({ nodeId, incarnation, address: self.address, commandLevel });
+      const payload = JOIN_CODEC.encode({
+        nodeId,
+        incarnation,
+        address: self.address,
+        commandLevel,
+      });
       const call = { payload, timeoutMs: JOIN_TIMEOUT_MS, abortSignal };
       answer = decodeJoinAnswer(await transport.call({ address: target }, METHODS.join, call));
     } catch (error) {

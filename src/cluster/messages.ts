@@ -1,9 +1,11 @@
 /** Requests and responses between nodes, and their encoding. */
+
 import { raftwork } from "../gen/raftwork.js";
 import { commandLevelFromWire } from "../model/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
-import { type PublishedWorkflow, publishedFromWire, publishedToWire } from "../model/published.ts";
-import { bytes, choice, decodeWith, name, text, uint32, uint64 } from "../model/wire.ts";
+import { list, type MessageCodec, messageCodec, nullable, oneOf } from "../model/message-codec.ts";
+import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "../model/published.ts";
+import { bytes, choice, decodeWith, flag, name, text, uint32, uint64 } from "../model/wire.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
 
 /** Names of the calls between nodes. */
@@ -34,11 +36,11 @@ export type BootstrapRequest = "nothing" | "asks" | "returns";
 /** The state of a node's connections to its peers, by node id. */
 export interface LinkReport {
   /** Peers that the node has no connection to. */
-  readonly cannotReach: string[];
+  readonly cannotReach: readonly string[];
   /** Peers that have no connection to the node. */
-  readonly notReachedBy: string[];
+  readonly notReachedBy: readonly string[];
   /** Peers that the node knows to be running. */
-  readonly running: string[];
+  readonly running: readonly string[];
 }
 
 /** A hello request, which identifies the caller. */
@@ -145,60 +147,51 @@ const FORWARDED: readonly Forwarded["type"][] = [
   "failed",
 ];
 
-/** Encodes a hello. */
-export function encodeHello(hello: Hello): Uint8Array {
-  const founding = BOOTSTRAP_REQUESTS.indexOf(hello.founding);
-  return raftwork.HelloRequest.encode({ ...hello, founding }).finish();
-}
+const KNOWN_NODE: MessageCodec<KnownNode> = messageCodec("KnownNode", raftwork.KnownNode, {
+  nodeId: name,
+  address: text,
+  saidAt: uint64,
+});
 
-/** Decodes a hello. @throws {MalformedBytesError} */
-export function decodeHello(encoded: Uint8Array): Hello {
-  const wire = decodeWith("HelloRequest", () => raftwork.HelloRequest.decode(encoded));
-  const incarnation = uint64(wire.incarnation, "HelloRequest.incarnation");
-  const founding = choice(BOOTSTRAP_REQUESTS, wire.founding, "HelloRequest.founding");
-  return {
-    self: knownFromWire(wire.self ?? {}),
-    incarnation,
-    founding,
-    links: linksFromWire(wire.links),
-  };
-}
+const LINK_REPORT: MessageCodec<LinkReport> = messageCodec("LinkReport", raftwork.LinkReport, {
+  cannotReach: list(text),
+  notReachedBy: list(text),
+  running: list(text),
+});
 
-/** Encodes the answer to a hello. */
-export function encodeHelloAnswer(answer: HelloAnswer): Uint8Array {
-  const word = VOTE_ANSWERS.indexOf(answer.word);
-  return raftwork.HelloAnswer.encode({ ...answer, known: [...answer.known], word }).finish();
-}
+/** Encoding of a hello. */
+export const HELLO_CODEC: MessageCodec<Hello> = messageCodec(
+  "HelloRequest",
+  raftwork.HelloRequest,
+  {
+    incarnation: uint64,
+    founding: oneOf(BOOTSTRAP_REQUESTS),
+    self: KNOWN_NODE,
+    links: nullable(LINK_REPORT),
+  },
+);
 
-/** Decodes the answer to a hello. @throws {MalformedBytesError} */
-export function decodeHelloAnswer(encoded: Uint8Array): HelloAnswer {
-  const wire = decodeWith("HelloAnswer", () => raftwork.HelloAnswer.decode(encoded));
-  return {
-    clusterId: text(wire.clusterId, "HelloAnswer.clusterId"),
-    incarnation: uint64(wire.incarnation, "HelloAnswer.incarnation"),
-    self: knownFromWire(wire.self ?? {}),
-    known: (wire.known ?? []).map(knownFromWire),
-    removed: wire.removed ?? false,
-    word: choice(VOTE_ANSWERS, wire.word, "HelloAnswer.word"),
-    links: linksFromWire(wire.links),
-  };
-}
+/** Encoding of the answer to a hello. */
+export const HELLO_ANSWER_CODEC: MessageCodec<HelloAnswer> = messageCodec(
+  "HelloAnswer",
+  raftwork.HelloAnswer,
+  {
+    clusterId: text,
+    incarnation: uint64,
+    self: KNOWN_NODE,
+    known: list(KNOWN_NODE),
+    removed: flag,
+    word: oneOf(VOTE_ANSWERS),
+    links: nullable(LINK_REPORT),
+  },
+);
 
-/** Encodes a join request. */
-export function encodeJoin(request: JoinRequest): Uint8Array {
-  return raftwork.JoinRequest.encode(request).finish();
-}
-
-/** Decodes a join request. @throws {MalformedBytesError} */
-export function decodeJoin(encoded: Uint8Array): JoinRequest {
-  const wire = decodeWith("JoinRequest", () => raftwork.JoinRequest.decode(encoded));
-  return {
-    nodeId: name(wire.nodeId, "JoinRequest.nodeId"),
-    incarnation: uint64(wire.incarnation, "JoinRequest.incarnation"),
-    address: text(wire.address, "JoinRequest.address"),
-    commandLevel: commandLevelFromWire(wire.commandLevel, "JoinRequest.commandLevel"),
-  };
-}
+/** Encoding of a join request. */
+export const JOIN_CODEC: MessageCodec<JoinRequest> = messageCodec(
+  "JoinRequest",
+  raftwork.JoinRequest,
+  { nodeId: name, incarnation: uint64, address: text, commandLevel: commandLevelFromWire },
+);
 
 /** Encodes the answer to a join. */
 export function encodeJoinAnswer(answer: JoinAnswer): Uint8Array {
@@ -230,7 +223,7 @@ export function decodeJoinAnswer(encoded: Uint8Array): JoinAnswer {
         outcome,
         clusterId: name(wire.clusterId, "JoinAnswer.clusterId"),
         replicaId: uint64(wire.replicaId, "JoinAnswer.replicaId"),
-        known: (wire.known ?? []).map(knownFromWire),
+        known: (wire.known ?? []).map(KNOWN_NODE.fromWire),
       };
     case "again":
       return { outcome, leaderAddress: text(wire.leaderAddress, "JoinAnswer.leaderAddress") };
@@ -265,19 +258,12 @@ export function decodeLeaveAnswer(encoded: Uint8Array): LeaveAnswer {
   return choice(LEAVE_OUTCOMES, wire.outcome, "LeaveAnswer.outcome");
 }
 
-/** Encodes a leadership transfer request. */
-export function encodeTransfer(request: TransferRequest): Uint8Array {
-  return raftwork.TransferRequest.encode(request).finish();
-}
-
-/** Decodes a leadership transfer request. @throws {MalformedBytesError} */
-export function decodeTransfer(encoded: Uint8Array): TransferRequest {
-  const wire = decodeWith("TransferRequest", () => raftwork.TransferRequest.decode(encoded));
-  return {
-    nodeId: text(wire.nodeId, "TransferRequest.nodeId"),
-    drainMs: uint64(wire.drainMs, "TransferRequest.drainMs"),
-  };
-}
+/** Encoding of a leadership transfer request. */
+export const TRANSFER_CODEC: MessageCodec<TransferRequest> = messageCodec(
+  "TransferRequest",
+  raftwork.TransferRequest,
+  { nodeId: text, drainMs: uint64 },
+);
 
 /** Encodes the outcome of a transfer. */
 export function encodeTransferAnswer(answer: TransferAnswer): Uint8Array {
@@ -296,22 +282,17 @@ export function decodeTransferAnswer(encoded: Uint8Array): TransferAnswer {
   return { outcome };
 }
 
-/** Encodes a publish request. */
-export function encodePublish(request: PublishRequest): Uint8Array {
-  const workflows = publishedToWire(request.workflows);
-  return raftwork.PublishRequest.encode({ ...request, workflows }).finish();
-}
-
-/** Decodes a publish request. @throws {MalformedBytesError} */
-export function decodePublish(encoded: Uint8Array): PublishRequest {
-  const wire = decodeWith("PublishRequest", () => raftwork.PublishRequest.decode(encoded));
-  return {
-    nodeId: name(wire.nodeId, "PublishRequest.nodeId"),
-    incarnation: uint64(wire.incarnation, "PublishRequest.incarnation"),
-    commandLevel: commandLevelFromWire(wire.commandLevel, "PublishRequest.commandLevel"),
-    workflows: publishedFromWire(wire.workflows, "PublishRequest.workflows"),
-  };
-}
+/** Encoding of a publish request. */
+export const PUBLISH_CODEC: MessageCodec<PublishRequest> = messageCodec(
+  "PublishRequest",
+  raftwork.PublishRequest,
+  {
+    nodeId: name,
+    incarnation: uint64,
+    commandLevel: commandLevelFromWire,
+    workflows: PUBLISHED_WORKFLOWS,
+  },
+);
 
 /** Encodes the outcome of a publish request. */
 export function encodePublishAnswer(answer: PublishAnswer): Uint8Array {
@@ -369,24 +350,4 @@ export function decodeForwarded(encoded: Uint8Array): Forwarded {
     default:
       return { type };
   }
-}
-
-function linksFromWire(
-  wire: raftwork.LinkReport.$Properties | null | undefined,
-): LinkReport | null {
-  if (wire === null || wire === undefined) return null;
-  const { cannotReach, notReachedBy, running } = wire;
-  return {
-    cannotReach: cannotReach ?? [],
-    notReachedBy: notReachedBy ?? [],
-    running: running ?? [],
-  };
-}
-
-function knownFromWire(wire: raftwork.KnownNode.$Properties): KnownNode {
-  return {
-    nodeId: name(wire.nodeId, "KnownNode.nodeId"),
-    address: text(wire.address, "KnownNode.address"),
-    saidAt: uint64(wire.saidAt, "KnownNode.saidAt"),
-  };
 }

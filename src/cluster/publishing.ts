@@ -10,8 +10,8 @@ import type { Scheduler } from "../util/scheduler.ts";
 import type { MemberGroup } from "./membership.ts";
 import {
   decodePublishAnswer,
-  encodePublish,
   METHODS,
+  PUBLISH_CODEC,
   type PublishAnswer,
   type PublishRequest,
 } from "./messages.ts";
@@ -100,7 +100,7 @@ export class Publisher {
     }
     const leader = leaderNodeId();
     if (leader === null) return;
-    const payload = encodePublish(request);
+    const payload = PUBLISH_CODEC.encode(request);
     const call = { payload, timeoutMs: PUBLISH_TIMEOUT_MS, abortSignal: this.#stopping.signal };
     decodePublishAnswer(await transport.call(leader, METHODS.publish, call));
   }

@@ -2,6 +2,7 @@
  * Remote definitions: lets this node start runs of workflows that only other nodes have registered. The input schema is on those nodes
  * too, so one of them validates the input (a prepare request) before anything is written.
  */
+
 import type { CallBounds } from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
 import {
@@ -13,6 +14,7 @@ import { raftwork } from "../gen/raftwork.js";
 import type { Failure } from "../model/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
 import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
+import { type MessageCodec, messageCodec } from "../model/message-codec.ts";
 import { decodePayload, encodePayload } from "../model/payload-codec.ts";
 import type { Published } from "../model/published.ts";
 import {
@@ -96,7 +98,7 @@ export class RemoteRegistry implements RemoteDefinitions {
   ): Promise<PreparedStart> {
     const { transport, scheduler } = this.#options;
     const deadline = scheduler.now() + timeoutMs;
-    const payload = encodePrepare({ ...workflow, input });
+    const payload = PREPARE_CODEC.encode({ ...workflow, input });
     let failure: unknown = new WorkflowNotRegisteredError(workflow);
     const candidates = this.#others().filter((nodeId) =>
       versionsAt(nodeId, workflow.name, this.#options.group).includes(workflow.version),
@@ -167,7 +169,7 @@ async function handlePrepare(
   encoded: Uint8Array,
   { registry, payloadBytesMax: limitBytes }: { registry: Registry; payloadBytesMax: number },
 ): Promise<Uint8Array> {
-  const { name, version, input } = decodePrepare(encoded);
+  const { name, version, input } = PREPARE_CODEC.decode(encoded);
   const registered = registry.get(name, version);
   if (registered === undefined) return encodePrepareAnswer({ type: "notRegistered" });
   const { runTimeoutMs, retentionMs, queue } = registered;
@@ -232,20 +234,12 @@ const OUTCOMES: readonly PrepareAnswer["type"][] = [
   "refused",
 ];
 
-/** Encodes a prepare request. */
-export function encodePrepare(request: PrepareRequest): Uint8Array {
-  return raftwork.PrepareRequest.encode(request).finish();
-}
-
-/** Decodes a prepare request; `input` is a view of the bytes. @throws {MalformedBytesError} */
-export function decodePrepare(encoded: Uint8Array): PrepareRequest {
-  const wire = decodeWith("PrepareRequest", () => raftwork.PrepareRequest.decode(encoded));
-  return {
-    name: name(wire.name, "PrepareRequest.name"),
-    version: uint32(wire.version, "PrepareRequest.version"),
-    input: bytes(wire.input, "PrepareRequest.input"),
-  };
-}
+/** Encoding of a prepare request. */
+export const PREPARE_CODEC: MessageCodec<PrepareRequest> = messageCodec(
+  "PrepareRequest",
+  raftwork.PrepareRequest,
+  { name, version: uint32, input: bytes },
+);
 
 /** Encodes the answer to a prepare request. */
 export function encodePrepareAnswer(answer: PrepareAnswer): Uint8Array {

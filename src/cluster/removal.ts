@@ -18,10 +18,10 @@ import { ONLY_GROUP } from "./form.ts";
 import { isUndelivered } from "./leader-calls.ts";
 import type { MemberGroup } from "./membership.ts";
 import {
-  decodeHelloAnswer,
   decodeLeaveAnswer,
-  encodeHello,
   encodeLeave,
+  HELLO_ANSWER_CODEC,
+  HELLO_CODEC,
   type Hello,
   type KnownNode,
   type LeaveAnswer,
@@ -191,14 +191,14 @@ interface StartingNode {
  */
 export async function refuseRemoved(node: StartingNode): Promise<void> {
   const { transport, self, incarnation, clusterId, abortSignal } = node;
-  const payload = encodeHello({ self, incarnation, founding: "nothing" });
+  const payload = HELLO_CODEC.encode({ self, incarnation, founding: "nothing" });
   const asked = [...new Set(node.addresses)].filter(
     (address) => address !== "" && address !== self.address,
   );
   const answers = await Promise.allSettled(
     asked.map(async (address) => {
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
-      return decodeHelloAnswer(await transport.call({ address }, METHODS.hello, call));
+      return HELLO_ANSWER_CODEC.decode(await transport.call({ address }, METHODS.hello, call));
     }),
   );
   const isRemoved = answers.some(

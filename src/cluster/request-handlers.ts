@@ -18,23 +18,23 @@ import type { LinkWatch } from "./link-watch.ts";
 import type { MemberGroup } from "./membership.ts";
 import {
   decodeGroupCall,
-  decodeHello,
-  decodeJoin,
   decodeLeave,
-  decodePublish,
-  decodeTransfer,
   encodeForwarded,
-  encodeHelloAnswer,
   encodeJoinAnswer,
   encodeLeaveAnswer,
   encodePublishAnswer,
   encodeTransferAnswer,
+  HELLO_ANSWER_CODEC,
+  HELLO_CODEC,
   type Hello,
   type HelloAnswer,
+  JOIN_CODEC,
   type JoinAnswer,
   type JoinRequest,
   type KnownNode,
   METHODS,
+  PUBLISH_CODEC,
+  TRANSFER_CODEC,
 } from "./messages.ts";
 import { assertOwn, handlePublish } from "./publishing.ts";
 import { handleLeave, hasLeft, reachesQuorum } from "./removal.ts";
@@ -77,7 +77,7 @@ export class RequestHandlers {
   answerHellos(): void {
     const { transport, store, book, links, self, members, configuration, onNews } = this.#options;
     transport.handle(METHODS.hello, (payload, { from }) => {
-      const caller = decodeHello(payload);
+      const caller = HELLO_CODEC.decode(payload);
       const own = store.identity?.clusterId;
       // A node of another cluster may have the same id as a member of this one.
       const isForeign = own !== undefined && from.clusterId !== "" && from.clusterId !== own;
@@ -89,7 +89,7 @@ export class RequestHandlers {
       const removed = hasLeft(caller, members(), configuration());
       const vote = this.#voteFor(caller);
       const answer = { clusterId, incarnation, self, known: book.all(), removed, word: vote };
-      return Promise.resolve(encodeHelloAnswer({ ...answer, links: links.report() }));
+      return Promise.resolve(HELLO_ANSWER_CODEC.encode({ ...answer, links: links.report() }));
     });
   }
 
@@ -112,10 +112,10 @@ export class RequestHandlers {
     });
     transport.handle(METHODS.transfer, async (payload) => {
       const parts = { nodeId: self.nodeId, group, replica, scheduler };
-      return encodeTransferAnswer(await handleTransfer(decodeTransfer(payload), parts));
+      return encodeTransferAnswer(await handleTransfer(TRANSFER_CODEC.decode(payload), parts));
     });
     transport.handle(METHODS.publish, async (payload, { from }) => {
-      const request = decodePublish(payload);
+      const request = PUBLISH_CODEC.decode(payload);
       assertOwn(request, { from, clusterId: this.#identity().clusterId });
       return encodePublishAnswer(await handlePublish(request, group));
     });
@@ -137,7 +137,7 @@ export class RequestHandlers {
   async #join(payload: Uint8Array, group: ClusterGroup): Promise<Uint8Array> {
     const { policy, listed, logger, book, self, leaderAddress, duplicateIdCheck } = this.#options;
     const { clusterId } = this.#identity();
-    const request = decodeJoin(payload);
+    const request = JOIN_CODEC.decode(payload);
     const answer = await handleJoin(request, {
       group,
       policy,

@@ -16,8 +16,8 @@ import type { WatchedGroup } from "./definition-watch.ts";
 import { ONLY_GROUP } from "./form.ts";
 import {
   decodeTransferAnswer,
-  encodeTransfer,
   METHODS,
+  TRANSFER_CODEC,
   type TransferAnswer,
   type TransferRequest,
 } from "./messages.ts";
@@ -134,7 +134,11 @@ async function requestTransfer(
   const leader = leaderNodeId();
   if (leader === null) return { outcome: "again" };
   try {
-    const call = { payload: encodeTransfer(request), timeoutMs: Math.ceil(timeoutMs), abortSignal };
+    const call = {
+      payload: TRANSFER_CODEC.encode(request),
+      timeoutMs: Math.ceil(timeoutMs),
+      abortSignal,
+    };
     return decodeTransferAnswer(await transport.call(leader, METHODS.transfer, call));
   } catch {
     // The retry gets the outcome from the node that leads then.

@@ -10,10 +10,10 @@ import type { Attribute } from "../model/attribute.ts";
 import { START_KEY } from "../model/command.ts";
 import { SCHEDULE_BLOCKED_BY, SCHEDULE_WORKFLOW } from "../model/names.ts";
 import {
-  decodeQueueRecord,
   decodeQueueStarts,
   parseQueueKey,
   parseQueueStartsKey,
+  QUEUE_RECORD_CODEC,
 } from "../model/queue-commands.ts";
 import type { RowTail, TailOwner } from "../model/row-tail.ts";
 import {
@@ -510,7 +510,7 @@ export function loadedOperation({ key: rowKey, value }: StateRow): LoadedOperati
  * @throws {MalformedBytesError} if the row is malformed.
  */
 export function restoreQueue(queues: Queues, { key, value }: StateRow): void {
-  const record = decodeQueueRecord(value);
+  const record = QUEUE_RECORD_CODEC.decode(value);
   queues.change(parseQueueKey(key), (queue) => {
     queue.record = record;
   });

@@ -7,15 +7,14 @@
  */
 import type { MemberChange, MemberJoin, MemberLeave, MemberPublish } from "../model/command.ts";
 import {
-  decodeMembers,
-  encodeMembers,
   levelOfAll,
+  MEMBERS_CODEC,
   type Member,
   type Members,
   NO_MEMBERS,
   REMOVED_MAX,
 } from "../model/members.ts";
-import { decodePublished, encodePublished, type Published } from "../model/published.ts";
+import { PUBLISHED_CODEC, type Published } from "../model/published.ts";
 import { MEMBERS_KEY, publishedKey } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
 import { unreachable } from "../util/assert.ts";
@@ -27,12 +26,12 @@ const FOUNDER_REPLICA_ID = 1;
 
 /** Reads the members from the state. */
 export function readMembers(source: RowSource): Members {
-  return readValue(source, MEMBERS_KEY, decodeMembers) ?? NO_MEMBERS;
+  return readValue(source, MEMBERS_KEY, MEMBERS_CODEC.decode) ?? NO_MEMBERS;
 }
 
 /** Reads the definitions that a member has published; undefined if it has not. */
 export function readPublished(nodeId: string, source: RowSource): Published | undefined {
-  return readValue(source, publishedKey(nodeId), decodePublished);
+  return readValue(source, publishedKey(nodeId), PUBLISHED_CODEC.decode);
 }
 
 /** Changes the members, or the published definitions of one. */
@@ -108,7 +107,7 @@ function publish(command: MemberPublish, changes: BatchChanges): MemberResult {
   if (incarnation !== member.incarnation) return result("stale", replicaId);
   const before = readPublished(nodeId, changes)?.handedOverAt ?? 0;
   const handedOverAt = handsOver ? changes.machineTime : before;
-  const encoded = encodePublished({ incarnation, workflows, handedOverAt });
+  const encoded = PUBLISHED_CODEC.encode({ incarnation, workflows, handedOverAt });
   changes.putReadable(publishedKey(nodeId), encoded);
   return result("published", replicaId);
 }
@@ -130,7 +129,7 @@ function remembered(removed: readonly Member[], member: Member): readonly Member
 }
 
 function put(members: Members, changes: BatchChanges): void {
-  changes.putReadable(MEMBERS_KEY, encodeMembers(members));
+  changes.putReadable(MEMBERS_KEY, MEMBERS_CODEC.encode(members));
   changes.effects.push({ type: "membersChanged", members });
 }
 

@@ -14,8 +14,8 @@ import {
   TIMEOUT_KEY,
 } from "../model/command.ts";
 import {
-  encodeQueueRecord,
   encodeQueueStarts,
+  QUEUE_RECORD_CODEC,
   type QueueRate,
   type QueueRecord,
   queueKey,
@@ -409,7 +409,7 @@ export function applyQueueSet(command: QueueSet, changes: BatchChanges): Command
     };
     const isSet = record.isPaused || record.limits !== null;
     queue.record = isSet ? record : NOTHING_SET;
-    if (isSet) changes.put(queueKey(name), encodeQueueRecord(record));
+    if (isSet) changes.put(queueKey(name), QUEUE_RECORD_CODEC.encode(record));
     else changes.remove(queueKey(name));
   });
   changes.effects.push({ type: "queueChanged", name });

@@ -12,16 +12,13 @@ import type { RunName } from "../model/state-keys.ts";
 import { type RowSource, readValue } from "../model/state-rows.ts";
 import {
   chunksInRow,
-  decodeStream,
-  decodeStreams,
   decodeStreamUse,
-  decodeStreamWriter,
-  encodeStream,
   encodeStreamRowHeader,
-  encodeStreams,
   encodeStreamUse,
-  encodeStreamWriter,
   resetInRow,
+  STREAM_CODEC,
+  STREAM_WRITER_CODEC,
+  STREAMS_CODEC,
   type StreamRecord,
   type StreamsRecord,
   type StreamWriterRecord,
@@ -53,7 +50,7 @@ type Attempt = Pick<StreamWrite, "key" | "term" | "attempt">;
 /** Returns the summary record of a run's streams; undefined if it has none. */
 export function streamsOf(source: RowSource, run: StreamingRun): StreamsRecord | undefined {
   if ((run.flags & RUN_FLAGS.hasStreams) === 0) return undefined;
-  return readValue(source, streamsKey(run), decodeStreams);
+  return readValue(source, streamsKey(run), STREAMS_CODEC.decode);
 }
 
 /** Result of a write: stored, over the limit, or the attempt is obsolete. */
@@ -66,7 +63,7 @@ export function streamedResult(
   command: StreamWrite,
 ): StreamedResult {
   if (run?.hasRunId(command.runId) !== true) return "over";
-  const writer = readValue(source, streamWriterKey(run, command.key), decodeStreamWriter);
+  const writer = readValue(source, streamWriterKey(run, command.key), STREAM_WRITER_CODEC.decode);
   const isOwn = writer !== undefined && compare(command, writer) === 0;
   if (isOwn && writer.chunks >= command.first + countOf(command)) return "written";
   if (isLate(run, command) || (writer !== undefined && isObsolete(command, writer))) return "over";
@@ -80,7 +77,7 @@ export function writeStreams(
   changes: BatchChanges,
 ): CommandResult {
   const { key, term, attempt, first, bytesMax } = command;
-  const known = readValue(changes, streamWriterKey(run, key), decodeStreamWriter);
+  const known = readValue(changes, streamWriterKey(run, key), STREAM_WRITER_CODEC.decode);
   if (isLate(run, command) || (known !== undefined && isObsolete(command, known))) return REPEATED;
   const isNew = known === undefined || compare(command, known) > 0;
   const before = isNew ? 0 : known.chunks;
@@ -109,7 +106,7 @@ export function resetStreams(
   changes: BatchChanges,
 ): void {
   if (!run.is("hasStreams")) return;
-  const known = readValue(changes, streamWriterKey(run, key), decodeStreamWriter);
+  const known = readValue(changes, streamWriterKey(run, key), STREAM_WRITER_CODEC.decode);
   if (known === undefined || known.isOver || known.attempt >= attempt) return;
   const writing = new Writing(run, { key, streams: streamsOf(changes, run) ?? NONE, changes });
   writing.restart(known, { term: known.term, attempt });
@@ -120,9 +117,9 @@ export function resetStreams(
 export function endWriter(run: MachineRun, key: string, changes: BatchChanges): void {
   if (!run.is("hasStreams")) return;
   const rowKey = streamWriterKey(run, key);
-  const known = readValue(changes, rowKey, decodeStreamWriter);
+  const known = readValue(changes, rowKey, STREAM_WRITER_CODEC.decode);
   if (known === undefined) return;
-  changes.putReadable(rowKey, encodeStreamWriter({ ...known, isOver: true }));
+  changes.putReadable(rowKey, STREAM_WRITER_CODEC.encode({ ...known, isOver: true }));
 }
 
 /** Number of stream rows that the current Retire may still delete. */
@@ -149,7 +146,7 @@ export function forgetStreams(run: StreamingRun, left: RowsLeft, changes: BatchC
     changes.removeReadable(streamsKey(run));
     return true;
   }
-  changes.putReadable(streamsKey(run), encodeStreams({ ...streams, isGoing: true }));
+  changes.putReadable(streamsKey(run), STREAMS_CODEC.encode({ ...streams, isGoing: true }));
   return false;
 }
 
@@ -160,7 +157,7 @@ interface Forgetting {
 
 /** Returns the next stream to delete: the same one if rows of it remain. */
 function forgetStream(run: RunName, name: string, { left, changes }: Forgetting): string {
-  const stream = readValue(changes, streamKey(run, name), decodeStream);
+  const stream = readValue(changes, streamKey(run, name), STREAM_CODEC.decode);
   invariant(stream !== undefined, () => `stream ${name} of ${run.workflowId} is missing`);
   const rows = Math.max(0, stream.rows - left.rows);
   for (let row = rows; row < stream.rows; row += 1) {
@@ -168,7 +165,7 @@ function forgetStream(run: RunName, name: string, { left, changes }: Forgetting)
   }
   left.rows -= stream.rows - rows + 1;
   if (rows > 0) {
-    changes.putReadable(streamKey(run, name), encodeStream({ ...stream, rows }));
+    changes.putReadable(streamKey(run, name), STREAM_CODEC.encode({ ...stream, rows }));
     return name;
   }
   changes.removeReadable(streamKey(run, name));
@@ -178,13 +175,13 @@ function forgetStream(run: RunName, name: string, { left, changes }: Forgetting)
 /** Likewise for a writer. */
 function forgetWriter(run: RunName, key: string, { left, changes }: Forgetting): string {
   const rowKey = streamWriterKey(run, key);
-  const writer = readValue(changes, rowKey, decodeStreamWriter);
+  const writer = readValue(changes, rowKey, STREAM_WRITER_CODEC.decode);
   invariant(writer !== undefined, () => `step ${key} of ${run.workflowId} has not written`);
   let name = writer.lastStream;
   for (; name !== "" && left.rows > 0; left.rows -= 1) name = forgetUse(run, [key, name], changes);
   left.rows -= 1;
   if (name !== "") {
-    changes.putReadable(rowKey, encodeStreamWriter({ ...writer, lastStream: name }));
+    changes.putReadable(rowKey, STREAM_WRITER_CODEC.encode({ ...writer, lastStream: name }));
     return key;
   }
   changes.removeReadable(rowKey);
@@ -254,8 +251,11 @@ class Writing {
 
   done(): void {
     const run = this.#run;
-    this.#changes.putReadable(streamWriterKey(run, this.#key), encodeStreamWriter(this.writer));
-    this.#changes.putReadable(streamsKey(run), encodeStreams(this.#streams));
+    this.#changes.putReadable(
+      streamWriterKey(run, this.#key),
+      STREAM_WRITER_CODEC.encode(this.writer),
+    );
+    this.#changes.putReadable(streamsKey(run), STREAMS_CODEC.encode(this.#streams));
     if (!run.is("hasStreams")) {
       run.becomes("hasStreams");
       putRunRecord(run, this.#changes);
@@ -268,7 +268,7 @@ class Writing {
   #append(name: string, parts: Uint8Array, count: number): void {
     const run = this.#run;
     const changes = this.#changes;
-    const known = readValue(changes, streamKey(run, name), decodeStream);
+    const known = readValue(changes, streamKey(run, name), STREAM_CODEC.decode);
     const stream = known ?? { ...EMPTY, previous: this.#streams.lastStream };
     const last = stream.rows === 0 ? undefined : streamRowKey(run, name, stream.rows - 1);
     const row = last === undefined ? undefined : changes.get(last);
@@ -277,7 +277,7 @@ class Writing {
     const rowSoFar = isFull ? encodeStreamRowHeader(stream.length) : row;
     changes.putReadable(streamRowKey(run, name, rows - 1), joined(rowSoFar, parts));
     const length = stream.length + count;
-    changes.putReadable(streamKey(run, name), encodeStream({ ...stream, length, rows }));
+    changes.putReadable(streamKey(run, name), STREAM_CODEC.encode({ ...stream, length, rows }));
     this.#names.add(name);
     this.#streams = {
       ...this.#streams,

@@ -5,14 +5,15 @@ import { type Attribute, attributeFromWire, attributeToWire } from "./attribute.
 import type { CallCommand, CallRef, Outcome, RunRef, Terminate } from "./command.ts";
 import { IF_CLOSED, IF_RUNNING } from "./command-choices.ts";
 import {
-  callFromWire,
   commandForm,
   type FormsOf,
   keyFromWire,
   outcomeFromWire,
   outcomeToWire,
   refFromWire,
+  tableForm,
 } from "./command-form.ts";
+import { type MessageCodec, messageCodec, optional } from "./message-codec.ts";
 import { type QueueEntry, queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import type { SeqRange } from "./run-commands.ts";
 import {
@@ -191,6 +192,32 @@ export interface PromiseSettled extends CallRef {
   readonly outcome: Outcome;
 }
 
+/** The table entries of a call's target and request id. */
+const CALL_FIELDS = {
+  workflowId: name,
+  runNumber: someUint64,
+  requestId: id,
+  follow: optional(flag),
+  workflowName: optional(text),
+};
+
+const MESSAGE_FIELDS = {
+  ...CALL_FIELDS,
+  name,
+  payload: bytes,
+  historyEventsMax: uint64,
+  historyBytesMax: uint64,
+  keepId: optional(flag),
+};
+
+const REASONED_FIELDS = { ...CALL_FIELDS, reason: text };
+
+const TERMINATE_CALL: MessageCodec<ReasonedCall> = messageCodec(
+  "Terminate",
+  raftwork.Terminate,
+  REASONED_FIELDS,
+);
+
 /** Encodings of the external calls, by type. */
 export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
   RunStart: commandForm(1, "runStart", {
@@ -198,11 +225,7 @@ export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
     toWire: startToWire,
     fromWire: startFromWire,
   }),
-  Signal: commandForm(9, "signal", {
-    message: raftwork.Signal,
-    toWire: messageToWire,
-    fromWire: (wire): Signal => ({ type: "Signal", ...messageFromWire(wire, "Signal") }),
-  }),
+  Signal: tableForm(9, "Signal", MESSAGE_FIELDS),
   PromiseSettled: commandForm(10, "promiseSettled", {
     message: raftwork.PromiseSettled,
     toWire: ({ outcome, ...rest }: PromiseSettled) => ({ ...rest, ...outcomeToWire(outcome) }),
@@ -215,48 +238,15 @@ export const CALL_FORMS: FormsOf<RunStart | CallCommand | Terminate> = {
       outcome: outcomeFromWire(wire, "PromiseSettled"),
     }),
   }),
-  Update: commandForm(11, "update", {
-    message: raftwork.Update,
-    toWire: messageToWire,
-    fromWire: (wire): Update => ({ type: "Update", ...messageFromWire(wire, "Update") }),
-  }),
-  Cancel: commandForm(15, "cancel", {
-    message: raftwork.Cancel,
-    toWire: reasonedToWire,
-    fromWire: (wire): Cancel => ({ type: "Cancel", ...reasonedFromWire(wire, "Cancel") }),
-  }),
+  Update: tableForm(11, "Update", MESSAGE_FIELDS),
+  Cancel: tableForm(15, "Cancel", REASONED_FIELDS),
   Terminate: commandForm(16, "terminate", {
     message: raftwork.Terminate,
     toWire: terminateToWire,
     fromWire: terminateFromWire,
   }),
-  Pause: commandForm(17, "pause", {
-    message: raftwork.Pause,
-    toWire: (command: Pause) => ({
-      ...reasonedToWire(command),
-      stepKey: command.stepKey ?? null,
-    }),
-    fromWire: (wire): Pause => {
-      const stepKey = text(wire.stepKey, "Pause.stepKey");
-      return {
-        type: "Pause",
-        ...reasonedFromWire(wire, "Pause"),
-        ...(stepKey === "" ? null : { stepKey }),
-      };
-    },
-  }),
-  Resume: commandForm(18, "resume", {
-    message: raftwork.Resume,
-    toWire: (command: Resume) => ({
-      ...reasonedToWire(command),
-      onlySteps: command.onlySteps === true ? true : null,
-    }),
-    fromWire: (wire): Resume => ({
-      type: "Resume",
-      ...reasonedFromWire(wire, "Resume"),
-      ...(flag(wire.onlySteps, "Resume.onlySteps") ? { onlySteps: true } : null),
-    }),
-  }),
+  Pause: tableForm(17, "Pause", { ...REASONED_FIELDS, stepKey: optional(text) }),
+  Resume: tableForm(18, "Resume", { ...REASONED_FIELDS, onlySteps: optional(flag) }),
 };
 
 /** Encodes a start. */
@@ -381,52 +371,16 @@ function firstSignalFromWire(wire: raftwork.FirstSignal.$Properties): FirstSigna
   };
 }
 
-/** The wire form that signals and updates share. */
-type MessageWire = raftwork.Signal.$Properties;
-type ReasonedWire = raftwork.Cancel.$Properties;
-
-function messageToWire(command: Signal | Update): MessageWire {
-  return { ...command, ...targetToWire(command), keepId: command.keepId === true ? true : null };
-}
-
-function messageFromWire(wire: MessageWire, command: string): MessageCall {
-  const keepId = flag(wire.keepId, `${command}.keepId`);
-  return {
-    ...callFromWire(wire, command),
-    name: name(wire.name, `${command}.name`),
-    payload: bytes(wire.payload, `${command}.payload`),
-    historyEventsMax: uint64(wire.historyEventsMax, `${command}.historyEventsMax`),
-    historyBytesMax: uint64(wire.historyBytesMax, `${command}.historyBytesMax`),
-    ...(keepId ? { keepId } : null),
-  };
-}
-
-function reasonedToWire(command: Cancel | Pause | Resume): ReasonedWire {
-  return { ...command, ...targetToWire(command) };
-}
-
-function reasonedFromWire(wire: ReasonedWire, command: string): ReasonedCall {
-  return { ...callFromWire(wire, command), reason: text(wire.reason, `${command}.reason`) };
-}
-
-function targetToWire({ follow, workflowName }: CallRef): {
-  follow: boolean | null;
-  workflowName: string | null;
-} {
-  return { follow: follow === true ? true : null, workflowName: workflowName ?? null };
-}
-
 function terminateToWire(command: Terminate): raftwork.Terminate.$Properties {
   const { workflowId, reason } = command;
   if ("runId" in command) return { workflowId, runId: command.runId, reason };
-  const { requestId, runNumber } = command;
-  return { workflowId, reason, requestId, runNumber, ...targetToWire(command) };
+  return TERMINATE_CALL.toWire(command);
 }
 
 function terminateFromWire(wire: raftwork.Terminate.$Properties): Terminate {
   const reason = text(wire.reason, "Terminate.reason");
   const isCall = bytes(wire.requestId, "Terminate.requestId").length > 0;
   return isCall
-    ? { type: "Terminate", ...callFromWire(wire, "Terminate"), reason }
+    ? { type: "Terminate", ...TERMINATE_CALL.fromWire(wire) }
     : { type: "Terminate", ...refFromWire(wire, "Terminate"), reason };
 }

@@ -2,10 +2,12 @@
  * A CommandForm is the log encoding of one command type. Each form is defined next to its command and its validation (call-commands.ts,
  * run-commands.ts, group-commands.ts and others), and command.ts combines them.
  */
-import type { raftwork } from "../gen/raftwork.js";
-import type { CallRef, Failure, Outcome, RunRef } from "./command.ts";
+
+import { raftwork } from "../gen/raftwork.js";
+import type { Command, Failure, Outcome, RunRef } from "./command.ts";
 import { failureFromWire, failureToWire } from "./failure-wire.ts";
-import { bytes, flag, id, malformed, name, someUint64, text } from "./wire.ts";
+import { type Fields, type MessageClass, messageCodec } from "./message-codec.ts";
+import { bytes, id, malformed, text } from "./wire.ts";
 
 type Wire = raftwork.Command.$Properties;
 type Field = NonNullable<Wire["kind"]>;
@@ -50,6 +52,31 @@ export function commandForm<F extends Field, C>(
   };
 }
 
+/** Creates a form from the command's number, its type, which is also the name of its message, and a table of its fields. */
+export function tableForm<
+  Type extends Command["type"],
+  C extends Extract<Command, { readonly type: Type }>,
+>(
+  number: number,
+  type: Type,
+  fields: NoInfer<Fields<Omit<C, "type">, Own<Uncapitalize<Type> & Field>>>,
+): CommandForm<C> {
+  const field = `${type.charAt(0).toLowerCase()}${type.slice(1)}` as Field;
+  const message = raftwork[type] as MessageClass<Own<Field>>;
+  const { toWire, fromWire } = messageCodec<object, object>(type, message, fields);
+  return commandForm(number, field, {
+    message,
+    toWire,
+    fromWire: (wire) => Object.assign({ type }, fromWire(wire)) as C,
+  });
+}
+
+/** The table entries of the run that a run's own command belongs to. */
+export const REF_FIELDS: Fields<RunRef, RunRef> = {
+  workflowId: (wire, field) => text(wire, field) || malformed(field, "an id", '""'),
+  runId: id,
+};
+
 /** Decodes the run that a run's own command belongs to. */
 export function refFromWire(
   wire: { workflowId?: string | null | undefined; runId?: Uint8Array | null | undefined },
@@ -58,28 +85,6 @@ export function refFromWire(
   const workflowId = text(wire.workflowId, `${command}.workflowId`);
   if (workflowId === "") malformed(`${command}.workflowId`, "an id", '""');
   return { workflowId, runId: id(wire.runId, `${command}.runId`) };
-}
-
-/** Decodes the target and request id of a call. */
-export function callFromWire(
-  wire: {
-    workflowId?: string | null | undefined;
-    runNumber?: number | null | undefined;
-    requestId?: Uint8Array | null | undefined;
-    follow?: boolean | null | undefined;
-    workflowName?: string | null | undefined;
-  },
-  command: string,
-): CallRef {
-  const follow = flag(wire.follow, `${command}.follow`);
-  const workflowName = text(wire.workflowName, `${command}.workflowName`);
-  return {
-    workflowId: name(wire.workflowId, `${command}.workflowId`),
-    runNumber: someUint64(wire.runNumber, `${command}.runNumber`),
-    requestId: id(wire.requestId, `${command}.requestId`),
-    ...(follow ? { follow } : null),
-    ...(workflowName === "" ? null : { workflowName }),
-  };
 }
 
 /** Encodes an outcome as a `value` or `failure` field. */

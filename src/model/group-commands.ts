@@ -1,10 +1,11 @@
 /** Commands that belong to no run, for retention and membership, and their encodings. */
 
 import { raftwork } from "../gen/raftwork.js";
-import { commandForm, type FormsOf } from "./command-form.ts";
+import { commandForm, type FormsOf, tableForm } from "./command-form.ts";
 import { commandLevelFromWire } from "./command-levels.ts";
 import { RETIRE_REQUESTS_MAX, RETIRE_ROWS_MAX, RETIRE_RUNS_MAX } from "./limits.ts";
-import { type PublishedWorkflow, publishedFromWire, publishedToWire } from "./published.ts";
+import { optional } from "./message-codec.ts";
+import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "./published.ts";
 import { flag, id, malformed, name, text, uint64 } from "./wire.ts";
 
 /** Part of the history of an ended run. The part with the last event also deletes the run. */
@@ -76,46 +77,13 @@ export interface MemberPublish {
 /** Commands about members. */
 export type MemberChange = MemberJoin | MemberLeave | MemberPublish;
 
-// Decoding of the member commands.
-
 /** Maximum length of an address. */
 const ADDRESS_MAX = 512;
 
-/** Decodes a MemberJoin. @throws {MalformedBytesError} if a field is invalid. */
-export function memberJoinFromWire(wire: raftwork.MemberJoin.$Properties): MemberJoin {
-  const address = text(wire.address, "MemberJoin.address");
-  if (address.length > ADDRESS_MAX) {
-    malformed("MemberJoin.address", `at most ${ADDRESS_MAX} characters`, `${address.length}`);
-  }
-  return {
-    type: "MemberJoin",
-    nodeId: name(wire.nodeId, "MemberJoin.nodeId"),
-    incarnation: uint64(wire.incarnation, "MemberJoin.incarnation"),
-    address,
-    replicaId: uint64(wire.replicaId, "MemberJoin.replicaId"),
-    commandLevel: commandLevelFromWire(wire.commandLevel, "MemberJoin.commandLevel"),
-  };
-}
-
-/** Decodes a MemberLeave. @throws {MalformedBytesError} if a field is invalid. */
-export function memberLeaveFromWire(wire: raftwork.MemberLeave.$Properties): MemberLeave {
-  return {
-    type: "MemberLeave",
-    nodeId: name(wire.nodeId, "MemberLeave.nodeId"),
-    replicaId: uint64(wire.replicaId, "MemberLeave.replicaId"),
-  };
-}
-
-/** Decodes a MemberPublish. @throws {MalformedBytesError} if a field is invalid. */
-export function memberPublishFromWire(wire: raftwork.MemberPublish.$Properties): MemberPublish {
-  const handsOver = flag(wire.handsOver, "MemberPublish.handsOver");
-  return {
-    type: "MemberPublish",
-    nodeId: name(wire.nodeId, "MemberPublish.nodeId"),
-    incarnation: uint64(wire.incarnation, "MemberPublish.incarnation"),
-    workflows: publishedFromWire(wire.workflows, "MemberPublish.workflows"),
-    ...(handsOver ? { handsOver } : null),
-  };
+function addressFromWire(wire: unknown, field: string): string {
+  const address = text(wire, field);
+  if (address.length <= ADDRESS_MAX) return address;
+  return malformed(field, `at most ${ADDRESS_MAX} characters`, `${address.length}`);
 }
 
 // Decoding of Retire. It names many runs, so its size is bounded.
@@ -192,24 +160,18 @@ export const GROUP_FORMS: FormsOf<Retire | MemberJoin | MemberLeave | MemberPubl
     }),
     fromWire: retireFromWire,
   }),
-  MemberJoin: commandForm(24, "memberJoin", {
-    message: raftwork.MemberJoin,
-    toWire: ({ replicaId, ...rest }: MemberJoin) => ({ ...rest, replicaId: replicaId || null }),
-    fromWire: memberJoinFromWire,
+  MemberJoin: tableForm(24, "MemberJoin", {
+    address: addressFromWire,
+    nodeId: name,
+    incarnation: uint64,
+    replicaId: uint64,
+    commandLevel: commandLevelFromWire,
   }),
-  MemberLeave: commandForm(25, "memberLeave", {
-    message: raftwork.MemberLeave,
-    toWire: (command: MemberLeave) => command,
-    fromWire: memberLeaveFromWire,
-  }),
-  MemberPublish: commandForm(26, "memberPublish", {
-    message: raftwork.MemberPublish,
-    toWire: ({ nodeId, incarnation, workflows, handsOver }: MemberPublish) => ({
-      nodeId,
-      incarnation,
-      workflows: publishedToWire(workflows),
-      handsOver: handsOver === true ? true : null,
-    }),
-    fromWire: memberPublishFromWire,
+  MemberLeave: tableForm(25, "MemberLeave", { nodeId: name, replicaId: uint64 }),
+  MemberPublish: tableForm(26, "MemberPublish", {
+    nodeId: name,
+    incarnation: uint64,
+    workflows: PUBLISHED_WORKFLOWS,
+    handsOver: optional(flag),
   }),
 };

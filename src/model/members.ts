@@ -1,7 +1,9 @@
 /** The stored members of a group: its nodes and their replica ids. */
+
 import { raftwork } from "../gen/raftwork.js";
 import { commandLevelFromWire } from "./command-levels.ts";
-import { decodeWith, name, text, uint64 } from "./wire.ts";
+import { list, type MessageCodec, messageCodec } from "./message-codec.ts";
+import { name, text, uint64 } from "./wire.ts";
 
 /** One node of a group. */
 export interface Member {
@@ -35,34 +37,20 @@ export const NO_MEMBERS: Members = Object.freeze({
   removed: Object.freeze([]),
 });
 
-/** Encodes the members. */
-export function encodeMembers({ members, lastReplicaId, removed }: Members): Uint8Array {
-  return raftwork.MembersRecord.encode({
-    members: [...members],
-    lastReplicaId,
-    removed: [...removed],
-  }).finish();
-}
+const MEMBER: MessageCodec<Member> = messageCodec("MemberRecord", raftwork.MemberRecord, {
+  nodeId: name,
+  replicaId: uint64,
+  incarnation: uint64,
+  address: text,
+  commandLevel: commandLevelFromWire,
+});
 
-/** Decodes the members. @throws {MalformedBytesError} if they are malformed. */
-export function decodeMembers(encoded: Uint8Array): Members {
-  const wire = decodeWith("MembersRecord", () => raftwork.MembersRecord.decode(encoded));
-  return {
-    members: (wire.members ?? []).map(memberFromWire),
-    lastReplicaId: uint64(wire.lastReplicaId, "MembersRecord.lastReplicaId"),
-    removed: (wire.removed ?? []).map(memberFromWire),
-  };
-}
-
-function memberFromWire(wire: raftwork.MemberRecord.$Properties): Member {
-  return {
-    nodeId: name(wire.nodeId, "MemberRecord.nodeId"),
-    replicaId: uint64(wire.replicaId, "MemberRecord.replicaId"),
-    incarnation: uint64(wire.incarnation, "MemberRecord.incarnation"),
-    address: text(wire.address, "MemberRecord.address"),
-    commandLevel: commandLevelFromWire(wire.commandLevel, "MemberRecord.commandLevel"),
-  };
-}
+/** Encoding of the members. */
+export const MEMBERS_CODEC: MessageCodec<Members> = messageCodec(
+  "MembersRecord",
+  raftwork.MembersRecord,
+  { members: list(MEMBER), lastReplicaId: uint64, removed: list(MEMBER) },
+);
 
 /** Returns the highest command level that all these members support. */
 export function levelOfAll(members: readonly Pick<Member, "commandLevel">[]): number {

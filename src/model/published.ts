@@ -1,7 +1,9 @@
 /** The workflow versions that each member has published as runnable. */
+
 import { raftwork } from "../gen/raftwork.js";
+import { type Field, list, type MessageCodec, messageCodec } from "./message-codec.ts";
 import { utf8Size } from "./names.ts";
-import { decodeWith, malformed, name, uint32, uint64 } from "./wire.ts";
+import { malformed, name, uint32, uint64 } from "./wire.ts";
 
 /** The versions of one workflow that a node has registered. */
 export interface PublishedWorkflow {
@@ -39,47 +41,27 @@ export function isPublished(
   return found?.versions.includes(definition.version) === true;
 }
 
-/** Encodes a member's published definitions. */
-export function encodePublished({ incarnation, workflows, handedOverAt }: Published): Uint8Array {
-  return raftwork.PublishedRecord.encode({
-    incarnation,
-    workflows: publishedToWire(workflows),
-    handedOverAt: handedOverAt || null,
-  }).finish();
-}
+/** The table entry of a list of published workflows. */
+export const PUBLISHED_WORKFLOWS: Field<readonly PublishedWorkflow[]> = list(workflowFromWire);
 
-/** Decodes a member's published definitions. @throws {MalformedBytesError} if they are malformed. */
-export function decodePublished(encoded: Uint8Array): Published {
-  const wire = decodeWith("PublishedRecord", () => raftwork.PublishedRecord.decode(encoded));
-  return {
-    incarnation: uint64(wire.incarnation, "PublishedRecord.incarnation"),
-    workflows: publishedFromWire(wire.workflows, "PublishedRecord.workflows"),
-    handedOverAt: uint64(wire.handedOverAt, "PublishedRecord.handedOverAt"),
-  };
-}
+/** Encoding of a member's published definitions. */
+export const PUBLISHED_CODEC: MessageCodec<Published> = messageCodec(
+  "PublishedRecord",
+  raftwork.PublishedRecord,
+  { incarnation: uint64, workflows: PUBLISHED_WORKFLOWS, handedOverAt: uint64 },
+);
 
-/** Converts published workflows to the generated form. */
-export function publishedToWire(
-  workflows: readonly PublishedWorkflow[],
-): raftwork.PublishedWorkflow.$Properties[] {
-  return workflows.map(({ name: workflowName, versions }) => ({
-    name: workflowName,
-    versions: [...versions],
-  }));
-}
-
-/** Converts published workflows from the generated form. @throws {MalformedBytesError} if a name or version is invalid. */
-export function publishedFromWire(
-  wire: readonly raftwork.PublishedWorkflow.$Properties[] | null | undefined,
+function workflowFromWire(
+  wire: raftwork.PublishedWorkflow.$Properties,
   field: string,
-): readonly PublishedWorkflow[] {
-  return (wire ?? []).map((one) => ({
-    name: name(one.name, `${field}.name`),
-    versions: (one.versions ?? []).map((version) => {
+): PublishedWorkflow {
+  return {
+    name: name(wire.name, `${field}.name`),
+    versions: (wire.versions ?? []).map((version) => {
       const checked = uint32(version, `${field}.versions`);
       return checked === 0
         ? malformed(`${field}.versions`, "a version of at least 1", "0")
         : checked;
     }),
-  }));
+  };
 }

@@ -2,9 +2,10 @@
 
 import { raftwork } from "../gen/raftwork.js";
 import type { RunRef } from "./command.ts";
-import { commandForm, type FormsOf, refFromWire } from "./command-form.ts";
+import { commandForm, type FormsOf, refFromWire, tableForm } from "./command-form.ts";
 import { below, END_OF_ID, malformedKey, orderedNumber, parseNumber } from "./key-parts.ts";
 import { ADMIT_RUNS_MAX } from "./limits.ts";
+import { list, type MessageCodec, messageCodec, nullable, optional } from "./message-codec.ts";
 import type { KeyRange } from "./state-reader.ts";
 import { decodeWith, flag, id, malformed, name, someUint64, text, uint32, uint64 } from "./wire.ts";
 
@@ -59,41 +60,31 @@ export interface QueueSet {
 /** QueueSet.pause is an index into this list. */
 const PAUSES: readonly (boolean | undefined)[] = [undefined, true, false];
 
+const LIMITS: MessageCodec<QueueLimits> = messageCodec("QueueLimits", raftwork.QueueLimits, {
+  concurrency: optional(uint64),
+  rate: optional(rateFromWire),
+  keyConcurrency: optional(uint64),
+  keyRate: optional(rateFromWire),
+});
+
 /** Encodings of the queue commands, by type. */
 export const QUEUE_FORMS: FormsOf<Admit | QueueSet> = {
-  Admit: commandForm(32, "admit", {
-    message: raftwork.Admit,
-    toWire: ({ queue, runs, windowMs }: Admit) => ({
-      queue,
-      runs: runs.map(({ workflowId, runId }) => ({ workflowId, runId })),
-      windowMs: windowMs || null,
-    }),
-    fromWire: admitFromWire,
+  Admit: tableForm(32, "Admit", {
+    runs: list(refFromWire, ADMIT_RUNS_MAX),
+    queue: name,
+    windowMs: uint64,
   }),
   QueueSet: commandForm(35, "queueSet", {
     message: raftwork.QueueSet,
     toWire: ({ isPaused, limits, ...rest }: QueueSet) => ({
       ...rest,
       pause: PAUSES.indexOf(isPaused) || null,
-      limits: limits ? limitsToWire(limits) : null,
+      limits: limits ? LIMITS.toWire(limits) : null,
       resetsLimits: limits === null ? true : null,
     }),
     fromWire: queueSetFromWire,
   }),
 };
-
-function admitFromWire(wire: raftwork.Admit.$Properties): Admit {
-  const runs = wire.runs ?? [];
-  if (runs.length > ADMIT_RUNS_MAX) {
-    malformed("Admit.runs", `at most ${ADMIT_RUNS_MAX}`, `${runs.length}`);
-  }
-  return {
-    type: "Admit",
-    queue: name(wire.queue, "Admit.queue"),
-    runs: runs.map((run) => refFromWire(run, "Admit.runs")),
-    windowMs: uint64(wire.windowMs, "Admit.windowMs"),
-  };
-}
 
 function queueSetFromWire(wire: raftwork.QueueSet.$Properties): QueueSet {
   const pause = uint32(wire.pause, "QueueSet.pause");
@@ -105,37 +96,11 @@ function queueSetFromWire(wire: raftwork.QueueSet.$Properties): QueueSet {
     name: name(wire.name, "QueueSet.name"),
     requestId: id(wire.requestId, "QueueSet.requestId"),
     ...(isPaused === undefined ? null : { isPaused }),
-    ...(wire.limits ? { limits: limitsFromWire(wire.limits) } : resets ? { limits: null } : null),
+    ...(wire.limits ? { limits: LIMITS.fromWire(wire.limits) } : resets ? { limits: null } : null),
   };
 }
 
-function limitsToWire(limits: QueueLimits): raftwork.QueueLimits.$Properties {
-  return {
-    concurrency: limits.concurrency ?? null,
-    rate: limits.rate ?? null,
-    keyConcurrency: limits.keyConcurrency ?? null,
-    keyRate: limits.keyRate ?? null,
-  };
-}
-
-function limitsFromWire(wire: raftwork.QueueLimits.$Properties): QueueLimits {
-  const concurrency = someUint64(wire.concurrency, "QueueLimits.concurrency");
-  const rate = rateFromWire(wire.rate, "QueueLimits.rate");
-  const keyConcurrency = someUint64(wire.keyConcurrency, "QueueLimits.keyConcurrency");
-  const keyRate = rateFromWire(wire.keyRate, "QueueLimits.keyRate");
-  return {
-    ...(concurrency === null ? null : { concurrency }),
-    ...(rate === null ? null : { rate }),
-    ...(keyConcurrency === null ? null : { keyConcurrency }),
-    ...(keyRate === null ? null : { keyRate }),
-  };
-}
-
-function rateFromWire(
-  wire: raftwork.QueueRate.$Properties | null | undefined,
-  field: string,
-): QueueRate | null {
-  if (!wire) return null;
+function rateFromWire(wire: raftwork.QueueRate.$Properties, field: string): QueueRate {
   const limit = someUint64(wire.limit, `${field}.limit`);
   const perMs = someUint64(wire.perMs, `${field}.perMs`);
   return limit === null || perMs === null
@@ -167,22 +132,12 @@ export interface QueueRecord {
   readonly limits: QueueLimits | null;
 }
 
-/** Encodes the settings of a queue. */
-export function encodeQueueRecord({ isPaused, limits }: QueueRecord): Uint8Array {
-  return raftwork.QueueRecord.encode({
-    isPaused: isPaused || null,
-    limits: limits === null ? null : limitsToWire(limits),
-  }).finish();
-}
-
-/** Decodes the settings of a queue. @throws {MalformedBytesError} if they are malformed. */
-export function decodeQueueRecord(encoded: Uint8Array): QueueRecord {
-  const wire = decodeWith("QueueRecord", () => raftwork.QueueRecord.decode(encoded));
-  return {
-    isPaused: flag(wire.isPaused, "QueueRecord.isPaused"),
-    limits: wire.limits ? limitsFromWire(wire.limits) : null,
-  };
-}
+/** Encoding of the settings of a queue. */
+export const QUEUE_RECORD_CODEC: MessageCodec<QueueRecord> = messageCodec(
+  "QueueRecord",
+  raftwork.QueueRecord,
+  { isPaused: flag, limits: nullable(LIMITS) },
+);
 
 /** Number of runs started at one machine time, by key. */
 export type StartCounts = ReadonlyMap<string, number>;

@@ -11,12 +11,15 @@ import {
   keyFromWire,
   outcomeFromWire,
   outcomeToWire,
+  REF_FIELDS,
   refFromWire,
   someFailure,
+  tableForm,
 } from "./command-form.ts";
 import { failureToWire } from "./failure-wire.ts";
+import { list, optional } from "./message-codec.ts";
 import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
-import { bytes, choice, flag, id, malformed, name, someBytes, uint32, uint64 } from "./wire.ts";
+import { bytes, choice, flag, id, malformed, name, uint32, uint64 } from "./wire.ts";
 
 /** The outcome of one operation. */
 export interface Checkpoint extends RunRef {
@@ -204,68 +207,39 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
     }),
     fromWire: attemptStartedFromWire,
   }),
-  StepPlaced: commandForm(28, "stepPlaced", {
-    message: raftwork.StepPlaced,
-    toWire: (command: StepPlaced) => command,
-    fromWire: (wire): StepPlaced => ({
-      type: "StepPlaced",
-      ...refFromWire(wire, "StepPlaced"),
-      key: keyFromWire(wire.key, "StepPlaced.key"),
-      attempt: uint32(wire.attempt, "StepPlaced.attempt"),
-      replicaId: uint64(wire.replicaId, "StepPlaced.replicaId"),
-    }),
+  StepPlaced: tableForm(28, "StepPlaced", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attempt: uint32,
+    replicaId: uint64,
   }),
-  StepAttemptFailed: commandForm(4, "stepAttemptFailed", {
-    message: raftwork.StepAttemptFailed,
-    toWire: ({ failure, lastHeartbeat, tookMs = 0, ...rest }: StepAttemptFailed) => ({
-      tookMs,
-      ...rest,
-      failure: failureToWire(failure),
-      lastHeartbeat: lastHeartbeat ?? null,
-    }),
-    fromWire: attemptFailedFromWire,
+  StepAttemptFailed: tableForm(4, "StepAttemptFailed", {
+    tookMs: optional(uint64),
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attempt: uint32,
+    failure: { fromWire: someFailure, toWire: failureToWire },
+    retryDelayMs: uint64,
+    lastHeartbeat: optional(bytes),
   }),
-  StepHeartbeat: commandForm(5, "stepHeartbeat", {
-    message: raftwork.StepHeartbeat,
-    toWire: (command: StepHeartbeat) => command,
-    fromWire: heartbeatFromWire,
+  StepHeartbeat: tableForm(5, "StepHeartbeat", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attempt: uint32,
+    details: bytes,
   }),
   TimerSet: commandForm(6, "timerSet", {
     message: raftwork.TimerSet,
     toWire: ({ due, ...rest }: TimerSet) => ({ ...rest, ...due }),
     fromWire: timerSetFromWire,
   }),
-  TimerFired: commandForm(7, "timerFired", {
-    message: raftwork.TimerFired,
-    toWire: ({ settles, ...rest }: TimerFired) => ({
-      ...rest,
-      settles: settles === true ? true : null,
-    }),
-    fromWire: (wire): TimerFired => ({
-      type: "TimerFired",
-      ...refFromWire(wire, "TimerFired"),
-      key: keyFromWire(wire.key, "TimerFired.key"),
-      ...(flag(wire.settles, "TimerFired.settles") ? { settles: true } : null),
-    }),
+  TimerFired: tableForm(7, "TimerFired", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    settles: optional(flag),
   }),
-  TimerCancelled: commandForm(8, "timerCancelled", {
-    message: raftwork.TimerCancelled,
-    toWire: (command: TimerCancelled) => command,
-    fromWire: (wire): TimerCancelled => ({
-      type: "TimerCancelled",
-      ...refFromWire(wire, "TimerCancelled"),
-      key: keyFromWire(wire.key, "TimerCancelled.key"),
-    }),
-  }),
-  RunParked: commandForm(19, "runParked", {
-    message: raftwork.RunParked,
-    toWire: (command: RunParked) => command,
-    fromWire: (wire): RunParked => ({
-      type: "RunParked",
-      ...refFromWire(wire, "RunParked"),
-      seq: uint64(wire.seq, "RunParked.seq"),
-    }),
-  }),
+  TimerCancelled: tableForm(8, "TimerCancelled", { ...REF_FIELDS, key: keyFromWire }),
+  RunParked: tableForm(19, "RunParked", { ...REF_FIELDS, seq: uint64 }),
   RunComplete: commandForm(20, "runComplete", {
     message: raftwork.RunComplete,
     toWire: ({ allSeen, ...rest }: RunComplete) => ({
@@ -295,11 +269,7 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
       requestId: id(wire.requestId, "UpdateCompleted.requestId"),
     }),
   }),
-  RunClosing: commandForm(31, "runClosing", {
-    message: raftwork.RunClosing,
-    toWire: (command: RunClosing) => command,
-    fromWire: (wire): RunClosing => ({ type: "RunClosing", ...refFromWire(wire, "RunClosing") }),
-  }),
+  RunClosing: tableForm(31, "RunClosing", REF_FIELDS),
   RunContinueAsNew: commandForm(22, "runContinueAsNew", {
     message: raftwork.RunContinueAsNew,
     toWire: ({ kept, start, ...rest }: RunContinueAsNew) => ({
@@ -309,20 +279,11 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
     }),
     fromWire: continueAsNewFromWire,
   }),
-  AttributesSet: commandForm(33, "attributesSet", {
-    message: raftwork.AttributesSet,
-    toWire: ({ attributes, removed, ...rest }: AttributesSet) => ({
-      ...rest,
-      attributes: attributes.map(attributeToWire),
-      removed: [...removed],
-    }),
-    fromWire: (wire): AttributesSet => ({
-      type: "AttributesSet",
-      ...refFromWire(wire, "AttributesSet"),
-      key: keyFromWire(wire.key, "AttributesSet.key"),
-      attributes: (wire.attributes ?? []).map(attributeFromWire),
-      removed: (wire.removed ?? []).map((one) => name(one, "AttributesSet.removed")),
-    }),
+  AttributesSet: tableForm(33, "AttributesSet", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    attributes: list({ fromWire: attributeFromWire, toWire: attributeToWire }),
+    removed: list(name),
   }),
 };
 
@@ -344,31 +305,6 @@ function attemptStartedFromWire(wire: raftwork.StepAttemptStarted.$Properties): 
     key: keyFromWire(wire.key, "StepAttemptStarted.key"),
     attempt: uint32(wire.attempt, "StepAttemptStarted.attempt"),
     ...(isInterrupted ? { interrupted: true } : null),
-  };
-}
-
-function attemptFailedFromWire(wire: raftwork.StepAttemptFailed.$Properties): StepAttemptFailed {
-  const lastHeartbeat = someBytes(wire.lastHeartbeat, "StepAttemptFailed.lastHeartbeat");
-  const tookMs = uint64(wire.tookMs, "StepAttemptFailed.tookMs");
-  return {
-    type: "StepAttemptFailed",
-    ...refFromWire(wire, "StepAttemptFailed"),
-    key: keyFromWire(wire.key, "StepAttemptFailed.key"),
-    attempt: uint32(wire.attempt, "StepAttemptFailed.attempt"),
-    failure: someFailure(wire.failure, "StepAttemptFailed.failure"),
-    retryDelayMs: uint64(wire.retryDelayMs, "StepAttemptFailed.retryDelayMs"),
-    ...(tookMs === 0 ? {} : { tookMs }),
-    ...(lastHeartbeat === null ? null : { lastHeartbeat }),
-  };
-}
-
-function heartbeatFromWire(wire: raftwork.StepHeartbeat.$Properties): StepHeartbeat {
-  return {
-    type: "StepHeartbeat",
-    ...refFromWire(wire, "StepHeartbeat"),
-    key: keyFromWire(wire.key, "StepHeartbeat.key"),
-    attempt: uint32(wire.attempt, "StepHeartbeat.attempt"),
-    details: bytes(wire.details, "StepHeartbeat.details"),
   };
 }
 

@@ -22,11 +22,14 @@ import {
   commandForm,
   type FormsOf,
   keyFromWire,
+  REF_FIELDS,
   refFromWire,
+  tableForm,
 } from "./command-form.ts";
 import type { RunStatusName } from "./history-event.ts";
 import { below, END_OF_ID, orderedNumber } from "./key-parts.ts";
 import { DELIVER_ROWS_MAX, type HistorySize } from "./limits.ts";
+import { oneOf } from "./message-codec.ts";
 import type { ChildRecord, RequestRecord } from "./run-record.ts";
 import { keyInRun, parseKeyInRun, type RunName } from "./state-keys.ts";
 import type { KeyRange } from "./state-reader.ts";
@@ -119,19 +122,11 @@ export const LINK_FORMS: FormsOf<Send | Sent | ChildEnded | ChildAdopt | Deliver
     }),
     fromWire: sentFromWire,
   }),
-  ChildEnded: commandForm(14, "childEnded", {
-    message: raftwork.ChildEnded,
-    toWire: ({ status, ...rest }: ChildEnded) => ({
-      ...rest,
-      status: RUN_STATUSES.indexOf(status),
-    }),
-    fromWire: (wire): ChildEnded => ({
-      type: "ChildEnded",
-      ...refFromWire(wire, "ChildEnded"),
-      key: keyFromWire(wire.key, "ChildEnded.key"),
-      status: choice(RUN_STATUSES, wire.status, "ChildEnded.status"),
-      end: bytes(wire.end, "ChildEnded.end"),
-    }),
+  ChildEnded: tableForm(14, "ChildEnded", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    status: oneOf(RUN_STATUSES),
+    end: bytes,
   }),
   ChildAdopt: commandForm(37, "childAdopt", {
     message: raftwork.ChildAdopt,

@@ -2,8 +2,9 @@
 
 import { raftwork } from "../gen/raftwork.js";
 import type { RunRef } from "./command.ts";
-import { commandForm, type FormsOf, keyFromWire, refFromWire } from "./command-form.ts";
+import { type FormsOf, keyFromWire, REF_FIELDS, tableForm } from "./command-form.ts";
 import { END_OF_ID, orderedNumber } from "./key-parts.ts";
+import { list, type MessageCodec, messageCodec } from "./message-codec.ts";
 import type { RunName } from "./state-keys.ts";
 import { bytes, decodeWith, flag, malformed, name, text, uint32, uint64 } from "./wire.ts";
 
@@ -32,36 +33,24 @@ export interface StreamChunks {
 
 // Encoding of the command and the records. Decoding validates everything once.
 
+const CHUNKS: MessageCodec<StreamChunks> = messageCodec(
+  "StreamWrite.written",
+  raftwork.StreamChunks,
+  { stream: name, chunks: payloads },
+);
+
 /** Encoding of StreamWrite. */
 export const STREAM_FORMS: FormsOf<StreamWrite> = {
-  StreamWrite: commandForm(36, "streamWrite", {
-    message: raftwork.StreamWrite,
-    toWire: ({ first, written, ...rest }: StreamWrite) => ({
-      ...rest,
-      first: first || null,
-      written: written.map(({ stream, chunks }) => ({ stream, chunks: [...chunks] })),
-    }),
-    fromWire: writeFromWire,
+  StreamWrite: tableForm(36, "StreamWrite", {
+    ...REF_FIELDS,
+    key: keyFromWire,
+    term: uint64,
+    attempt: uint32,
+    first: uint64,
+    bytesMax: uint64,
+    written: list(CHUNKS),
   }),
 };
-
-function writeFromWire(wire: raftwork.StreamWrite.$Properties): StreamWrite {
-  return {
-    type: "StreamWrite",
-    ...refFromWire(wire, "StreamWrite"),
-    key: keyFromWire(wire.key, "StreamWrite.key"),
-    term: uint64(wire.term, "StreamWrite.term"),
-    attempt: uint32(wire.attempt, "StreamWrite.attempt"),
-    first: uint64(wire.first, "StreamWrite.first"),
-    bytesMax: uint64(wire.bytesMax, "StreamWrite.bytesMax"),
-    written: (wire.written ?? []).map(
-      ({ stream, chunks }): StreamChunks => ({
-        stream: name(stream, "StreamWrite.written.stream"),
-        chunks: payloads(chunks, "StreamWrite.written.chunks"),
-      }),
-    ),
-  };
-}
 
 /** A payload is never empty. */
 function payloads(wire: readonly Uint8Array[] | null | undefined, field: string): Uint8Array[] {
@@ -82,21 +71,12 @@ export interface StreamsRecord {
   readonly isGoing: boolean;
 }
 
-/** Encodes the summary of a run's streams. */
-export function encodeStreams(record: StreamsRecord): Uint8Array {
-  return raftwork.StreamsRecord.encode({ ...record, isGoing: record.isGoing || null }).finish();
-}
-
-/** Decodes the summary of a run's streams. @throws {MalformedBytesError} if it is malformed. */
-export function decodeStreams(encoded: Uint8Array): StreamsRecord {
-  const wire = decodeWith("StreamsRecord", () => raftwork.StreamsRecord.decode(encoded));
-  return {
-    bytes: uint64(wire.bytes, "StreamsRecord.bytes"),
-    lastStream: text(wire.lastStream, "StreamsRecord.lastStream"),
-    lastWriter: text(wire.lastWriter, "StreamsRecord.lastWriter"),
-    isGoing: flag(wire.isGoing, "StreamsRecord.isGoing"),
-  };
-}
+/** Encoding of the summary of a run's streams. */
+export const STREAMS_CODEC: MessageCodec<StreamsRecord> = messageCodec(
+  "StreamsRecord",
+  raftwork.StreamsRecord,
+  { bytes: uint64, lastStream: text, lastWriter: text, isGoing: flag },
+);
 
 /** One stream. */
 export interface StreamRecord {
@@ -107,20 +87,12 @@ export interface StreamRecord {
   readonly previous: string;
 }
 
-/** Encodes a stream's record. */
-export function encodeStream(record: StreamRecord): Uint8Array {
-  return raftwork.StreamRecord.encode(record).finish();
-}
-
-/** Decodes a stream's record. @throws {MalformedBytesError} if it is malformed. */
-export function decodeStream(encoded: Uint8Array): StreamRecord {
-  const wire = decodeWith("StreamRecord", () => raftwork.StreamRecord.decode(encoded));
-  return {
-    length: uint64(wire.length, "StreamRecord.length"),
-    rows: uint64(wire.rows, "StreamRecord.rows"),
-    previous: text(wire.previous, "StreamRecord.previous"),
-  };
-}
+/** Encoding of a stream's record. */
+export const STREAM_CODEC: MessageCodec<StreamRecord> = messageCodec(
+  "StreamRecord",
+  raftwork.StreamRecord,
+  { length: uint64, rows: uint64, previous: text },
+);
 
 /** The newest attempt of a step that has written to streams. */
 export interface StreamWriterRecord {
@@ -136,24 +108,12 @@ export interface StreamWriterRecord {
   readonly isOver: boolean;
 }
 
-/** Encodes a writer's record. */
-export function encodeStreamWriter(record: StreamWriterRecord): Uint8Array {
-  const { isOver, ...rest } = record;
-  return raftwork.StreamWriterRecord.encode({ ...rest, isOver: isOver || null }).finish();
-}
-
-/** Decodes a writer's record. @throws {MalformedBytesError} if it is malformed. */
-export function decodeStreamWriter(encoded: Uint8Array): StreamWriterRecord {
-  const wire = decodeWith("StreamWriterRecord", () => raftwork.StreamWriterRecord.decode(encoded));
-  return {
-    term: uint64(wire.term, "StreamWriterRecord.term"),
-    attempt: uint32(wire.attempt, "StreamWriterRecord.attempt"),
-    chunks: uint64(wire.chunks, "StreamWriterRecord.chunks"),
-    lastStream: text(wire.lastStream, "StreamWriterRecord.lastStream"),
-    previous: text(wire.previous, "StreamWriterRecord.previous"),
-    isOver: flag(wire.isOver, "StreamWriterRecord.isOver"),
-  };
-}
+/** Encoding of a writer's record. */
+export const STREAM_WRITER_CODEC: MessageCodec<StreamWriterRecord> = messageCodec(
+  "StreamWriterRecord",
+  raftwork.StreamWriterRecord,
+  { term: uint64, attempt: uint32, chunks: uint64, lastStream: text, previous: text, isOver: flag },
+);
 
 /** Encodes a writer's use of a stream. `previous` is the stream that it wrote to before, or "". */
 export function encodeStreamUse(previous: string): Uint8Array {

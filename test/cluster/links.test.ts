@@ -5,7 +5,7 @@
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { LinkWatch } from "../../src/cluster/link-watch.ts";
-import { decodeHello, encodeHello } from "../../src/cluster/messages.ts";
+import { HELLO_CODEC } from "../../src/cluster/messages.ts";
 import type { HealthAnswer } from "../../src/server/answers.ts";
 import { Health } from "../../src/server/health.ts";
 import { ServedNode } from "../../src/server/served-node.ts";
@@ -147,8 +147,8 @@ describe("a broken link", () => {
 
   test("is detected locally when the other nodes are of an older version", () => {
     const self = { nodeId: "n1", address: "n1:7001", saidAt: 1 };
-    const { links = null } = decodeHello(
-      encodeHello({ self, incarnation: 1, founding: "nothing" }),
+    const { links = null } = HELLO_CODEC.decode(
+      HELLO_CODEC.encode({ self, incarnation: 1, founding: "nothing" }),
     );
     expect(links).toBeNull();
     const watch = new LinkWatch({

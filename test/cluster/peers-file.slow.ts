@@ -7,12 +7,7 @@ import {
   AddressBook,
   UNKNOWN_NODES_MAX,
 } from "../../src/cluster/gossip.ts";
-import {
-  decodeHelloAnswer,
-  encodeHello,
-  encodeHelloAnswer,
-  METHODS,
-} from "../../src/cluster/messages.ts";
+import { HELLO_ANSWER_CODEC, HELLO_CODEC, METHODS } from "../../src/cluster/messages.ts";
 import { TestCluster } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
 
@@ -73,14 +68,14 @@ async function says(
   said: { readonly nodeId: string; readonly address: string; readonly saidAt?: number },
 ): Promise<readonly string[]> {
   const stranger = at.network.transport({ nodeId: said.nodeId });
-  const payload = encodeHello({
+  const payload = HELLO_CODEC.encode({
     self: { saidAt: 7, ...said },
     incarnation: 0,
     founding: "nothing",
   });
   try {
     const answer = await at.wait(stranger.call({ address: "n1:7001" }, METHODS.hello, { payload }));
-    return decodeHelloAnswer(answer).known.map(({ nodeId }) => nodeId);
+    return HELLO_ANSWER_CODEC.decode(answer).known.map(({ nodeId }) => nodeId);
   } finally {
     await stranger.close();
   }
@@ -94,7 +89,7 @@ describe.each(seeds(1))("a node of another cluster that has a member's id (SEED=
     const foreign = at.network.transport({ nodeId: "foreign" });
     foreign.identify(IDENTITY);
     const self = { nodeId: "n2", address: "foreign:1", saidAt: at.scheduler.wallMs() + 1000 };
-    const payload = encodeHello({ self, incarnation: 5, founding: "nothing" });
+    const payload = HELLO_CODEC.encode({ self, incarnation: 5, founding: "nothing" });
     for (const address of ["n1:7001", "n3:7003"]) {
       await at.wait(foreign.call({ address }, METHODS.hello, { payload }));
     }
@@ -113,7 +108,7 @@ describe.each(seeds(1))("a node of another cluster that has a member's id (SEED=
     foreign.handle(METHODS.hello, () => {
       asked += 1;
       return Promise.resolve(
-        encodeHelloAnswer({ ...IDENTITY, self, known, removed: true, word: "none" }),
+        HELLO_ANSWER_CODEC.encode({ ...IDENTITY, self, known, removed: true, word: "none" }),
       );
     });
     await foreign.listen({ host: "n3", port: 7003 });

@@ -7,7 +7,7 @@ import {
   defineWorkflow,
   type WorkflowDefinition,
 } from "../../src/api/definition.ts";
-import { encodePublish, METHODS } from "../../src/cluster/messages.ts";
+import { METHODS, PUBLISH_CODEC } from "../../src/cluster/messages.ts";
 import { InvalidArgumentError, PeerMismatchError } from "../../src/errors/index.ts";
 import { PUBLISHED_BYTES_MAX } from "../../src/model/published.ts";
 import { TestCluster } from "../support/cluster.ts";
@@ -229,7 +229,7 @@ describe.each(seeds(1))("versions (SEED=%d)", (seed) => {
     ];
     const target = { address: "n1:7001" };
     const request = { nodeId: "n2", incarnation, commandLevel: 1, workflows: [] };
-    const call = { payload: encodePublish(request) };
+    const call = { payload: PUBLISH_CODEC.encode(request) };
     const before = at.core("n1").group.members();
     for (const { name, field } of callers) {
       const { nodeId } = name;

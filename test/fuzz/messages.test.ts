@@ -4,8 +4,8 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { encodeGroupCall, encodePublish, METHODS } from "../../src/cluster/messages.ts";
-import { encodePrepare } from "../../src/cluster/remote-definitions.ts";
+import { encodeGroupCall, METHODS, PUBLISH_CODEC } from "../../src/cluster/messages.ts";
+import { PREPARE_CODEC } from "../../src/cluster/remote-definitions.ts";
 import { MalformedBytesError, RaftworkError } from "../../src/errors/index.ts";
 import { type Command, encodeCommand } from "../../src/model/command.ts";
 import { encodePayload } from "../../src/model/payload-codec.ts";
@@ -48,12 +48,12 @@ const calls = fc
     return encodeGroupCall({ group: 1, command: encodeCommand(one) });
   });
 const prepares = fc.jsonValue().map((value) => {
-  return encodePrepare({ name: "work", version: 1, input: encodePayload(value, LIMITS) });
+  return PREPARE_CODEC.encode({ name: "work", version: 1, input: encodePayload(value, LIMITS) });
 });
 
 /** A node publishes for itself alone. */
 const publishes = fc.integer({ min: 0, max: 9 }).map((commandLevel) => {
-  return encodePublish({ nodeId: "stranger", incarnation: 1, commandLevel, workflows: [] });
+  return PUBLISH_CODEC.encode({ nodeId: "stranger", incarnation: 1, commandLevel, workflows: [] });
 });
 
 /** Each method with messages that are right. */

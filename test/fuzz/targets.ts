@@ -7,9 +7,9 @@ import { MalformedBytesError } from "../../src/errors/index.ts";
 import { batchMachineTime, decodeBatch, encodeBatch } from "../../src/model/batch.ts";
 import { decodeCommand, encodeCommand } from "../../src/model/command.ts";
 import { errorOf } from "../../src/model/failure.ts";
-import { decodeMembers, encodeMembers } from "../../src/model/members.ts";
+import { MEMBERS_CODEC } from "../../src/model/members.ts";
 import { decodePayload, encodePayload } from "../../src/model/payload-codec.ts";
-import { decodePublished, encodePublished } from "../../src/model/published.ts";
+import { PUBLISHED_CODEC } from "../../src/model/published.ts";
 import * as records from "../../src/model/run-record.ts";
 import { ENTRY_TYPES } from "../../src/raft/types.ts";
 import { seal } from "../../src/storage/base/checksum.ts";
@@ -174,14 +174,16 @@ export const MODEL_TARGETS: readonly Target[] = [
     encode: records.encodeMachineRecord,
     decode: records.decodeMachineRecord,
   }),
-  target("members", fc.record({ members, lastReplicaId: anyNumber, removed: members }), {
-    encode: encodeMembers,
-    decode: decodeMembers,
-  }),
-  target("published", fc.record({ incarnation: anyNumber, workflows, handedOverAt: anyNumber }), {
-    encode: encodePublished,
-    decode: decodePublished,
-  }),
+  target(
+    "members",
+    fc.record({ members, lastReplicaId: anyNumber, removed: members }),
+    MEMBERS_CODEC,
+  ),
+  target(
+    "published",
+    fc.record({ incarnation: anyNumber, workflows, handedOverAt: anyNumber }),
+    PUBLISHED_CODEC,
+  ),
 ];
 
 const FILE = 3;
@@ -315,10 +317,7 @@ export const MESSAGE_TARGETS: readonly Target[] = [
       incarnation: anyNumber,
       founding: fc.constantFrom("nothing", "asks", "returns"),
     }),
-    {
-      encode: messages.encodeHello,
-      decode: messages.decodeHello,
-    },
+    messages.HELLO_CODEC,
   ),
   target(
     "answer to a hello",
@@ -330,7 +329,7 @@ export const MESSAGE_TARGETS: readonly Target[] = [
       removed: fc.boolean(),
       word: fc.constantFrom("none", "kept", "given"),
     }),
-    { encode: messages.encodeHelloAnswer, decode: messages.decodeHelloAnswer },
+    messages.HELLO_ANSWER_CODEC,
   ),
   target(
     "join",
@@ -340,7 +339,7 @@ export const MESSAGE_TARGETS: readonly Target[] = [
       address: anyText,
       commandLevel: fc.nat({ max: 9 }),
     }),
-    { encode: messages.encodeJoin, decode: messages.decodeJoin },
+    messages.JOIN_CODEC,
   ),
   target(
     "answer to a join",
@@ -364,10 +363,11 @@ export const MESSAGE_TARGETS: readonly Target[] = [
     encode: messages.encodeLeaveAnswer,
     decode: messages.decodeLeaveAnswer,
   }),
-  target("transfer", fc.record({ nodeId: fc.oneof(name, fc.constant("")), drainMs: anyNumber }), {
-    encode: messages.encodeTransfer,
-    decode: messages.decodeTransfer,
-  }),
+  target(
+    "transfer",
+    fc.record({ nodeId: fc.oneof(name, fc.constant("")), drainMs: anyNumber }),
+    messages.TRANSFER_CODEC,
+  ),
   target(
     "answer to a transfer",
     fc.oneof(
@@ -384,7 +384,7 @@ export const MESSAGE_TARGETS: readonly Target[] = [
       commandLevel: fc.nat({ max: 9 }),
       workflows,
     }),
-    { encode: messages.encodePublish, decode: messages.decodePublish },
+    messages.PUBLISH_CODEC,
   ),
   target("answer to a publish", fc.constantFrom<messages.PublishAnswer>("published", "again"), {
     encode: messages.encodePublishAnswer,
@@ -398,10 +398,7 @@ export const MESSAGE_TARGETS: readonly Target[] = [
     encode: ({ index }) => messages.encodeForwarded({ type: "applied", index }),
     decode: messages.decodeForwarded,
   }),
-  target("prepare", fc.record({ name, version: fc.nat(), input: bytes }), {
-    encode: prepare.encodePrepare,
-    decode: prepare.decodePrepare,
-  }),
+  target("prepare", fc.record({ name, version: fc.nat(), input: bytes }), prepare.PREPARE_CODEC),
   target(
     "answer to a prepare",
     fc.oneof(

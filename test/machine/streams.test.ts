@@ -4,8 +4,8 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StreamWrite } from "../../src/model/command.ts";
 import {
-  decodeStream,
   decodeStreamRow,
+  STREAM_CODEC,
   streamKey,
   streamRowKey,
 } from "../../src/model/stream-commands.ts";
@@ -37,7 +37,8 @@ function write(given: Partial<StreamWrite> & { readonly texts: readonly string[]
 /** Parts of a stream in order: chunks, and resets with their steps. */
 function parts({ state }: Bench, name: string): string[] {
   const record = state.get(streamKey(RUN, name));
-  const { length, rows } = record === undefined ? { length: 0, rows: 0 } : decodeStream(record);
+  const { length, rows } =
+    record === undefined ? { length: 0, rows: 0 } : STREAM_CODEC.decode(record);
   const all = Array.from({ length: rows }, (_, row) => {
     const value = state.get(streamRowKey(RUN, name, row));
     return decodeStreamRow(value ?? new Uint8Array(0));

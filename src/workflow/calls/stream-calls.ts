@@ -25,8 +25,8 @@ import type { RunName } from "../../model/state-keys.ts";
 import type { StateReader } from "../../model/state-reader.ts";
 import { readValue } from "../../model/state-rows.ts";
 import {
-  decodeStream,
   decodeStreamRow,
+  STREAM_CODEC,
   type StreamRow,
   type StreamRowPart,
   streamKey,
@@ -125,7 +125,7 @@ export class StreamCalls implements StreamSink {
     const { overlay } = this.#options.host;
     const streams = streamsOf(overlay, run);
     if (streams?.isGoing === true) throw new WorkflowNotFoundError({ workflowId, runNumber });
-    const known = streams && readValue(overlay, streamKey(run, name), decodeStream);
+    const known = streams && readValue(overlay, streamKey(run, name), STREAM_CODEC.decode);
     const { length, rows } = known ?? { length: 0, rows: 0 };
     const parts = from < length ? partsFrom(rowsOf(overlay, run, name), { from, rows }) : [];
     const isLast = status !== "running" && from + parts.length >= length;
