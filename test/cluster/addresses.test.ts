@@ -40,7 +40,7 @@ test.each(
     at.network.cut(moved, leader);
     at.network.cut(leader, moved);
     await at.wait(at.start(moved, { addressOf: movedTo(8001, moved) }));
-    await at.advance(500 + 97 * seed);
+    await at.advance(500 + 97 * (seed % 30));
     at.network.healAll();
     await at.until(() => hears(at, leader, moved) && hears(at, moved, leader), 20_000);
   },

@@ -315,7 +315,7 @@ describe.each(seeds(1))("SEED=%d", (seed) => {
         await at.waitForLeader();
         seen.restart(nodeId, "l");
         const node = await at.wait(at.start(nodeId, { workflows: [] }));
-        await at.advance(seed * 7);
+        await at.advance((seed % 30) * 7);
         node.registerWorkflow(defined(nodeId));
         await at.until(() => seen.of(nodeId, "l").length === 30);
         await at.converge();

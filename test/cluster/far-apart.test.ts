@@ -87,7 +87,7 @@ describe.each(seeds(1, 20))("nodes 200 ms apart (SEED=%d)", (seed) => {
       await at.node(old).startWorkflow(work, 100, { workflowId: `w${run}` });
     });
     await at.wait(Promise.all(ends));
-    await at.advance(seed * 37);
+    await at.advance((seed % 30) * 37);
     at.network.isolate(old);
     await at.until(() => NODES.some((id) => id !== old && at.core(id).group.leads));
     const ledAt = at.scheduler.now();
