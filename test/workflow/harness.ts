@@ -32,6 +32,8 @@ export interface HarnessOptions {
   readonly scheduler?: VirtualScheduler;
   readonly settings?: Partial<EngineSettings>;
   readonly logger?: Logger;
+  /** Seed of the ids. @defaultValue a new one for each harness of the process */
+  readonly idSeed?: number;
   /** Commit by hand. @defaultValue false */
   readonly manual?: boolean;
   /** Become leader at once. @defaultValue true */
@@ -127,7 +129,7 @@ export class Harness {
       registry,
       scheduler,
       random: new SeededRandom(1),
-      ids: new SeededIds(new SeededRandom(lives)),
+      ids: new SeededIds(new SeededRandom(options.idSeed ?? lives)),
       nodeId: "node-1",
       nodeIdOf: (replicaId) => (replicaId === 1 ? "node-1" : null),
       retention: RETENTION,

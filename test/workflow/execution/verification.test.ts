@@ -126,7 +126,7 @@ describe("recomputed values", () => {
         await ctx.replicatedVar("v", lives);
       });
       const settings = { verifyDeterminism };
-      const leader = await Harness.open({ workflows: [workflow], settings });
+      const leader = await Harness.open({ workflows: [workflow], settings, idSeed: 1 });
       for (let at = 0; at < 100; at += 1) await leader.run(workflow);
       const follower = await Harness.open({ workflows: [workflow], lead: false, settings });
       for (const { bytes } of leader.disk.entries) {
