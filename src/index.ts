@@ -71,7 +71,7 @@ export type {
   ScheduledRun,
 } from "./api/description.ts";
 /** Events of a runtime. */
-export type { EventSource, RunEnd, RuntimeEvents } from "./api/events.ts";
+export type { EventSource, MemberEvent, RunEnd, RuntimeEvents } from "./api/events.ts";
 /** Graph workflows. */
 export type {
   AnyNextNode,
@@ -109,7 +109,12 @@ export {
   update,
 } from "./api/messages.ts";
 /** Commands broadcast to all nodes, and their outcomes. */
-export type { CommandBroadcast, CommandHandler, CommandOutcome } from "./api/node-commands.ts";
+export type {
+  CommandBroadcast,
+  CommandContext,
+  CommandHandler,
+  CommandOutcome,
+} from "./api/node-commands.ts";
 /** Child workflows and calls to other runs. */
 export type {
   ChildOptions,

@@ -13,14 +13,28 @@ export interface RunEnd {
   readonly executionMs: number;
 }
 
-/** Events by name. Each is emitted after the change that it reports, at least once: it may be repeated after a restart. */
+/** The member that an event is about. */
+export interface MemberEvent {
+  readonly nodeId: string;
+  readonly address: string;
+  /** Its option `labels`, as in `cluster.info()`. */
+  readonly labels: readonly string[];
+}
+
+/** Events by name. Each is emitted after the change that it reports. The last ones before a crash may be repeated after the restart. */
 export interface RuntimeEvents {
   workflowStarted: {
     readonly workflowId: string;
     readonly runNumber: number;
     readonly workflowName: string;
   };
-  workflowCompleted: RunEnd;
+  workflowCompleted: RunEnd & {
+    /**
+     * The value that the function returned. It is decoded when first read, and is not enumerable, so logging or spreading the event omits
+     * it. Reading it throws a MalformedBytesError if this node cannot decode it.
+     */
+    readonly result?: unknown;
+  };
   /** Also emitted for a cancelled run, with the CancelledError that it threw. */
   workflowFailed: RunEnd & {
     /** The error that the function threw. */
@@ -49,6 +63,8 @@ export interface RuntimeEvents {
     readonly runNumber: number;
     /** Operation key, such as `step:charge#0`. */
     readonly key: string;
+    /** The operation's value; undefined if it failed. Like `result` of `workflowCompleted`, it is decoded when read and not enumerable. */
+    readonly value?: unknown;
   };
   /** An attempt of a step failed. */
   stepFailed: {
@@ -87,12 +103,16 @@ export interface RuntimeEvents {
     readonly term: number;
   };
   /** A node has become a member. */
-  nodeJoined: { readonly nodeId: string; readonly address: string };
+  nodeJoined: MemberEvent;
   /** A node is no longer a member. */
-  nodeLeft: { readonly nodeId: string };
+  nodeLeft: MemberEvent;
+  /** This node has had no connection to a member for a second: the member has died, closed or frozen, or the network has failed. */
+  nodeUnreachable: MemberEvent;
+  /** This node is connected again to a member that it reported as unreachable. */
+  nodeReachable: MemberEvent;
   /**
    * This node lagged so far that it received a snapshot instead of log entries. For changes committed after `since`, it reports only
-   * membership and the start or end of runs that it already knew.
+   * membership, the start of runs that are still active, and the end of runs that it already knew.
    */
   eventsMissed: { readonly since: Date };
   /** The runtime has hit an unrecoverable error and closes itself. */

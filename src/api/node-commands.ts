@@ -3,11 +3,17 @@ import type { Duration } from "../util/duration.ts";
 import type { StepContext } from "./context.ts";
 import type { CallOptions } from "./run.ts";
 
+/** The context of a command handler: that of a step, and the sender. */
+export interface CommandContext extends StepContext {
+  /** Id of the node on which `broadcastCommand` was called; null if that node runs release 0.1.0. */
+  readonly senderNodeId: string | null;
+}
+
 /**
  * Executes a command on one node. The handler runs as a step; its result or error is this node's outcome. If the node dies during the
  * call, the handler is called again with the same `idempotencyKey`.
  */
-export type CommandHandler<Params = unknown> = (params: Params, step: StepContext) => unknown;
+export type CommandHandler<Params = unknown> = (params: Params, step: CommandContext) => unknown;
 
 /** A command for all nodes. */
 export interface CommandBroadcast extends CallOptions {

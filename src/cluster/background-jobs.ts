@@ -24,6 +24,7 @@ interface ClusterJobsOptions {
   readonly replicaId: number;
   /** Highest command level that this node knows. */
   readonly commandLevel: number;
+  readonly labels?: readonly string[] | undefined;
   /** Returns the workflows registered on this node. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: ClusterGroup;

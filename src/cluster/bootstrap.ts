@@ -46,6 +46,7 @@ interface BootstrapOptions {
   readonly rounds: BootstrapRounds | null;
   /** Highest command level that this node knows. */
   readonly commandLevel: number;
+  readonly labels?: readonly string[] | undefined;
   readonly book: AddressBook;
   /** Called before each attempt but the first. */
   readonly onRetry?: (() => void) | undefined;
@@ -185,12 +186,13 @@ class Bootstrap {
     this.#leaderAddress = "";
     let answer: JoinAnswer;
     try {
-      const { commandLevel } = this.#options;
+      const { commandLevel, labels } = this.#options;
       const payload = JOIN_CODEC.encode({
         nodeId,
         incarnation,
         address: self.address,
         commandLevel,
+        labels,
       });
       const call = { payload, timeoutMs: JOIN_TIMEOUT_MS, abortSignal };
       answer = decodeJoinAnswer(await transport.call({ address: target }, METHODS.join, call));

@@ -33,6 +33,7 @@ export interface MembershipOptions {
   readonly replicaId: number;
   /** Highest command level that this node knows. */
   readonly commandLevel: number;
+  readonly labels?: readonly string[] | undefined;
   readonly group: MemberGroup;
   readonly replica: Pick<Replica, "status" | "steer">;
   /** Nodes that may stay; all others are removed. Null if any node may stay. */
@@ -104,13 +105,13 @@ export class Membership {
    * remove a member that a strict policy does not list.
    */
   #nextCorrection({ members, lastReplicaId }: Members): MemberJoin | MemberLeave | null {
-    const { self, incarnation, replicaId, commandLevel } = this.#options;
+    const { self, incarnation, replicaId, commandLevel, labels } = this.#options;
     const { advertisedAddressOf, onlyListed } = this.#options;
     const type = "MemberJoin";
     // Only the very first member adds itself. A later leader that is not a member has been removed.
     if (lastReplicaId === 0) {
       const { nodeId, address } = self;
-      return { type, nodeId, incarnation, address, replicaId, commandLevel };
+      return { type, nodeId, incarnation, address, replicaId, commandLevel, labels };
     }
     for (const member of members) {
       const advertised =

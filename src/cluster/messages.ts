@@ -3,6 +3,7 @@
 import { raftwork } from "../gen/raftwork.js";
 import { commandLevelFromWire } from "../model/command-levels.ts";
 import { failureFromWire, failureToWire } from "../model/failure-wire.ts";
+import { LABELS } from "../model/members.ts";
 import { list, type MessageCodec, messageCodec, nullable, oneOf } from "../model/message-codec.ts";
 import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "../model/published.ts";
 import { bytes, choice, decodeWith, flag, name, text, uint32, uint64 } from "../model/wire.ts";
@@ -76,6 +77,7 @@ export interface JoinRequest {
   readonly address: string;
   /** Highest command level that the node knows. */
   readonly commandLevel: number;
+  readonly labels?: readonly string[] | undefined;
 }
 
 /** Outcome of a join. `again`: retry, at the leader if its address is known. */
@@ -115,11 +117,12 @@ export type TransferAnswer =
   | { readonly outcome: "notFound" }
   | { readonly outcome: "refused"; readonly reason: string };
 
-/** A member's command level and the workflows that it can run. */
+/** A member's command level, its labels and the workflows that it can run. */
 export interface PublishRequest {
   readonly nodeId: string;
   readonly incarnation: number;
   readonly commandLevel: number;
+  readonly labels?: readonly string[] | undefined;
   readonly workflows: readonly PublishedWorkflow[];
 }
 
@@ -190,7 +193,13 @@ export const HELLO_ANSWER_CODEC: MessageCodec<HelloAnswer> = messageCodec(
 export const JOIN_CODEC: MessageCodec<JoinRequest> = messageCodec(
   "JoinRequest",
   raftwork.JoinRequest,
-  { nodeId: name, incarnation: uint64, address: text, commandLevel: commandLevelFromWire },
+  {
+    nodeId: name,
+    incarnation: uint64,
+    address: text,
+    commandLevel: commandLevelFromWire,
+    labels: LABELS,
+  },
 );
 
 /** Encodes the answer to a join. */
@@ -290,6 +299,7 @@ export const PUBLISH_CODEC: MessageCodec<PublishRequest> = messageCodec(
     nodeId: name,
     incarnation: uint64,
     commandLevel: commandLevelFromWire,
+    labels: LABELS,
     workflows: PUBLISHED_WORKFLOWS,
   },
 );

@@ -1,7 +1,8 @@
 /**
- * Publishing: each member reports its workflows and its command level whenever the replicated state differs from them. The leader writes
+ * Publishing: each member reports its workflows, labels and command level whenever the replicated state differs from them. The leader writes
  * the report to the log, so that every node, including a future leader, knows it.
  */
+import { haveSameLabels, LABELS_LEVEL, levelOfAll, type Member } from "../model/members.ts";
 import type { Published, PublishedWorkflow } from "../model/published.ts";
 import { CallerMismatchError, nameDifference } from "../transport/identity.ts";
 import type { CallerName, Transport } from "../transport/transport.ts";
@@ -26,6 +27,7 @@ export interface PublisherOptions {
   readonly nodeId: string;
   readonly incarnation: number;
   readonly commandLevel: number;
+  readonly labels?: readonly string[] | undefined;
   /** Returns the workflows that this node can currently run. */
   readonly workflows: () => readonly PublishedWorkflow[];
   readonly group: PublishingGroup;
@@ -106,8 +108,8 @@ export class Publisher {
   }
 
   #request(): PublishRequest {
-    const { nodeId, incarnation, commandLevel, workflows } = this.#options;
-    return { nodeId, incarnation, commandLevel, workflows: workflows() };
+    const { nodeId, incarnation, commandLevel, labels, workflows } = this.#options;
+    return { nodeId, incarnation, commandLevel, labels, workflows: workflows() };
   }
 }
 
@@ -129,12 +131,18 @@ export async function handlePublish(
   group: PublishingGroup,
 ): Promise<PublishAnswer> {
   if (!group.leads) return "again";
-  const { nodeId, incarnation, commandLevel, workflows } = request;
+  const { nodeId, incarnation, commandLevel, labels, workflows } = request;
   const member = group.members().members.find((one) => one.nodeId === nodeId);
   // The node is not recorded as a member yet, or has been removed.
   if (member?.incarnation !== incarnation) return "again";
-  if (member.commandLevel !== commandLevel) {
-    await group.proposeMember({ ...member, type: "MemberJoin", replicaId: 0, commandLevel });
+  if (hasMemberChanged(request, member, group)) {
+    await group.proposeMember({
+      ...member,
+      type: "MemberJoin",
+      replicaId: 0,
+      commandLevel,
+      labels,
+    });
   }
   if (haveWorkflowsChanged(request, group)) {
     await group.proposeMember({ type: "MemberPublish", nodeId, incarnation, workflows });
@@ -143,10 +151,15 @@ export async function handlePublish(
 }
 
 function needsPublishing(request: PublishRequest, group: PublishingGroup): boolean {
-  const { nodeId, incarnation, commandLevel } = request;
+  const { nodeId, incarnation } = request;
   const member = group.members().members.find((one) => one.nodeId === nodeId);
   if (member?.incarnation !== incarnation) return false;
-  return member.commandLevel !== commandLevel || haveWorkflowsChanged(request, group);
+  return hasMemberChanged(request, member, group) || haveWorkflowsChanged(request, group);
+}
+
+function hasMemberChanged(request: PublishRequest, member: Member, group: MemberGroup): boolean {
+  if (member.commandLevel !== request.commandLevel) return true;
+  return !haveSameLabels(member, request) && levelOfAll(group.members().members) >= LABELS_LEVEL;
 }
 
 function haveWorkflowsChanged(

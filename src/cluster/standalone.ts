@@ -6,7 +6,11 @@ import { ONLY_GROUP } from "./form.ts";
 import { leaveBounds, removalTimeout, transferBounds } from "./member-admin.ts";
 
 /** Returns the admin API of a cluster whose only member is this node. */
-export function aloneAdmin(store: NodeStore, leads: () => boolean): HostAdmin {
+export function aloneAdmin(
+  store: NodeStore,
+  leads: () => boolean,
+  labels: readonly string[] = [],
+): HostAdmin {
   const { nodeId = "", clusterId = "" } = store.identity ?? {};
   return {
     info: () => {
@@ -14,7 +18,8 @@ export function aloneAdmin(store: NodeStore, leads: () => boolean): HostAdmin {
       const leaderNodeId = isLeader ? nodeId : null;
       const { term } = store.group(ONLY_GROUP).initialState().hardState;
       const self = { nodeId, address: "", role: "voter", isLeader, isConnected: true } as const;
-      return { clusterId, nodeId, leaderNodeId, term, members: [self], brokenLinks: [] };
+      const members = [{ ...self, labels: [...labels] }];
+      return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks: [] };
     },
     remove: async (removed, options) => {
       await Promise.resolve();

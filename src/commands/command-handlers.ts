@@ -14,6 +14,8 @@ const STARTING_MS = 5000;
 export interface CommandInput {
   readonly command: string;
   readonly params: unknown;
+  /** Missing in broadcasts of release 0.1.0, which also ignores it. */
+  readonly senderNodeId?: string | undefined;
 }
 
 /** The handlers of one node. */
@@ -60,7 +62,8 @@ export class CommandHandlers {
    * effects cannot follow those of a newer command.
    * @throws {CommandNotHandledError}
    */
-  async execute({ command, params }: CommandInput, step: StepContext): Promise<unknown> {
+  async execute(input: CommandInput, step: StepContext): Promise<unknown> {
+    const { command, params, senderNodeId = null } = input;
     const { abortSignal, nodeId } = step;
     while (this.#running !== null) await unlessAborted(this.#running, abortSignal);
     const handler =
@@ -70,7 +73,9 @@ export class CommandHandlers {
       throw new CommandNotHandledError({ command, nodeId, known });
     }
     abortSignal.throwIfAborted();
-    const work = (async () => handler(params, step))();
+    // Each attempt has its own context. It is extended in place, because a copy would lose its getters.
+    const context = Object.assign(step, { senderNodeId });
+    const work = (async () => handler(params, context))();
     const ended = (): void => {
       if (this.#running === running) this.#running = null;
     };

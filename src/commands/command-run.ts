@@ -71,13 +71,14 @@ export function commandWorkflow(handlers: CommandHandlers): CommandWorkflow {
 /** Runs a command on one node, after that node's earlier commands, and returns the reply. */
 async function replyOf(
   ctx: WorkflowContext,
-  { nodeId, timeoutMs, command, params }: Broadcast & { readonly nodeId: string },
+  { nodeId, timeoutMs, command, params, senderNodeId }: Broadcast & { readonly nodeId: string },
   { handlers, lines: queues }: { readonly handlers: CommandHandlers; readonly lines: NodeQueues },
 ): Promise<CommandReply> {
   const entry = queues.enter(nodeId);
   const carryOut = async (scoped: WorkflowContext): Promise<unknown> => {
     await entry.turn(scoped.abortSignal);
-    return scoped.step(command, (step) => handlers.execute({ command, params }, step), {
+    const input = { command, params, senderNodeId };
+    return scoped.step(command, (step) => handlers.execute(input, step), {
       runOn: { label: `node:${nodeId}` },
       retry: { maximumAttempts: 1 },
       priority: PRIORITY,

@@ -340,6 +340,9 @@ export namespace raftwork {
         /** JoinRequest commandLevel. */
         commandLevel: number;
 
+        /** JoinRequest labels. */
+        labels: string[];
+
         /**
          * Encodes the specified JoinRequest message. Does not implicitly {@link raftwork.JoinRequest.verify|verify} messages.
          * @param message JoinRequest message or plain object to encode
@@ -375,6 +378,9 @@ export namespace raftwork {
 
             /** JoinRequest commandLevel */
             commandLevel?: (number|null);
+
+            /** JoinRequest labels */
+            labels?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -748,6 +754,9 @@ export namespace raftwork {
         /** PublishRequest workflows. */
         workflows: raftwork.PublishedWorkflow.$Properties[];
 
+        /** PublishRequest labels. */
+        labels: string[];
+
         /**
          * Encodes the specified PublishRequest message. Does not implicitly {@link raftwork.PublishRequest.verify|verify} messages.
          * @param message PublishRequest message or plain object to encode
@@ -783,6 +792,9 @@ export namespace raftwork {
 
             /** PublishRequest workflows */
             workflows?: (raftwork.PublishedWorkflow.$Properties[]|null);
+
+            /** PublishRequest labels */
+            labels?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -6073,6 +6085,9 @@ export namespace raftwork {
         /** MemberJoin commandLevel. */
         commandLevel: number;
 
+        /** MemberJoin labels. */
+        labels: string[];
+
         /**
          * Encodes the specified MemberJoin message. Does not implicitly {@link raftwork.MemberJoin.verify|verify} messages.
          * @param message MemberJoin message or plain object to encode
@@ -6111,6 +6126,9 @@ export namespace raftwork {
 
             /** MemberJoin commandLevel */
             commandLevel?: (number|null);
+
+            /** MemberJoin labels */
+            labels?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
@@ -8482,6 +8500,9 @@ export namespace raftwork {
         /** MemberRecord commandLevel. */
         commandLevel: number;
 
+        /** MemberRecord labels. */
+        labels: string[];
+
         /**
          * Encodes the specified MemberRecord message. Does not implicitly {@link raftwork.MemberRecord.verify|verify} messages.
          * @param message MemberRecord message or plain object to encode
@@ -8520,6 +8541,9 @@ export namespace raftwork {
 
             /** MemberRecord commandLevel */
             commandLevel?: (number|null);
+
+            /** MemberRecord labels */
+            labels?: (string[]|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

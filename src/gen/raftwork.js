@@ -822,6 +822,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {number|null} [incarnation] JoinRequest incarnation
          * @property {string|null} [address] JoinRequest address
          * @property {number|null} [commandLevel] JoinRequest commandLevel
+         * @property {Array.<string>|null} [labels] JoinRequest labels
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -847,6 +848,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
         const JoinRequest = function (properties) {
+            this.labels = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -886,6 +888,14 @@ export const raftwork = $root.raftwork = (() => {
         JoinRequest.prototype.commandLevel = 0;
 
         /**
+         * JoinRequest labels.
+         * @member {Array.<string>} labels
+         * @memberof raftwork.JoinRequest
+         * @instance
+         */
+        JoinRequest.prototype.labels = $util.emptyArray;
+
+        /**
          * Encodes the specified JoinRequest message. Does not implicitly {@link raftwork.JoinRequest.verify|verify} messages.
          * @function encode
          * @memberof raftwork.JoinRequest
@@ -909,6 +919,9 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 3, wireType 2 =*/26).string(message.address);
             if (message.commandLevel != null && $Object.hasOwnProperty.call(message, "commandLevel") && message.commandLevel !== 0)
                 writer.uint32(/* id 4, wireType 0 =*/32).uint32(message.commandLevel);
+            if (message.labels != null && message.labels.length)
+                for (let i = 0; i < message.labels.length; ++i)
+                    writer.uint32(/* id 5, wireType 2 =*/42).string(message.labels[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -987,6 +1000,14 @@ export const raftwork = $root.raftwork = (() => {
                             message.commandLevel = value;
                         else
                             delete message.commandLevel;
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.labels && message.labels.length))
+                            message.labels = [];
+                        message.labels.push(reader.stringVerify());
                         continue;
                     }
                 }
@@ -1859,6 +1880,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {number|null} [incarnation] PublishRequest incarnation
          * @property {number|null} [commandLevel] PublishRequest commandLevel
          * @property {Array.<raftwork.PublishedWorkflow.$Properties>|null} [workflows] PublishRequest workflows
+         * @property {Array.<string>|null} [labels] PublishRequest labels
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -1885,6 +1907,7 @@ export const raftwork = $root.raftwork = (() => {
          */
         const PublishRequest = function (properties) {
             this.workflows = [];
+            this.labels = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -1924,6 +1947,14 @@ export const raftwork = $root.raftwork = (() => {
         PublishRequest.prototype.workflows = $util.emptyArray;
 
         /**
+         * PublishRequest labels.
+         * @member {Array.<string>} labels
+         * @memberof raftwork.PublishRequest
+         * @instance
+         */
+        PublishRequest.prototype.labels = $util.emptyArray;
+
+        /**
          * Encodes the specified PublishRequest message. Does not implicitly {@link raftwork.PublishRequest.verify|verify} messages.
          * @function encode
          * @memberof raftwork.PublishRequest
@@ -1948,6 +1979,9 @@ export const raftwork = $root.raftwork = (() => {
             if (message.workflows != null && message.workflows.length)
                 for (let i = 0; i < message.workflows.length; ++i)
                     $root.raftwork.PublishedWorkflow.encode(message.workflows[i], writer.uint32(/* id 4, wireType 2 =*/34).fork(), _depth + 1).ldelim();
+            if (message.labels != null && message.labels.length)
+                for (let i = 0; i < message.labels.length; ++i)
+                    writer.uint32(/* id 5, wireType 2 =*/42).string(message.labels[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -2025,6 +2059,14 @@ export const raftwork = $root.raftwork = (() => {
                         if (!(message.workflows && message.workflows.length))
                             message.workflows = [];
                         message.workflows.push($root.raftwork.PublishedWorkflow.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 5: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.labels && message.labels.length))
+                            message.labels = [];
+                        message.labels.push(reader.stringVerify());
                         continue;
                     }
                 }
@@ -16057,6 +16099,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {string|null} [address] MemberJoin address
          * @property {number|null} [replicaId] MemberJoin replicaId
          * @property {number|null} [commandLevel] MemberJoin commandLevel
+         * @property {Array.<string>|null} [labels] MemberJoin labels
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -16082,6 +16125,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
         const MemberJoin = function (properties) {
+            this.labels = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -16129,6 +16173,14 @@ export const raftwork = $root.raftwork = (() => {
         MemberJoin.prototype.commandLevel = 0;
 
         /**
+         * MemberJoin labels.
+         * @member {Array.<string>} labels
+         * @memberof raftwork.MemberJoin
+         * @instance
+         */
+        MemberJoin.prototype.labels = $util.emptyArray;
+
+        /**
          * Encodes the specified MemberJoin message. Does not implicitly {@link raftwork.MemberJoin.verify|verify} messages.
          * @function encode
          * @memberof raftwork.MemberJoin
@@ -16154,6 +16206,9 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 0 =*/32).uint64(message.replicaId);
             if (message.commandLevel != null && $Object.hasOwnProperty.call(message, "commandLevel") && message.commandLevel !== 0)
                 writer.uint32(/* id 5, wireType 0 =*/40).uint32(message.commandLevel);
+            if (message.labels != null && message.labels.length)
+                for (let i = 0; i < message.labels.length; ++i)
+                    writer.uint32(/* id 6, wireType 2 =*/50).string(message.labels[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -16241,6 +16296,14 @@ export const raftwork = $root.raftwork = (() => {
                             message.commandLevel = value;
                         else
                             delete message.commandLevel;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.labels && message.labels.length))
+                            message.labels = [];
+                        message.labels.push(reader.stringVerify());
                         continue;
                     }
                 }
@@ -22320,6 +22383,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {number|null} [incarnation] MemberRecord incarnation
          * @property {string|null} [address] MemberRecord address
          * @property {number|null} [commandLevel] MemberRecord commandLevel
+         * @property {Array.<string>|null} [labels] MemberRecord labels
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -22345,6 +22409,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
         const MemberRecord = function (properties) {
+            this.labels = [];
             if (properties)
                 for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
                     if (properties[keys[i]] != null && keys[i] !== "__proto__")
@@ -22392,6 +22457,14 @@ export const raftwork = $root.raftwork = (() => {
         MemberRecord.prototype.commandLevel = 0;
 
         /**
+         * MemberRecord labels.
+         * @member {Array.<string>} labels
+         * @memberof raftwork.MemberRecord
+         * @instance
+         */
+        MemberRecord.prototype.labels = $util.emptyArray;
+
+        /**
          * Encodes the specified MemberRecord message. Does not implicitly {@link raftwork.MemberRecord.verify|verify} messages.
          * @function encode
          * @memberof raftwork.MemberRecord
@@ -22417,6 +22490,9 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 4, wireType 2 =*/34).string(message.address);
             if (message.commandLevel != null && $Object.hasOwnProperty.call(message, "commandLevel") && message.commandLevel !== 0)
                 writer.uint32(/* id 5, wireType 0 =*/40).uint32(message.commandLevel);
+            if (message.labels != null && message.labels.length)
+                for (let i = 0; i < message.labels.length; ++i)
+                    writer.uint32(/* id 6, wireType 2 =*/50).string(message.labels[i]);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -22504,6 +22580,14 @@ export const raftwork = $root.raftwork = (() => {
                             message.commandLevel = value;
                         else
                             delete message.commandLevel;
+                        continue;
+                    }
+                case 6: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.labels && message.labels.length))
+                            message.labels = [];
+                        message.labels.push(reader.stringVerify());
                         continue;
                     }
                 }

@@ -7,6 +7,7 @@
  */
 import type { MemberChange, MemberJoin, MemberLeave, MemberPublish } from "../model/command.ts";
 import {
+  haveSameLabels,
   levelOfAll,
   MEMBERS_CODEC,
   type Member,
@@ -48,9 +49,10 @@ export function applyMemberChange(command: MemberChange, changes: BatchChanges):
   }
 }
 
-/** A node joins, changes its address or version, or returns with an empty directory. */
+/** A node joins, changes its address, version or labels, or returns with an empty directory. */
 function join(command: MemberJoin, changes: BatchChanges): MemberResult {
-  const { nodeId, incarnation, address, commandLevel } = command;
+  const { nodeId, incarnation, address, commandLevel, labels } = command;
+  const fields = { nodeId, incarnation, address, commandLevel, ...(labels && { labels }) };
   const known = readMembers(changes);
   const before = known.members.find((member) => member.nodeId === nodeId);
   if (before !== undefined && incarnation < before.incarnation) {
@@ -62,9 +64,10 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
     return result("tooOld", before?.replicaId ?? 0);
   }
   if (isSameIncarnation) {
-    if (address !== before.address || commandLevel !== before.commandLevel) {
+    const isSame = address === before.address && commandLevel === before.commandLevel;
+    if (!isSame || !haveSameLabels(command, before)) {
       const changed = known.members.map((member) =>
-        member === before ? { ...member, address, commandLevel } : member,
+        member === before ? { ...fields, replicaId: member.replicaId } : member,
       );
       put({ ...known, members: changed }, changes);
     }
@@ -75,7 +78,7 @@ function join(command: MemberJoin, changes: BatchChanges): MemberResult {
   if (before !== undefined) changes.removeReadable(publishedKey(nodeId));
   put(
     {
-      members: [...others, { nodeId, replicaId, incarnation, address, commandLevel }],
+      members: [...others, { ...fields, replicaId }],
       lastReplicaId: Math.max(known.lastReplicaId, replicaId),
       removed: before === undefined ? known.removed : remembered(known.removed, before),
     },
@@ -124,7 +127,10 @@ function replicaIdFor({ replicaId }: MemberJoin, known: Members): number {
   return Math.max(known.lastReplicaId, FOUNDER_REPLICA_ID) + 1;
 }
 
-function remembered(removed: readonly Member[], member: Member): readonly Member[] {
+function remembered(
+  removed: readonly Member[],
+  { labels: _, ...member }: Member,
+): readonly Member[] {
   return [...removed, member].slice(-REMOVED_MAX);
 }
 

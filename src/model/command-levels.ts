@@ -74,6 +74,8 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
   [21, new Map([[6, 2]])],
   // Retire: held.
   [23, new Map([[4, 2]])],
+  // MemberJoin: labels.
+  [24, new Map([[6, 3]])],
   // Send: keeps_child.
   [30, new Map([[6, 3]])],
   // RunFork: place, open_children.

@@ -4,6 +4,7 @@ import { raftwork } from "../gen/raftwork.js";
 import { commandForm, type FormsOf, tableForm } from "./command-form.ts";
 import { commandLevelFromWire } from "./command-levels.ts";
 import { RETIRE_REQUESTS_MAX, RETIRE_ROWS_MAX, RETIRE_RUNS_MAX } from "./limits.ts";
+import { LABELS } from "./members.ts";
 import { optional } from "./message-codec.ts";
 import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "./published.ts";
 import { flag, id, malformed, name, text, uint64 } from "./wire.ts";
@@ -54,6 +55,8 @@ export interface MemberJoin {
   readonly replicaId: number;
   /** Highest command level that the node supports, from 1. */
   readonly commandLevel: number;
+  /** Replace the member's labels. @defaultValue none */
+  readonly labels?: readonly string[] | undefined;
 }
 
 /** Removes a member. */
@@ -166,6 +169,7 @@ export const GROUP_FORMS: FormsOf<Retire | MemberJoin | MemberLeave | MemberPubl
     incarnation: uint64,
     replicaId: uint64,
     commandLevel: commandLevelFromWire,
+    labels: LABELS,
   }),
   MemberLeave: tableForm(25, "MemberLeave", { nodeId: name, replicaId: uint64 }),
   MemberPublish: tableForm(26, "MemberPublish", {

@@ -2,7 +2,13 @@
 
 import { raftwork } from "../gen/raftwork.js";
 import { commandLevelFromWire } from "./command-levels.ts";
-import { list, type MessageCodec, messageCodec } from "./message-codec.ts";
+import {
+  type Conversion,
+  list,
+  type MessageCodec,
+  messageCodec,
+  optional,
+} from "./message-codec.ts";
 import { name, text, uint64 } from "./wire.ts";
 
 /** One node of a group. */
@@ -16,7 +22,14 @@ export interface Member {
   readonly address: string;
   /** Highest command level that it supports, from 1. */
   readonly commandLevel: number;
+  /** Its option `labels`; missing if it has none. */
+  readonly labels?: readonly string[] | undefined;
 }
+
+/** Command level from which members store their labels. */
+export const LABELS_LEVEL = 3;
+/** Maximum number of labels that are stored for a member. */
+export const LABELS_MAX = 64;
 
 /** All nodes of a group. */
 export interface Members {
@@ -37,12 +50,16 @@ export const NO_MEMBERS: Members = Object.freeze({
   removed: Object.freeze([]),
 });
 
+/** Encoding of a member's labels. */
+export const LABELS: Conversion<readonly string[] | undefined> = optional(list(name, LABELS_MAX));
+
 const MEMBER: MessageCodec<Member> = messageCodec("MemberRecord", raftwork.MemberRecord, {
   nodeId: name,
   replicaId: uint64,
   incarnation: uint64,
   address: text,
   commandLevel: commandLevelFromWire,
+  labels: LABELS,
 });
 
 /** Encoding of the members. */
@@ -55,4 +72,12 @@ export const MEMBERS_CODEC: MessageCodec<Members> = messageCodec(
 /** Returns the highest command level that all these members support. */
 export function levelOfAll(members: readonly Pick<Member, "commandLevel">[]): number {
   return Math.min(...members.map(({ commandLevel }) => commandLevel));
+}
+
+/** Whether both have the same labels, in the same order. */
+export function haveSameLabels(
+  one: Pick<Member, "labels">,
+  other: Pick<Member, "labels">,
+): boolean {
+  return JSON.stringify(one.labels ?? []) === JSON.stringify(other.labels ?? []);
 }

@@ -9,6 +9,6 @@ import { NodeCore, type NodeCoreOptions } from "./node-core.ts";
 export function openInlineCore(options: NodeCoreOptions): Promise<NodeCore> {
   const scheduler = options.housekeeping ?? options.scheduler;
   return NodeCore.open(options, (dependencies) =>
-    NodeHost.open({ ...options, ...dependencies, scheduler }),
+    NodeHost.open({ ...options, ...dependencies, scheduler, labels: options.execution.labels }),
   );
 }

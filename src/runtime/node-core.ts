@@ -7,6 +7,7 @@ import type { RuntimeEvents } from "../api/events.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import { localCatalog, type RemoteDefinitions } from "../cluster/remote-definitions.ts";
+import type { Repeating } from "../cluster/repeating.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { RuntimeClosedError } from "../errors/index.ts";
@@ -24,7 +25,7 @@ import type { RunGuard } from "../workflow/execution/run-guard.ts";
 import { WorkflowGroup } from "../workflow/group.ts";
 import type { NodeHost, NodeHostOptions } from "./host/node-host.ts";
 import type { OpenRaftHost, RaftHost } from "./host/raft-host.ts";
-import { EVENT_NAMES, EventHub, nodeListener } from "./node-events.ts";
+import { EVENT_NAMES, EventHub, nodeListener, reachabilityEvents } from "./node-events.ts";
 import { RunClient } from "./run-client.ts";
 
 /** The validated runtime options that control how runs are executed. */
@@ -48,7 +49,7 @@ export interface ExecutionOptions {
 }
 
 /** Options of a node, including those of its Raft host. */
-export interface NodeCoreOptions extends NodeHostOptions {
+export interface NodeCoreOptions extends Omit<NodeHostOptions, "labels"> {
   readonly registry: Registry;
   /** Logger for workflows and steps. @defaultValue `logger` */
   readonly userLogger?: Logger | undefined;
@@ -119,6 +120,7 @@ export class NodeCore {
   readonly #host: RaftHost;
   readonly #guard: CloseableGuard | undefined;
   readonly #onStopped: (() => Promise<void>) | undefined;
+  readonly #reachability: Repeating;
   #group: WorkflowGroup | null = null;
   #client: RunClient | null = null;
   #failure: Error | null = null;
@@ -144,6 +146,11 @@ export class NodeCore {
     this.#guard = options.guard;
     this.#onStopped = options.onStopped;
     this.payloadBytesMax = host.limits.payloadBytesMax;
+    this.#reachability = reachabilityEvents({
+      events: this.events,
+      info: () => host.admin.info(),
+      scheduler: options.housekeeping ?? options.scheduler,
+    });
   }
 
   /**
@@ -272,6 +279,7 @@ export class NodeCore {
   abandon(): void {
     this.#closing ??= Promise.resolve();
     this.#isStopped = true;
+    this.#reachability.stop();
     this.#group?.stop(new RuntimeClosedError()).catch((error: unknown) => {
       this.logger.debug({ err: error }, "the workflows of an abandoned node did not stop cleanly");
     });
@@ -321,6 +329,7 @@ export class NodeCore {
     await this.#group.opened;
     if (this.#failure !== null) throw this.#failure;
     await host.start(this.#group);
+    if (host.link !== null) this.#reachability.start();
   }
 
   /** Creates the client for steps. It has the runtime's calls on runs, but cannot close the runtime. */
@@ -332,6 +341,7 @@ export class NodeCore {
       callTimeoutMs,
       payloadBytesMax: this.payloadBytesMax,
       remoteDefinitions: () => this.remoteDefinitions,
+      nodeId: this.nodeId,
       nodeIds: () => this.memberIds(),
     });
   }
@@ -372,6 +382,7 @@ export class NodeCore {
   async #close(drainMs: number): Promise<void> {
     const group = this.#group;
     const host = this.#host;
+    this.#reachability.stop();
     host.closing();
     if (group !== null) {
       if (drainMs > 0 && this.#failure === null) await group.drain(drainMs);

@@ -4,15 +4,19 @@
  */
 
 import { EventEmitter } from "eventemitter3";
-import type { EventSource, RuntimeEvents } from "../api/events.ts";
+import type { ClusterInfo } from "../api/cluster.ts";
+import type { EventSource, MemberEvent, RuntimeEvents } from "../api/events.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { checkedSignal } from "../api/start-request.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
+import { Repeating } from "../cluster/repeating.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { RunEndedEffect } from "../machine/effects.ts";
 import { errorOf } from "../model/failure.ts";
-import type { Members } from "../model/members.ts";
+import { type Member, type Members, NO_MEMBERS } from "../model/members.ts";
+import { decodePayload } from "../model/payload-codec.ts";
 import type { Logger } from "../util/logger.ts";
+import type { Scheduler } from "../util/scheduler.ts";
 import { catchRejection } from "../util/thenable.ts";
 import type { GroupListener } from "../workflow/group.ts";
 import type { RaftHost } from "./host/raft-host.ts";
@@ -34,6 +38,8 @@ export const EVENT_NAMES: readonly (keyof RuntimeEvents)[] = [
   "leaderChanged",
   "nodeJoined",
   "nodeLeft",
+  "nodeUnreachable",
+  "nodeReachable",
   "eventsMissed",
   "fatal",
 ];
@@ -54,15 +60,18 @@ interface NodeListenerOptions {
 
 /** Returns the listener for a node's group. Expensive events are built only if they have a listener. */
 export function nodeListener({ events, host }: NodeListenerOptions): GroupListener {
-  const emitMemberChanges = memberEvents(events);
+  let known = NO_MEMBERS;
   const hasListener = (name: keyof RuntimeEvents): boolean => events.has(name);
   let leader: string | null = null;
   return {
     runStarted: ({ workflowId, runNumber, workflowName }) => {
       events.emit("workflowStarted", { workflowId, runNumber, workflowName });
     },
-    checkpointSet: ({ workflowId, runNumber }, key) => {
-      if (events.has("checkpointSet")) events.emit("checkpointSet", { workflowId, runNumber, key });
+    checkpointSet: ({ workflowId, runNumber }, key, outcome) => {
+      if (!events.has("checkpointSet")) return;
+      const event = { workflowId, runNumber, key };
+      if (outcome.type === "value") defineLazy(event, "value", outcome.payload);
+      events.emit("checkpointSet", event);
     },
     stepFailed: ({ workflowId, runNumber, workflowName }, { key, failure, retryDelayMs }) => {
       if (!events.has("stepFailed")) return;
@@ -84,9 +93,15 @@ export function nodeListener({ events, host }: NodeListenerOptions): GroupListen
     determinismMismatch: ({ workflowId, runNumber }, mismatch) => {
       events.emit("determinismMismatch", { workflowId, runNumber, ...mismatch });
     },
+    membersLoaded: (members) => {
+      known = members;
+    },
     membersChanged: (members) => {
+      const before = known;
+      known = members;
       host.membersChanged(members);
-      emitMemberChanges(members);
+      for (const one of added(before, members)) events.emit("nodeJoined", memberEvent(one));
+      for (const one of added(members, before)) events.emit("nodeLeft", memberEvent(one));
     },
     leaderChanged: ({ leaderReplicaId, leaderNodeId, term }) => {
       host.leaderChanged({ leaderReplicaId, term }, () => {
@@ -116,7 +131,10 @@ function emitRunEnd(
   const durationMs = Math.max(0, machineTime - run.startedAt);
   const executionMs = durationMs - waitMs;
   const ended = { workflowId, runNumber, workflowName, durationMs, waitMs, executionMs };
-  if (status === "completed") events.emit("workflowCompleted", ended);
+  if (status === "completed" && events.has("workflowCompleted")) {
+    if (command.type === "RunComplete") defineLazy(ended, "result", command.value);
+    events.emit("workflowCompleted", ended);
+  }
   if (status === "timedOut") events.emit("workflowTimedOut", ended);
   if (status === "terminated") {
     const reason = command.type === "Terminate" ? command.reason : "";
@@ -130,19 +148,75 @@ function emitRunEnd(
   events.emit("workflowFailed", { ...ended, error });
 }
 
-/** Returns a function that emits `nodeJoined` and `nodeLeft` for the changes since its last call. */
-function memberEvents(events: EventHub<RuntimeEvents>): (members: Members) => void {
-  let known: ReadonlyMap<string, string> = new Map();
-  return ({ members }) => {
-    const before = known;
-    known = new Map(members.map(({ nodeId, address }) => [nodeId, address]));
-    for (const [nodeId, address] of known) {
-      if (!before.has(nodeId)) events.emit("nodeJoined", { nodeId, address });
-    }
-    for (const nodeId of before.keys()) {
-      if (!known.has(nodeId)) events.emit("nodeLeft", { nodeId });
+/**
+ * Adds a property that decodes a payload when it is first read. It is not enumerable and the event stays a plain object, so programs that
+ * log, copy or compare events neither decode nor print the value.
+ */
+function defineLazy(event: object, name: "result" | "value", payload: Uint8Array): void {
+  // A payload is a view of its log entry. Copy a small one, so that a stored event does not keep the whole entry in memory.
+  let bytes: Uint8Array | null =
+    2 * payload.length < payload.buffer.byteLength ? new Uint8Array(payload) : payload;
+  let value: unknown;
+  Object.defineProperty(event, name, {
+    configurable: true,
+    get: () => {
+      if (bytes !== null) value = decodePayload(bytes, name);
+      bytes = null;
+      return value;
+    },
+    // A listener may add a field of its own with this name.
+    set: (own: unknown) => {
+      Object.defineProperty(event, name, { value: own, writable: true, enumerable: true });
+    },
+  });
+}
+
+/** Returns the members of `after` whose node id is not in `before`. */
+function added(before: Members, after: Members): Member[] {
+  const ids = new Set(before.members.map(({ nodeId }) => nodeId));
+  return after.members.filter(({ nodeId }) => !ids.has(nodeId));
+}
+
+function memberEvent(member: Pick<Member, "nodeId" | "address" | "labels">): MemberEvent {
+  const { nodeId, address, labels = [] } = member;
+  return { nodeId, address, labels: [...labels] };
+}
+
+// Reachability is not in the log: each node reports its own connections. It polls `cluster.info()`, which is the same for both Raft hosts
+// and agrees with each event while that is emitted. Checks are counted, not timed, because this process may itself have been stopped.
+
+/** Interval between checks, in ms. */
+const CHECK_INTERVAL_MS = 200;
+/** Consecutive checks without a connection (1 s) before a member is unreachable. A member that leaves is removed by then. */
+const DISCONNECTED_CHECKS = 6;
+/** The same limit (10 s) for a member that has not connected yet, because it or this node may still be starting. */
+const STARTING_CHECKS = 50;
+
+interface ReachabilityOptions {
+  readonly events: EventHub<RuntimeEvents>;
+  readonly info: () => ClusterInfo;
+  readonly scheduler: Scheduler;
+}
+
+/** Returns the job that emits `nodeUnreachable` and `nodeReachable`. The caller starts and stops it. */
+export function reachabilityEvents({ events, info, scheduler }: ReachabilityOptions): Repeating {
+  /** Failed checks left before each member is reported; 0 once it has been. */
+  let checksLeft = new Map<string, number>();
+  const work = (): void => {
+    const { nodeId: ownId, members } = info();
+    const before = checksLeft;
+    checksLeft = new Map();
+    // The members disconnect from a node that has left.
+    if (!members.some(({ nodeId }) => nodeId === ownId)) return;
+    for (const member of members) {
+      const { nodeId, isConnected } = member;
+      const left = before.get(nodeId) ?? STARTING_CHECKS;
+      checksLeft.set(nodeId, isConnected ? DISCONNECTED_CHECKS : Math.max(0, left - 1));
+      if (isConnected && left === 0) events.emit("nodeReachable", memberEvent(member));
+      if (!isConnected && left === 1) events.emit("nodeUnreachable", memberEvent(member));
     }
   };
+  return new Repeating({ scheduler, everyMs: CHECK_INTERVAL_MS, work });
 }
 
 // EventHub is the EventSource of a runtime. It wraps eventemitter3, which stops at the first listener that throws, so each listener runs

@@ -81,6 +81,7 @@ async function openThreaded(options: DiscoveringParts): Promise<NodeCore> {
       ...options,
       ...dependencies,
       directory,
+      labels: options.execution.labels,
       seed: randomSeed(),
       turns: guard.turns,
     }),

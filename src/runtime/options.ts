@@ -111,7 +111,7 @@ export interface RuntimeOptions {
   /** Maximum number of steps that this node runs at a time. Other steps wait or run on other nodes. @defaultValue no limit */
   stepConcurrency?: number | undefined;
   /**
-   * Labels of this node, which steps can request with `runOn: { label }`. Each node also has the label `node:` followed by its id.
+   * Labels of this node, which steps can request with `runOn: { label }`, and which `cluster.info()` and member events show. Each node also has the label `node:` followed by its id.
    * @defaultValue none
    */
   labels?: readonly string[] | undefined;

@@ -84,6 +84,8 @@ export interface RunClientOptions {
   readonly payloadBytesMax: number;
   /** Workflows registered on other nodes. @defaultValue null: there are no other nodes */
   readonly remoteDefinitions?: (() => RemoteDefinitions | null) | undefined;
+  /** Id of the node through which the calls are made. */
+  readonly nodeId: string;
   /** Resolves with the ids of the members, once there are any. */
   readonly nodeIds: () => Promise<readonly string[]>;
 }
@@ -295,12 +297,12 @@ export class RunClient implements WorkflowClient {
   async broadcastCommand<Result = unknown>(
     given: CommandBroadcast,
   ): Promise<CommandOutcome<Result>[]> {
-    const { callTimeoutMs, nodeIds } = this.#options;
+    const { callTimeoutMs, nodeId: senderNodeId, nodeIds } = this.#options;
     const start = async (options: StartOptions & CallOptions): Promise<RunHandle> => {
       const run: unknown = await this.startWorkflow(COMMAND_WORKFLOW, undefined, options);
       return run as RunHandle;
     };
-    const outcomes = await broadcast(given, { callTimeoutMs, nodeIds, start });
+    const outcomes = await broadcast(given, { callTimeoutMs, senderNodeId, nodeIds, start });
     return outcomes as CommandOutcome<Result>[];
   }
 
@@ -514,6 +516,7 @@ async function waitForEnd(run: RunHandle, abortSignal: AbortSignal | undefined):
 // Broadcast commands: validates a command, sends it to the built-in command workflow, and returns each node's outcome.
 
 interface BroadcastParts {
+  readonly senderNodeId: string;
   readonly callTimeoutMs: number;
   /** Ids of the members, reflecting everything that was acknowledged on this node. */
   readonly nodeIds: () => Promise<readonly string[]>;
@@ -527,7 +530,7 @@ const KNOWN = ["command", "params", "timeout", "callTimeout", "abortSignal"];
 /** Resolves with one outcome for each node. */
 async function broadcast(
   given: CommandBroadcast,
-  { callTimeoutMs, nodeIds, start }: BroadcastParts,
+  { callTimeoutMs, senderNodeId, nodeIds, start }: BroadcastParts,
 ): Promise<CommandOutcome[]> {
   const field = "broadcastCommand";
   const {
@@ -552,6 +555,7 @@ async function broadcast(
   const input = {
     command,
     params,
+    senderNodeId,
     timeoutMs,
     nodeIds: [] as readonly string[],
   } satisfies Broadcast;

@@ -83,6 +83,7 @@ function partsOf(
       callTimeoutMs,
       payloadBytesMax,
       remoteDefinitions,
+      nodeId: core.nodeId,
       nodeIds: () => core.memberIds(),
     },
   };

@@ -229,6 +229,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
     v.object({
       nodeId: v.string(),
       address: v.string(),
+      labels: v.optional(texts),
       role: v.picklist(["voter", "learner", "joining"]),
       isLeader: v.boolean(),
       isConnected: v.boolean(),

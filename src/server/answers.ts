@@ -472,6 +472,8 @@ export interface WorkflowsAnswer {
 export interface MemberAnswer {
   readonly nodeId: string;
   readonly address: string;
+  /** Missing in answers of release 0.1.0. */
+  readonly labels?: readonly string[] | undefined;
   readonly role: "voter" | "learner" | "joining";
   readonly isLeader: boolean;
   readonly isConnected: boolean;

@@ -155,6 +155,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       ids,
       callTimeoutMs: parseDuration(options.callTimeout ?? "10s", "callTimeout"),
       payloadBytesMax: PAYLOAD_BYTES_MAX,
+      nodeId: NODE_ID,
       nodeIds: () => Promise.resolve([NODE_ID]),
     });
     this.#parts = world;

@@ -12,7 +12,7 @@ import { Machine } from "../machine/machine.ts";
 import { encodeCommand, type MemberChange } from "../model/command.ts";
 import type { CommandLevels } from "../model/command-levels.ts";
 import type { Retention } from "../model/limits.ts";
-import { levelOfAll, type Members } from "../model/members.ts";
+import { LABELS_LEVEL, levelOfAll, type Members } from "../model/members.ts";
 import { isPublished, type Published } from "../model/published.ts";
 import type { ReplicatedLog } from "../model/replicated-log.ts";
 import { decodeStepReports } from "../model/step-messages.ts";
@@ -47,6 +47,8 @@ import { noGuard, type RunGuard } from "./execution/run-guard.ts";
 export interface GroupListener
   extends Omit<EngineListener, "eventAppended" | "runEnded" | keyof InternalListener> {
   runEnded(ended: RunEndedEffect, reader: Pick<RunReader, "waitMsAtEnd">): void;
+  /** Called once after startup with the members of the recovered state, before any change. */
+  membersLoaded?(members: Members): void;
   /** A snapshot has replaced the events committed after `since` (machine time in ms). */
   eventsMissed(since: number): void;
   /** The ids are 0 and null when this node knows no leader. */
@@ -185,7 +187,7 @@ export class WorkflowGroup {
       overlay,
       proposals,
       scheduler: options.housekeeping,
-      listener: stateListener(engine, () => ({ missed, calls, backgroundJobs })),
+      listener: stateListener(engine, () => ({ missed, calls, backgroundJobs, listener, host })),
       leaderKnown: (known) => {
         engine.assigned?.ledBy(known);
         listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
@@ -337,7 +339,10 @@ export class WorkflowGroup {
           resolve(result?.type === "member" ? result : null);
         },
       };
-      const encoded = encodeCommand(command);
+      // Older members would not store labels. Each node publishes its own once all are upgraded.
+      const omitsLabels =
+        command.type === "MemberJoin" && this.#proposals.knownLevel < LABELS_LEVEL;
+      const encoded = encodeCommand(omitsLabels ? { ...command, labels: undefined } : command);
       this.#proposals.propose({ command: encoded, term, source: "engine", owner });
     });
   }
@@ -397,6 +402,8 @@ function stateListener(
   engine: WorkflowEngine,
   others: () => {
     readonly missed: MissedEnds;
+    readonly listener: GroupListener;
+    readonly host: StateHost;
     readonly calls: GroupCalls;
     readonly backgroundJobs: BackgroundJobs;
   },
@@ -418,6 +425,8 @@ function stateListener(
       others().missed.replaced(engine.clear());
     },
     opened: () => {
+      const { listener, host } = others();
+      listener.membersLoaded?.(host.machine.members());
       engine.load();
     },
     stateLoaded: () => {

@@ -172,6 +172,26 @@ describe("three nodes", () => {
     });
   }
 
+  test("handlers get the id of the sending node, also when a step sends", async () => {
+    const relay = defineWorkflow({ name: "relay", version: 1 }, async (ctx) =>
+      ctx.step("send", ({ client }) => client.broadcastCommand({ command: "who" }), {
+        runOn: { label: "node:cedar" },
+      }),
+    );
+    const at = await TestCluster.open({ nodes, seed: 7, workflows: [relay] });
+    cluster = at;
+    for (const nodeId of nodes) {
+      at.node(nodeId).registerCommandHandler("who", (_params, { senderNodeId }) => senderNodeId);
+    }
+    const from = (result: string) => nodes.map((nodeId) => ({ nodeId, result }));
+    for (const sender of nodes) {
+      const outcomes = await at.wait(at.node(sender).broadcastCommand({ command: "who" }));
+      expect(new Set(outcomes)).toEqual(new Set(from(sender)));
+    }
+    const relayed = await at.wait(at.node("amber").runWorkflow(relay, undefined));
+    expect(new Set(relayed)).toEqual(new Set(from("cedar")));
+  });
+
   test("every node executes a command, whichever node sends it", async () => {
     const { at, seen } = await open();
     for (const [number, sender] of nodes.entries()) {

@@ -2,11 +2,15 @@
  * Goal: each end of a run and each failed attempt emits one event, with the fields that a listener needs. Method: the real runtime,
  * virtual time.
  */
-import { describe, expect, test } from "vitest";
+import { deepStrictEqual } from "node:assert";
+import { inspect } from "node:util";
+import { describe, expect, test, vi } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RunEnd, RuntimeEvents } from "../../src/api/events.ts";
 import { defineQueue } from "../../src/api/queue.ts";
+import { EVENT_NAMES, EventHub, nodeListener } from "../../src/runtime/node-events.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
+import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { makeWorld, openNode, within } from "./virtual-node.ts";
 
 const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx, ms: number) =>
@@ -180,3 +184,67 @@ describe.each([{ isRestarted: false }, { isRestarted: true }])(
     });
   },
 );
+
+describe("values in events", () => {
+  const secret = { card: "4111", at: new Date(0) };
+  const pay = defineWorkflow({ name: "pay", version: 1 }, async (ctx) => {
+    const declined = (): never => {
+      throw new Error("declined");
+    };
+    await ctx.step("first", declined, { retry: { maximumAttempts: 1 } }).catch(() => {});
+    return ctx.step("second", () => secret);
+  });
+
+  /** Returns the events of one run, after its runtime has closed. */
+  async function eventsOfRun() {
+    const world = makeWorld();
+    const runtime = await openNode(world, { workflows: [pay] });
+    const checkpoints: RuntimeEvents["checkpointSet"][] = [];
+    runtime.events.on("checkpointSet", (event) => checkpoints.push(event));
+    const completed = runtime.events.once("workflowCompleted");
+    await within(world, runtime.runWorkflow(pay, undefined, { workflowId: "p" }));
+    await within(world, runtime.close());
+    return { checkpoints, completed: await completed };
+  }
+
+  test("are decoded on the first read, and only once", async () => {
+    const { checkpoints, completed } = await eventsOfRun();
+    const parse = vi.spyOn(JSON, "parse");
+    const [first, second] = [completed.result, completed.result];
+    const parses = parse.mock.calls.length;
+    parse.mockRestore();
+    expect(parses).toBe(1);
+    expect(first).toEqual(secret);
+    expect(second).toBe(first);
+    expect(checkpoints.map(({ value }) => value)).toEqual([undefined, secret]);
+  });
+
+  test("do not show when an event is logged, copied or compared, even after a read", async () => {
+    const { checkpoints, completed } = await eventsOfRun();
+    expect(completed.result).toEqual(secret);
+    deepStrictEqual(checkpoints[1], { workflowId: "p", runNumber: 1, key: "step:second#0" });
+    for (const event of [checkpoints[1], completed]) {
+      const copies = [{ ...event }, structuredClone(event), JSON.stringify(event)];
+      expect(inspect([event, copies], { showHidden: true, depth: null })).not.toContain("4111");
+    }
+  });
+
+  test("give way to a field that a listener adds under the same name", async () => {
+    const { completed } = await eventsOfRun();
+    expect({ ...Object.assign(completed, { result: "ok" }) }).toMatchObject({ result: "ok" });
+  });
+
+  test("that cannot be decoded fail only the listener that reads them", () => {
+    const lines: LogLine[] = [];
+    const events = new EventHub<RuntimeEvents>(EVENT_NAMES, recordingLogger(lines));
+    const seen: unknown[] = [];
+    events.on("checkpointSet", ({ value }) => seen.push(value));
+    events.on("checkpointSet", ({ key }) => seen.push(key));
+    const listener = nodeListener({ events, host: { membersChanged() {}, leaderChanged() {} } });
+    const run = { workflowId: "p", runNumber: 1 } as never;
+    listener.checkpointSet(run, "step:a#0", { type: "value", payload: Uint8Array.of(9) });
+    expect(seen).toEqual(["step:a#0"]);
+    expect(lines).toHaveLength(1);
+    expect(inspect(lines, { depth: null })).toContain("ERR_MALFORMED_BYTES");
+  });
+});

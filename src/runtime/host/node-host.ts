@@ -8,7 +8,7 @@ import type { RemoteDefinitions } from "../../cluster/remote-definitions.ts";
 import { aloneAdmin } from "../../cluster/standalone.ts";
 import { RuntimeClosedError } from "../../errors/index.ts";
 import { type CommandLevels, OWN_COMMAND_LEVELS } from "../../model/command-levels.ts";
-import type { Members } from "../../model/members.ts";
+import { LABELS_MAX, type Members } from "../../model/members.ts";
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import { LogHost, type LogHostOptions } from "../../replica/log-host.ts";
@@ -34,6 +34,8 @@ export interface NodeHostOptions {
   /** The host takes ownership: it closes the backend when it ends or fails to open. */
   readonly backend: StorageBackend;
   readonly nodeId: string;
+  /** Labels that this node shows as a member. @defaultValue none */
+  readonly labels?: readonly string[] | undefined;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly logger: Logger;
@@ -96,7 +98,8 @@ export class NodeHost implements RaftHost {
     });
     const { replica } = this;
     this.log = options.tapLog?.(replica) ?? replica;
-    this.admin = cluster ?? aloneAdmin(store, () => this.#leads());
+    this.admin =
+      cluster ?? aloneAdmin(store, () => this.#leads(), options.labels?.slice(0, LABELS_MAX));
   }
 
   /**
@@ -228,6 +231,7 @@ async function joinCluster(
       store,
       tickMs: checkTiming(timing).tickMs,
       commandLevel: commandLevels.known,
+      labels: options.labels?.slice(0, LABELS_MAX),
       transport: cluster.transport,
       cluster: cluster.options,
       candidates: cluster.candidates,

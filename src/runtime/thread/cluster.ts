@@ -67,20 +67,28 @@ export class ThreadCluster {
     const known = this.#members?.map((member) => this.#describe(member)) ?? view.members;
     const members = known.map((member): ClusterMember => {
       const { address, role } = member;
+      const labels = [...member.labels];
       const isLeader = member.nodeId === leaderNodeId;
       const isConnected = member.nodeId === nodeId || member.isConnected;
-      return { nodeId: member.nodeId, address, role, isLeader, isConnected };
+      return { nodeId: member.nodeId, address, labels, role, isLeader, isConnected };
     });
     const { clusterId, brokenLinks } = view;
     return { clusterId, nodeId, leaderNodeId, term, members, brokenLinks };
   }
 
-  #describe({ nodeId, replicaId, address }: Member): Omit<ClusterMember, "isLeader"> {
+  #describe({ nodeId, replicaId, address, labels = [] }: Member): Omit<ClusterMember, "isLeader"> {
     const seen = this.#seen.get(nodeId);
     const isConnected = seen?.isConnected ?? false;
     // Until the host has seen this replica of the member, it is not in any configuration.
-    if (seen?.replicaId !== replicaId) return { nodeId, address, role: "joining", isConnected };
+    if (seen?.replicaId !== replicaId)
+      return { nodeId, address, labels, role: "joining", isConnected };
     const isSame = seen.statedAddress === address;
-    return { nodeId, address: isSame ? seen.address : address, role: seen.role, isConnected };
+    return {
+      nodeId,
+      address: isSame ? seen.address : address,
+      labels,
+      role: seen.role,
+      isConnected,
+    };
   }
 }

@@ -57,6 +57,7 @@ async function open(): Promise<OpenedHost> {
   const host: NodeHost = await NodeHost.open({
     backend,
     nodeId,
+    labels: data.labels,
     logger,
     limits,
     cluster: transport === undefined ? undefined : { ...transport, candidates },

@@ -29,6 +29,7 @@ export interface ThreadData {
   /** Real path of the data directory. The main thread has locked it and opens its database first. */
   readonly dataDir: string;
   readonly nodeId: string;
+  readonly labels?: readonly string[] | undefined;
   readonly limits: ReplicaLimits;
   /** Null for a standalone node. */
   readonly cluster: CheckedCluster | null;
@@ -105,6 +106,7 @@ export class HostThread {
     const [toHost, toMain] = [new ThreadRing(), new ThreadRing()];
     const workerData: ThreadData = {
       ...shared,
+      labels: options.labels,
       dataDir: options.directory.path,
       cells: this.cells.buffer,
       rings: { toHost: toHost.buffer, toMain: toMain.buffer },

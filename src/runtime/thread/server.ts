@@ -262,9 +262,10 @@ class ThreadMirror {
     const info = host.admin.info();
     const stated = new Map(group.members().members.map((member) => [member.nodeId, member]));
     const members = info.members.map(
-      ({ nodeId, address, role, isConnected }): SeenMember => ({
+      ({ nodeId, address, labels, role, isConnected }): SeenMember => ({
         nodeId,
         address,
+        labels,
         role,
         isConnected,
         replicaId: stated.get(nodeId)?.replicaId ?? 0,

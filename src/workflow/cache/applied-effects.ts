@@ -132,7 +132,8 @@ export class AppliedEffects {
       if (isOutcome(command)) this.#dispatcher.settled(slot, command.key);
       this.#cachedRuns.append(slot, event);
     }
-    if (command.type === "Checkpoint") this.#listener.checkpointSet(run, command.key);
+    if (command.type === "Checkpoint")
+      this.#listener.checkpointSet(run, command.key, command.outcome);
     const failed = failedStep(command);
     if (failed !== null) this.#listener.stepFailed(run, failed);
     if (command.type === "Pause") this.#listener.runPaused(run, command.reason);

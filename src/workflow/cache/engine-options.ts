@@ -1,6 +1,6 @@
 /** Options, settings and listener of an engine. */
 import type { ActiveRun, RunEndedEffect } from "../../machine/effects.ts";
-import type { Failure } from "../../model/command.ts";
+import type { Failure, Outcome } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import type { Members } from "../../model/members.ts";
@@ -29,7 +29,7 @@ export interface StepFailed {
 /** Events of an engine. Called after the state has changed; must not throw. */
 export interface EngineListener {
   runStarted(run: ActiveRun): void;
-  checkpointSet(run: ActiveRun, key: string): void;
+  checkpointSet(run: ActiveRun, key: string, outcome: Outcome): void;
   /** An attempt of a step failed. Another one follows after `retryDelayMs`; null when none does. */
   stepFailed(run: ActiveRun, failed: StepFailed): void;
   /** An event was appended to the history of a run that continues. */

@@ -413,14 +413,18 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   }),
   fc.record<RunClosing>({ type: fc.constant("RunClosing" as const), ...ref }),
   retire,
-  fc.record<MemberJoin>({
-    type: fc.constant("MemberJoin" as const),
-    nodeId: ref.workflowId,
-    incarnation: anyNumber,
-    address: anyText,
-    replicaId: anyNumber,
-    commandLevel: uint32.map((level) => Math.max(level, 1)),
-  }),
+  fc.record<MemberJoin>(
+    {
+      labels: fc.array(ref.workflowId, { minLength: 1, maxLength: 3 }),
+      type: fc.constant("MemberJoin" as const),
+      nodeId: ref.workflowId,
+      incarnation: anyNumber,
+      address: anyText,
+      replicaId: anyNumber,
+      commandLevel: uint32.map((level) => Math.max(level, 1)),
+    },
+    { requiredKeys: ["type", "nodeId", "incarnation", "address", "replicaId", "commandLevel"] },
+  ),
   fc.record<MemberPublish>(
     {
       type: fc.constant("MemberPublish" as const),
