@@ -3,6 +3,7 @@
  * left. So commands are in log order: a node gets a command once it has finished the earlier ones. A node that is down delays only its own
  * commands, until they time out.
  */
+
 import type { WorkflowContext } from "../api/context.ts";
 import { defineWorkflow, type WorkflowDefinition } from "../api/definition.ts";
 import { type None, type UpdateType, update } from "../api/messages.ts";
@@ -14,6 +15,7 @@ import {
 } from "../errors/index.ts";
 import type { Failure } from "../model/command.ts";
 import { failureOf } from "../model/failure.ts";
+import { COMMAND_NAME } from "../model/names.ts";
 import type { CommandHandlers, CommandInput } from "./command-handlers.ts";
 
 /** A command and the nodes that must run it. */
@@ -31,8 +33,8 @@ export type CommandReply =
 type CommandMessages = { broadcast: UpdateType<(broadcast: Broadcast) => CommandReply[]> };
 type CommandWorkflow = WorkflowDefinition<void, void, None, None, CommandMessages>;
 
-/** The workflow's name, and also its workflow id, because only one run exists at a time. */
-export const COMMAND_NAME = "raftwork:command";
+export { COMMAND_NAME };
+
 /** The reference that callers use. The registered definition also has a function. */
 export const COMMAND_WORKFLOW: CommandWorkflow = Object.freeze({ name: COMMAND_NAME, version: 1 });
 

@@ -2557,6 +2557,9 @@ export namespace raftwork {
         /** RunStart formerPlace. */
         formerPlace?: (raftwork.Place.$Properties|null);
 
+        /** RunStart trace. */
+        trace: string;
+
         /**
          * Encodes the specified RunStart message. Does not implicitly {@link raftwork.RunStart.verify|verify} messages.
          * @param message RunStart message or plain object to encode
@@ -2658,6 +2661,9 @@ export namespace raftwork {
 
             /** RunStart formerPlace */
             formerPlace?: (raftwork.Place.$Properties|null);
+
+            /** RunStart trace */
+            trace?: (string|null);
 
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];

@@ -6477,6 +6477,7 @@ export const raftwork = $root.raftwork = (() => {
          * @property {raftwork.ForkOrigin.$Properties|null} [forkedFrom] RunStart forkedFrom
          * @property {string|null} [debounceKey] RunStart debounceKey
          * @property {raftwork.Place.$Properties|null} [formerPlace] RunStart formerPlace
+         * @property {string|null} [trace] RunStart trace
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -6717,6 +6718,14 @@ export const raftwork = $root.raftwork = (() => {
          */
         RunStart.prototype.formerPlace = null;
 
+        /**
+         * RunStart trace.
+         * @member {string} trace
+         * @memberof raftwork.RunStart
+         * @instance
+         */
+        RunStart.prototype.trace = "";
+
         // OneOf field names bound to virtual getters and setters
         let $oneOfFields;
 
@@ -6795,6 +6804,8 @@ export const raftwork = $root.raftwork = (() => {
                 writer.uint32(/* id 25, wireType 2 =*/202).string(message.debounceKey);
             if (message.formerPlace != null && $Object.hasOwnProperty.call(message, "formerPlace"))
                 $root.raftwork.Place.encode(message.formerPlace, writer.uint32(/* id 26, wireType 2 =*/210).fork(), _depth + 1).ldelim();
+            if (message.trace != null && $Object.hasOwnProperty.call(message, "trace") && message.trace !== "")
+                writer.uint32(/* id 27, wireType 2 =*/218).string(message.trace);
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -7053,6 +7064,15 @@ export const raftwork = $root.raftwork = (() => {
                         if (wireType !== 2)
                             break;
                         message.formerPlace = $root.raftwork.Place.decode(reader, reader.size(), $undefined, _depth + 1, message.formerPlace);
+                        continue;
+                    }
+                case 27: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.trace = value;
+                        else
+                            delete message.trace;
                         continue;
                     }
                 }

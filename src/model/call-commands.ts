@@ -82,6 +82,8 @@ export interface RunStart extends RunRef {
   readonly debounceMaxMs?: number | undefined;
   /** Targets a waiting run of the same workflow that was started with this key, instead of the run of the workflow id. */
   readonly debounceKey?: string | undefined;
+  /** Trace context of the start's span: the headers of an OpenTelemetry propagator, as JSON. Needs TRACE_LEVEL. */
+  readonly trace?: string | undefined;
 }
 
 /** The run that another one was forked from. */
@@ -280,6 +282,7 @@ export function startToWire(command: RunStart): raftwork.RunStart.$Properties {
     debounceMs: command.debounceMs || null,
     debounceMaxMs: command.debounceMaxMs || null,
     debounceKey: command.debounceKey ?? null,
+    trace: command.trace ?? null,
   };
 }
 
@@ -327,6 +330,7 @@ export function startFromWire(wire: raftwork.RunStart.$Properties): RunStart {
     debounceMs === null ? null : { debounceMs },
     debounceMaxMs === null ? null : { debounceMaxMs },
     wire.debounceKey ? { debounceKey: name(wire.debounceKey, "RunStart.debounceKey") } : null,
+    wire.trace ? { trace: text(wire.trace, "RunStart.trace") } : null,
   );
 }
 

@@ -25,7 +25,7 @@ function inLevel(level: number, numbers: readonly number[]): [number, number][] 
 
 /** The levels of fields added to a command later, by command number and field number. Only fields that affect apply are listed. */
 export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = new Map([
-  // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place.
+  // RunStart: rules, parent, signal, place, debounce_ms, debounce_max_ms, scheduled_time, searchable, debounce_key, former_place, trace.
   [
     1,
     new Map([
@@ -39,6 +39,7 @@ export const FIELD_LEVELS: ReadonlyMap<number, ReadonlyMap<number, number>> = ne
       [23, 2],
       [25, 2],
       [26, 3],
+      [27, 3],
     ]),
   ],
   // TimerFired: settles.
@@ -109,6 +110,12 @@ export const FIRST_COMMAND_LEVEL = 1;
  * not read nested messages, so the proposer must leave them out below this level.
  */
 export const NESTED_START_LEVEL = 3;
+
+/**
+ * Level of `RunStart.trace`. Apply does not read it, but encodes starts again: those of children, continuations, forks and debounced runs.
+ * An older member would drop the field and write a different history. The proposer must leave it out of nested starts too.
+ */
+export const TRACE_LEVEL = 3;
 
 /** The levels of this version. */
 export const OWN_COMMAND_LEVELS: CommandLevels = Object.freeze({

@@ -10,6 +10,9 @@ export { NAME_BYTES_MAX };
 /** Vendor of a graph's input schema. Distinguishes graphs from other workflows. */
 export const GRAPH_VENDOR = "raftwork:graph";
 
+/** Name of the built-in workflow that orders commands, and also its workflow id, because only one run exists at a time. */
+export const COMMAND_NAME = "raftwork:command";
+
 /** Name of the built-in schedule workflow. Listings omit its runs unless they are requested. */
 export const SCHEDULE_WORKFLOW = "raftwork:schedule";
 /** Prefix of the workflow ids of schedule runs. */

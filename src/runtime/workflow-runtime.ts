@@ -3,6 +3,7 @@
  *
  * Invariants: it keeps the process alive until `close` has finished. Closing is idempotent and always releases the data directory.
  */
+
 import { resolve } from "node:path";
 import type { ClusterAdmin } from "../api/cluster.ts";
 import { type AnyWorkflow, defineWorkflow, type WorkflowDefinition } from "../api/definition.ts";
@@ -21,6 +22,7 @@ import type { Logger } from "../util/logger.ts";
 import { SeededRandom } from "../util/random.ts";
 import { systemScheduler } from "../util/scheduler.ts";
 import { Registry } from "../workflow/execution/registry.ts";
+import { untraced } from "../workflow/execution/tracing.ts";
 import { type ClosingSignal, closeOnSignal } from "./host/closing-signals.ts";
 import { NodeCore } from "./node-core.ts";
 import { openCore, randomSeed } from "./node-parts.ts";
@@ -167,7 +169,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     for (const workflow of checked.workflows) registry.add(workflow);
     const random = new SeededRandom(randomSeed());
     const own = { ...checked, registry, random, ids: secureIds, scheduler: systemScheduler };
-    const core = await openCore(own);
+    const core = await untraced(checked.logger, () => openCore(own));
     const runtime = construct(partsOf(core, own));
     runtime.#clusterCa = options?.cluster?.tls?.ca ?? null;
     runtime.#dataDir = resolve(checked.dataDir);

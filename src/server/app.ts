@@ -16,6 +16,7 @@ import { scheduleRunId } from "../schedules/schedule.ts";
 import { strictText } from "../util/file-text.ts";
 import { parseJson } from "../util/json-text.ts";
 import type { Logger } from "../util/logger.ts";
+import { activeTracing } from "../workflow/execution/tracing.ts";
 import type { RequestBindings } from "./access.ts";
 import type { LeftAnswer, ProblemAnswer, StartedAnswer, TransferredAnswer } from "./answers.ts";
 import { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
@@ -171,7 +172,9 @@ export class ServerApp {
     const body = route.body === undefined ? {} : await bodyOf(request, route.body, limitBytes);
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
     const call = { ...this.#options, caller, path, query, body: body as never, request, env, view };
-    const answer = await route.handle(call);
+    const tracing = activeTracing(node.core.logger);
+    const handle = (): ReturnType<Route["handle"]> => route.handle(call);
+    const answer = await (tracing === null ? handle() : tracing.inRequest(request.headers, handle));
     if (answer instanceof Response) return answer;
     const { status } = answer;
     const told = answer.body as Partial<StartedAnswer & TransferredAnswer & LeftAnswer> | undefined;

@@ -1,4 +1,5 @@
 /** `serve()` opens the HTTP server of a node (the API and the page) and manages its listening port. */
+
 import { readFile } from "node:fs/promises";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { createServer as createTlsServer } from "node:https";
@@ -7,6 +8,7 @@ import { createAdaptorServer, getRequestListener, type ServerType } from "@hono/
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, ListenFailedError } from "../errors/index.ts";
 import { insideOf, type WorkflowRuntime } from "../runtime/workflow-runtime.ts";
+import { untraced } from "../workflow/execution/tracing.ts";
 import { Access, type RequestBindings } from "./access.ts";
 import { ServerApp, type ServerAppOptions } from "./app.ts";
 import { ChangeFeed } from "./changes.ts";
@@ -85,7 +87,7 @@ export async function serve(
   });
   const fetch = (request: Request, env?: object): Promise<Response> => app.fetch(request, env);
   const listening = checked.listen
-    ? await Listening.open(checked, fetch).catch((error: unknown) => {
+    ? await untraced(core.logger, () => Listening.open(checked, fetch)).catch((error: unknown) => {
         watchers.close();
         throw error;
       })

@@ -6,11 +6,14 @@
  *
  * Invariant: nothing happens while nothing is awaited.
  */
+
 import { withCaller } from "../api/caller-stack.ts";
 import type { EventSource } from "../api/events.ts";
 import type { WorkflowService } from "../api/service.ts";
 import { TestStalledError } from "../errors/index.ts";
+import { type Logger, silentLogger } from "../util/logger.ts";
 import { systemScheduler } from "../util/scheduler.ts";
+import { untraced } from "../workflow/execution/tracing.ts";
 import type { TestClock } from "./test-clock.ts";
 
 /** The step functions that are running. */
@@ -29,6 +32,8 @@ interface TestPumpOptions {
   readonly realTimeMs: number;
   /** Describes what the runs wait for. */
   readonly waiting: () => string;
+  /** @defaultValue none */
+  readonly logger?: Logger | undefined;
 }
 
 /** Minimum number of event loop turns that a step gets per ms of its real time. */
@@ -88,7 +93,8 @@ export class TestPump {
   #start(): void {
     if (this.#isRunning) return;
     this.#isRunning = true;
-    this.#run().then(
+    // The node's callbacks run in this loop, and must not inherit the span of the caller that starts it.
+    untraced(this.#options.logger ?? silentLogger, () => this.#run()).then(
       () => {
         this.#isRunning = false;
         // A caller may have started waiting while the last callback ran.

@@ -144,6 +144,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       steps,
       realTimeMs: parseDuration(options.stepGrace ?? "100ms", "stepGrace"),
       waiting: () => waitingIn(instance),
+      logger: world.logger,
     });
     const service = pumpedService(() => nodeOf(instance).group.calls, pump);
     super({

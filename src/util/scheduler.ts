@@ -36,8 +36,17 @@ export interface Scheduler {
  * Node's timers, captured when the package is loaded. Test frameworks (`vi.useFakeTimers()`) later replace the global ones with timers
  * that fire only when advanced. Users fake timers for their own code, and that must not stop the engine.
  */
-const { setTimeout, clearTimeout, setImmediate, clearImmediate } = globalThis;
+const { setTimeout: nodeTimeout, setImmediate: nodeImmediate } = globalThis;
+const { clearTimeout, clearImmediate } = globalThis;
+let setTimeout: (callback: () => void, delayMs: number) => NodeJS.Timeout = nodeTimeout;
+let setImmediate: (callback: () => void) => NodeJS.Immediate = nodeImmediate;
 const monotonicMs: () => number = performance.now.bind(performance);
+
+/** Creates all later timers and immediates inside `wrap`. They inherit its asynchronous context instead of the caller's. */
+export function scheduleThrough(wrap: <T>(schedule: () => T) => T): void {
+  setTimeout = (callback, delayMs) => wrap(() => nodeTimeout(callback, delayMs));
+  setImmediate = (callback) => wrap(() => nodeImmediate(callback));
+}
 
 /** Longest delay that Node's timers accept, in ms. */
 const NODE_DELAY_MAX_MS = 2 ** 31 - 1;

@@ -332,6 +332,11 @@ export class WorkflowEngine implements ExecutorHost {
     this.#listener.determinismMismatch(run, mismatch);
   }
 
+  traced({ run }: RunExecutor, trace: string): void {
+    const slot = this.#slots.get(run);
+    if (slot !== undefined) slot.trace = trace;
+  }
+
   hasClosures(executor: RunExecutor): boolean {
     return (this.#slots.get(executor.run)?.closures ?? 0) > 0;
   }

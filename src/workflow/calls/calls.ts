@@ -2,6 +2,7 @@
  * GroupCalls serves the calls on one group's runs on this node: proposals (starts, signals, cancels, terminates, promise settlements,
  * queue changes), waits (run-waits.ts) and reads.
  */
+
 import type { LookCounts } from "../../api/description.ts";
 import type {
   CallBounds,
@@ -41,6 +42,7 @@ import {
   type Outcome,
   type RunStart,
 } from "../../model/command.ts";
+import { TRACE_LEVEL } from "../../model/command-levels.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { queueRequests } from "../../model/queue-commands.ts";
@@ -50,12 +52,14 @@ import type { CountRequest } from "../../model/run-tally.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { ChurnSet } from "../../util/churn-map.ts";
 import type { IdSource } from "../../util/ids.ts";
+import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { isMadeBy, type NamedPromise, parsePromiseId } from "../execution/promises.ts";
 import type { Registry } from "../execution/registry.ts";
 import { firstSignal, signalRequestId } from "../execution/send-ids.ts";
+import { activeTracing, type Tracing } from "../execution/tracing.ts";
 import { type BoundedCall, type CallHandler, callWithin } from "./bounded-call.ts";
 import {
   type CallOfRun,
@@ -80,6 +84,7 @@ import { UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.
 
 interface GroupCallsOptions extends CallDependencies, QueryCallsOptions {
   readonly ids: IdSource;
+  readonly logger: Logger;
   readonly historyLimits: HistoryLimits;
   readonly engine: QueryCallsOptions["engine"] & {
     retry(run: RunName): boolean;
@@ -124,7 +129,9 @@ export class GroupCalls implements WorkflowService {
   }
 
   start(request: StartRequest, bounds: CallBounds): Promise<StartAnswer> {
-    return startRun(request, bounds, this.#startOptions);
+    const tracing = activeTracing(this.#options.logger);
+    if (tracing === null) return startRun(request, bounds, this.#startOptions);
+    return this.#tracedStart(tracing, request, bounds);
   }
 
   fork(target: RunTarget, request: ForkRequest, bounds: CallBounds): Promise<RunName> {
@@ -344,6 +351,12 @@ export class GroupCalls implements WorkflowService {
     };
   }
 
+  #tracedStart(tracing: Tracing, request: StartRequest, bounds: CallBounds): Promise<StartAnswer> {
+    return tracing.clientStart(request, { nodeId: this.#options.nodeId }, (trace) =>
+      startRun({ ...request, trace }, bounds, this.#startOptions),
+    );
+  }
+
   #newId(): Uint8Array {
     return this.#options.ids.id16();
   }
@@ -445,7 +458,7 @@ interface StartCallOptions {
 
 /** Starts a run, or finds the existing one. */
 async function startRun(
-  request: StartRequest,
+  request: StartRequest & Pick<RunStart, "trace">,
   bounds: CallBounds,
   options: StartCallOptions,
 ): Promise<StartAnswer> {
@@ -631,8 +644,9 @@ function isPromiseRetained(promise: NamedPromise, machine: Machine): boolean {
 
 /** Encodes a start. */
 function encodeStart(start: RunStart, knownLevel: number): Uint8Array {
-  if (knownLevel >= REPLAY_RULES_LEVEL) return encodeCommand(start);
-  return encodeCommand({ ...start, rules: undefined, searchable: undefined });
+  if (knownLevel >= TRACE_LEVEL) return encodeCommand(start);
+  if (knownLevel >= REPLAY_RULES_LEVEL) return encodeCommand({ ...start, trace: undefined });
+  return encodeCommand({ ...start, rules: undefined, searchable: undefined, trace: undefined });
 }
 
 /** Encodes any other call. Members of version 0.1 remember a signal's id only for the dedupe window. */

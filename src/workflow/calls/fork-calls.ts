@@ -1,4 +1,5 @@
 /** The fork call: reads the run's history on this node, finds the fork position, and proposes one command that names the events to copy. */
+
 import type { CallBounds, ForkRequest, RunTarget } from "../../api/service.ts";
 import {
   ForkRefusedError,
@@ -29,15 +30,19 @@ import { REPLAY_RULES } from "../../model/replay-rules.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { invariant } from "../../util/assert.ts";
 import type { IdSource } from "../../util/ids.ts";
+import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { startsImmediately } from "../execution/function-call.ts";
 import type { Registry } from "../execution/registry.ts";
+import { activeTracing } from "../execution/tracing.ts";
 import { foundRun } from "./call-answers.ts";
 import type { ProposedCallOptions } from "./proposed-call.ts";
 import type { RunReader } from "./run-reader.ts";
 
 export interface ForkCallOptions {
+  readonly nodeId?: string | undefined;
+  readonly logger: Logger;
   readonly ids: IdSource;
   readonly host: StateHost;
   readonly reader: RunReader;
@@ -101,13 +106,27 @@ export async function forkRun(
         };
   const timeoutMs = bounds.timeoutMs - (options.scheduler.now() - from);
   const left = { ...bounds, timeoutMs };
-  const result = await options.propose(left, {
-    encode: (knownLevel) => encodeFork(command, events, knownLevel),
-    request: { type: "RunStart", workflowId, requestId },
-    name: `fork of ${JSON.stringify(run.workflowId)}`,
-    answer: (answer) => answer,
-  });
-  return { workflowId, runNumber: newRunNumber(result, command, options.host) };
+  return proposeFork(command, { events, bounds: left }, options);
+}
+
+/** Proposes a fork. It belongs to the caller's trace, and links to that of the original run. */
+function proposeFork(
+  command: RunFork,
+  { events, bounds }: { readonly events: readonly EventSummary[]; readonly bounds: CallBounds },
+  { propose, host, logger, nodeId }: ForkCallOptions,
+): Promise<RunName> {
+  const { workflowId, requestId, start } = command;
+  const fork = async (trace: string | undefined): Promise<RunName> => {
+    const result = await propose(bounds, {
+      encode: (level) => encodeFork({ ...command, start: { ...start, trace } }, events, level),
+      request: { type: "RunStart", workflowId, requestId },
+      name: `fork of ${JSON.stringify(start.forkedFrom.workflowId)}`,
+      answer: (answer) => answer,
+    });
+    return { workflowId, runNumber: newRunNumber(result, command, host) };
+  };
+  const origin = { nodeId, link: start.trace };
+  return activeTracing(logger)?.clientStart(start, origin, fork) ?? fork(undefined);
 }
 
 /** Encodes a fork. What needs level 3, and only improves it, is left out while a member is older. */
@@ -126,7 +145,7 @@ function encodeFork(
   const ends = events.filter(({ type, key }) => type === "ChildEnded" && open.delete(key ?? ""));
   return encodeCommand({
     ...command,
-    start: { ...start, formerPlace: undefined },
+    start: { ...start, formerPlace: undefined, trace: undefined },
     kept: [...kept, ...ends.map(({ seq }) => ({ from: seq, through: seq }))],
     openChildren: [...open],
   });
@@ -162,8 +181,12 @@ async function historyOf(
     if (first?.seq !== events.length) throw new WorkflowNotFoundError({ workflowId, runNumber });
     for (const event of page.events) {
       const { command } = event;
-      // Each start that arrived before the function was called replaced the input.
-      if (command.type === "RunStart") start = { ...(start ?? command), input: command.input };
+      // Each start that arrived before the function was called replaced the input and the trace.
+      if (command.type === "RunStart") {
+        const first: RunStart = start ?? command;
+        const { trace } = first.forkedFrom === undefined ? command : first;
+        start = { ...first, input: command.input, trace };
+      }
       events.push(summarize(event));
     }
   }

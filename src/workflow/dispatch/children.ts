@@ -82,10 +82,15 @@ export class ChildAdoptions {
   }
 
   /** Returns null if the start cannot be built, for instance because no node has the child's workflow. */
-  async #restartOf({ run }: RunSlot, key: string, copied: CopiedChild): Promise<RunStart | null> {
+  async #restartOf(
+    { run, trace }: RunSlot,
+    key: string,
+    copied: CopiedChild,
+  ): Promise<RunStart | null> {
     try {
       const call = await copied.prepare({ run, key, host: this.#host.sends });
-      return call.type === "RunStart" ? call : null;
+      // The start gets no span, because apply decides whether it is needed.
+      return call.type === "RunStart" ? { ...call, trace } : null;
     } catch (error) {
       const { workflowId, runNumber } = run;
       const fields = { workflowId, runNumber, key, err: error };

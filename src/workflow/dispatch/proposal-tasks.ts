@@ -3,11 +3,13 @@
  * have no retry policy.
  */
 
-import type { Command, SentCall } from "../../model/command.ts";
+import type { Command, RunStart, SentCall } from "../../model/command.ts";
+import { TRACE_LEVEL } from "../../model/command-levels.ts";
 import { failureOf } from "../../model/failure.ts";
 import { encodePayload } from "../../model/payload-codec.ts";
 import type { TimerHandle } from "../../util/scheduler.ts";
 import type { AttributesWork, Operation, SendWork } from "../execution/operation.ts";
+import { activeTracing } from "../execution/tracing.ts";
 import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { checkedOutcome, refOf, type Task, type TaskHost, type TaskOptions } from "./task.ts";
@@ -219,9 +221,18 @@ export class SendTask extends SimpleTask implements ProposalOwner {
     this.#retryDelayMs = Math.min(this.#retryDelayMs * 2, RETRY_DELAY_MAX_MS);
   }
 
-  #sendOf(call: SentCall): Command {
+  #sendOf(built: SentCall): Command {
     const { child } = this.#work;
+    const call = built.type === "RunStart" && !this.isOver ? this.#traced(built) : built;
     return { type: "Send", ...refOf(this.slot), key: this.operation.key, call, child };
+  }
+
+  /** Puts a start into the trace of this run. A leader without an SDK passes the context on, because workers may have one. */
+  #traced(start: RunStart): RunStart {
+    const { logger, nodeId, knownLevel } = this.host;
+    const parent = this.slot.trace;
+    const trace = activeTracing(logger)?.leaderStart(start, { nodeId, parent }) ?? parent;
+    return trace === undefined || knownLevel < TRACE_LEVEL ? start : { ...start, trace };
   }
 
   #setCommand(command: Command): void {

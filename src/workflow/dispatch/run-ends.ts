@@ -11,7 +11,7 @@ import { withValidated } from "../../api/standard-schema.ts";
 import { PayloadTooLargeError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import { type Command, ID_BYTES, QUEUE_SLOT_KEY, type RunStart } from "../../model/command.ts";
-import { NESTED_START_LEVEL } from "../../model/command-levels.ts";
+import { NESTED_START_LEVEL, TRACE_LEVEL } from "../../model/command-levels.ts";
 import { failureOf } from "../../model/failure.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import { isPromiseKey } from "../../model/operation-key.ts";
@@ -32,6 +32,7 @@ import type {
   FunctionEnding,
   RunEndingCommand,
 } from "../execution/run-ending.ts";
+import { activeTracing } from "../execution/tracing.ts";
 import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
 import { refOf } from "./task.ts";
@@ -39,6 +40,7 @@ import { refOf } from "./task.ts";
 /** The part of the dispatcher that ending a run uses. */
 export interface RunEndsHost {
   readonly term: number | null;
+  readonly nodeId: string;
   readonly logger: Logger;
   /** The command level that all members support. */
   readonly knownLevel: number;
@@ -95,9 +97,10 @@ export class RunEnds {
     const { workflowId, runId } = ending;
     try {
       const built = this.#nextStarts.of(slot, ending, this.#host.knownLevel);
-      const start = built instanceof Promise ? await built : built;
+      const next = built instanceof Promise ? await built : built;
       // Validation may have taken a long time.
       if (this.#host.term !== term || slot.executor !== executor) return;
+      const start = this.#traced(next, slot);
       const { consumedThrough, continuation } = executor;
       const seen = { consumedThrough, kept: continuation.deferredEvents() };
       const command = { type: "RunContinueAsNew", workflowId, runId, ...seen, start } as const;
@@ -116,6 +119,17 @@ export class RunEnds {
       const command = { type: "RunFail", workflowId, runId, failure, consumedThrough } as const;
       this.#propose(slot, executor, { ...command, allSeen: true });
     }
+  }
+
+  /** Starts a new trace for the next run, linked to that of this one. Otherwise a workflow that never ends would have one endless trace. */
+  #traced(start: RunStart, { run, trace: link }: RunSlot): RunStart {
+    const { logger, nodeId, knownLevel } = this.#host;
+    const tracing = activeTracing(logger);
+    const trace = tracing?.leaderStart(
+      { ...start, runNumber: run.runNumber + 1 },
+      { nodeId, link },
+    );
+    return trace === undefined || knownLevel < TRACE_LEVEL ? start : { ...start, trace };
   }
 
   /** Retries the end after an event arrived that the function had not seen. It may have seen it by now. */

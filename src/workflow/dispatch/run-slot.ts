@@ -27,6 +27,8 @@ export class RunSlot {
   isReturning = false;
   /** Number of its step functions that are still running here, including aborted ones. */
   closures = 0;
+  /** Trace context of the run's start, if it has one. Set when its function is called. */
+  trace: string | undefined = undefined;
   /** The eviction sweep in which the run was last active. */
   activeAt = 0;
   /** Size that the cache accounts for the run; null while it is out of memory. */

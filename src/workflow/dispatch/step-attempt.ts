@@ -3,10 +3,13 @@
  *
  * Invariant: an attempt ends once; whatever its function does afterwards has no effect.
  */
+
 import { HeartbeatTimeoutError, StepTimeoutError } from "../../errors/index.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
+import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
+import type { RunSlot } from "./run-slot.ts";
 import { StepRun, type StepRunOptions } from "./step-run.ts";
 
 /** How an attempt ended. `outOfTime`: the step's total timeout has expired. */
@@ -21,8 +24,8 @@ interface StepAttemptOptions extends StepRunOptions {
   readonly scheduler: Scheduler;
   /** Time left of the step's total timeout; null if it has none. */
   readonly totalLeftMs: number | null;
-  /** Counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
-  readonly closures: { closures: number };
+  /** Its `closures` counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
+  readonly slot: Pick<RunSlot, "closures" | "trace">;
   ended: (attempt: StepAttempt, end: AttemptEnd) => void;
 }
 
@@ -33,6 +36,7 @@ export class StepAttempt {
   readonly step: StepRun;
   readonly #options: StepAttemptOptions;
   #clock: AttemptClock | null = null;
+  #span: AttemptSpan | null = null;
   #startedAt = 0;
   #hasEnded = false;
 
@@ -49,35 +53,37 @@ export class StepAttempt {
 
   /** Calls the function. */
   start(): void {
-    const { work, closures, scheduler } = this.#options;
+    const { work, slot, scheduler, node } = this.#options;
     this.#startedAt = scheduler.now();
     this.#startClock();
+    const span = activeTracing(node.logger)?.attempt(this.#options, slot.trace) ?? null;
+    this.#span = span;
     let result: unknown;
     let pending: Promise<unknown> | null = null;
-    closures.closures += 1;
+    slot.closures += 1;
     try {
-      result = work.fn(this.step);
+      result = span === null ? work.fn(this.step) : span.call(work.fn, this.step);
       // Inspecting the returned value may throw as well.
       if (isThenable(result)) pending = Promise.resolve(result);
     } catch (error) {
       this.#functionEnded({ type: "threw", error });
       return;
     } finally {
-      closures.closures -= 1;
+      slot.closures -= 1;
     }
     if (pending === null) {
       this.#functionEnded({ type: "returned", value: result });
       return;
     }
-    closures.closures += 1;
+    slot.closures += 1;
     // Use the native `then`, as `await` does: an overridden one may throw or call back twice.
     void Reflect.apply(promiseThen, pending, [
       (value: unknown) => {
-        closures.closures -= 1;
+        slot.closures -= 1;
         this.#functionEnded({ type: "returned", value });
       },
       (error: unknown) => {
-        closures.closures -= 1;
+        slot.closures -= 1;
         this.#functionEnded({ type: "threw", error });
       },
     ]);
@@ -96,6 +102,7 @@ export class StepAttempt {
 
   /** Aborts the attempt and discards its result. */
   abandon(reason: Error): void {
+    if (!this.#hasEnded) this.#span?.end({ error: reason });
     this.#markEnded();
     this.step.abort(reason);
   }
@@ -142,6 +149,7 @@ export class StepAttempt {
   #end(end: AttemptEnd): void {
     if (this.#hasEnded) return;
     this.#markEnded();
+    this.#span?.end(end);
     this.#options.ended(this, end);
   }
 

@@ -32,6 +32,7 @@ export interface StepCalls {
 export interface StepNode {
   readonly group: number;
   readonly nodeId: string;
+  readonly logger: Logger;
   /** Logger given to steps. */
   readonly userLogger: Logger;
   readonly calls: StepCalls;

@@ -358,7 +358,7 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
       node: host,
       scheduler: host.scheduler,
       totalLeftMs: this.#totalLeftMs(),
-      closures: this.slot,
+      slot: this.slot,
       host: this,
       ended: this.#ended,
     });

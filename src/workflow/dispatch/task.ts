@@ -10,7 +10,6 @@ import type { Command, Outcome } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import { decodePayload, encodeChecked, type PayloadOptions } from "../../model/payload-codec.ts";
 import type { OperationRecord } from "../../model/run-record.ts";
-import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { Operation, SendHost, StepWork } from "../execution/operation.ts";
@@ -68,7 +67,6 @@ export interface Task {
 export interface TaskHost extends StepNode {
   readonly scheduler: Scheduler;
   readonly random: Random;
-  readonly logger: Logger;
   readonly payloadBytesMax: number;
   /** Chooses the workers for steps. */
   readonly workers: Workers;
@@ -78,6 +76,8 @@ export interface TaskHost extends StepNode {
   readonly failures: FailureLog;
   /** True if all members support attempt durations and recorded workers in commands. */
   readonly hasMoreToReport: boolean;
+  /** The command level that all members support. */
+  readonly knownLevel: number;
   machineTimeNow(): number;
   propose(command: Command, task: Task, owner: ProposalOwner): void;
   /** Returns the operation's record in the state, if any. */

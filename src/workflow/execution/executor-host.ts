@@ -52,6 +52,8 @@ export interface ExecutorHost {
   warned(executor: RunExecutor, warning: RunWarning): void;
   /** This node computed a value that differs from the committed one. The run continues with the committed value. */
   mismatched(executor: RunExecutor, mismatch: DeterminismMismatch): void;
+  /** Reports the trace context of the run's start. Hosts that run no steps do not need it. */
+  traced?(executor: RunExecutor, trace: string): void;
   /** The logger of a run, before LiveLogger gates it. */
   loggerOf(executor: RunExecutor): Logger;
   /** True while a step's function of this run is running on this node. */

@@ -276,6 +276,11 @@ export class RunExecutor implements TurnTaker {
     this.#host.warned(this, { message: "an abort listener threw", error });
   };
 
+  /** Called before the function of a run with a trace context is called. */
+  traced(trace: string): void {
+    this.#host.traced?.(this, trace);
+  }
+
   /** Called when a Resume is consumed. */
   resumed(): void {
     this.isPaused = false;

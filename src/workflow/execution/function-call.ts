@@ -119,9 +119,9 @@ export class FunctionCall {
   /** Handles a RunStart event. With a start delay or a queue the function is called later, with the input of the last start until then. */
   started(start: RunStart): void {
     if (this.#start !== null) {
-      // A fork keeps its input: the last one of the original run, or the one that the caller passed.
-      const { forkedFrom, input } = this.#start;
-      this.#start = { ...this.#start, input: forkedFrom === undefined ? start.input : input };
+      // A fork keeps its trace and its input: the last one of the original run, or the one that the caller passed.
+      const { input, trace } = this.#start.forkedFrom === undefined ? start : this.#start;
+      this.#start = { ...this.#start, input, trace };
       return;
     }
     this.#start = start;
@@ -144,6 +144,7 @@ export class FunctionCall {
     this.#start = null;
     const input = decodePayload(start.input, "input");
     this.#isCalled = true;
+    if (start.trace !== undefined) this.#executor.traced(start.trace);
     // An async function does not throw synchronously, and its promise is native.
     this.#fn(new RunContext(this.#executor, this.#root), input).then(this.#returned, this.#threw);
   }

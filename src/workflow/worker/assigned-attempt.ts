@@ -7,7 +7,6 @@
 import { failureOf } from "../../model/failure.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import type { ReportedEnd, StepAssignment } from "../../model/step-messages.ts";
-import type { Logger } from "../../util/logger.ts";
 import type { Random } from "../../util/random.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { Heartbeats } from "../dispatch/heartbeats.ts";
@@ -23,7 +22,6 @@ import type { Operation, StepWork } from "../execution/operation.ts";
 export interface AttemptDependencies extends StepNode {
   readonly scheduler: Scheduler;
   readonly random: Random;
-  readonly logger: Logger;
   readonly payloadBytesMax: number;
 }
 
@@ -146,7 +144,7 @@ export class AssignedAttempt implements StepRunHost {
       attempt,
       term: this.leader.term,
       totalLeftMs: totalLeftMs(work, this.#elapsedMs()),
-      closures: slot,
+      slot,
       host: this,
       ended: (_attempt, end) => {
         this.#ended({ run: slot.run, work }, end);

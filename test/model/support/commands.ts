@@ -179,6 +179,9 @@ const start: fc.Arbitrary<RunStart> = fc.record(
     debounceMs: some,
     debounceMaxMs: some,
     debounceKey: fc.constantFrom("acme", "é"),
+    trace: fc.constantFrom(
+      `{"traceparent":"00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"}`,
+    ),
   },
   {
     requiredKeys: [

@@ -1,0 +1,275 @@
+/**
+ * OpenTelemetry spans for starts and for attempts of steps. A start stores the context of its span in the run's first event, so every node
+ * can attach the run's steps to it.
+ *
+ * Invariants: without an SDK, `@opentelemetry/api` is not loaded. An error in the SDK never reaches a run or a caller. The engine's timers
+ * and turns, and so workflow functions, have no active span.
+ */
+import { createRequire } from "node:module";
+import type * as Otel from "@opentelemetry/api";
+import { failureOf } from "../../model/failure.ts";
+import { COMMAND_NAME, SCHEDULE_WORKFLOW } from "../../model/names.ts";
+import type { Logger } from "../../util/logger.ts";
+import { scheduleThrough } from "../../util/scheduler.ts";
+import { isThenable } from "../../util/thenable.ts";
+
+const API = "@opentelemetry/api";
+/** Every 1.x copy of the API keeps the registered SDK under this global. */
+const REGISTERED = Symbol.for("opentelemetry.js.api.1");
+const globals = globalThis as {
+  [REGISTERED]?: { readonly version: string; readonly trace?: object };
+};
+
+/** Maximum size of a stored trace context. */
+const TRACE_BYTES_MAX = 1024;
+
+/** The provider that was seen last, and its tracing; null if the provider cannot be used. */
+let current: { readonly provider: object; readonly tracing: Tracing | null } | null = null;
+
+/** Returns null unless the process has registered an SDK. `logger` receives at most one warning about each SDK. */
+export function activeTracing(logger: Logger): Tracing | null {
+  const registered = globals[REGISTERED];
+  const provider = registered?.trace;
+  if (registered === undefined || provider === undefined) return null;
+  if (current?.provider !== provider) {
+    current = { provider, tracing: connect(provider, registered.version, logger) };
+  }
+  return current.tracing;
+}
+
+/** Calls `fn` without an active span, so that the sockets and timers that it creates do not inherit the caller's. */
+export function untraced<T>(logger: Logger, fn: () => T): T {
+  const tracing = activeTracing(logger);
+  return tracing === null ? fn() : tracing.detached(fn);
+}
+
+function connect(provider: object, sdkApiVersion: string, logger: Logger): Tracing | null {
+  const fix = `npm install --save-exact ${API}@${sdkApiVersion}`;
+  try {
+    const api = createRequire(import.meta.url)(API) as typeof Otel;
+    // A copy of the API ignores an SDK that an older copy has registered.
+    if (api.trace.getTracerProvider() !== provider) {
+      const message = `no traces are recorded: Raftwork's copy of ${API} is newer than the SDK's`;
+      logger.warn({ sdkApiVersion, fix }, message);
+      return null;
+    }
+    const tracing = new Tracing(api, logger);
+    scheduleThrough((schedule) => tracing.detached(schedule));
+    return tracing;
+  } catch (error) {
+    const message = `no traces are recorded: Raftwork could not get a tracer from ${API}`;
+    logger.warn({ err: error, fix }, message);
+    return null;
+  }
+}
+
+/** The run that a span is about. */
+export interface TracedRun {
+  readonly workflowId: string;
+  readonly workflowName: string;
+  readonly workflowVersion: number;
+  /** Unknown until a start is applied. */
+  readonly runNumber?: number | undefined;
+}
+
+/** Where a run is started. Trace contexts are in their stored form. */
+export interface StartOrigin {
+  readonly nodeId: string | undefined;
+  /** Context of the run that starts it. */
+  readonly parent?: string | undefined;
+  /** Context of the run that it continues or repeats. */
+  readonly link?: string | undefined;
+}
+
+/** One attempt of a step. */
+export interface TracedAttempt {
+  readonly run: TracedRun;
+  readonly stepName: string;
+  readonly key: string;
+  readonly attempt: number;
+  readonly node: { readonly nodeId: string };
+}
+
+/** The span of an attempt in progress. */
+export interface AttemptSpan {
+  /** Calls the step's function with this span active. */
+  call<A>(fn: (argument: A) => unknown, argument: A): unknown;
+  /** Ends the span, as failed if `outcome` has an error. */
+  end(outcome: object): void;
+}
+
+/** Creates spans with one SDK. */
+export class Tracing {
+  readonly #api: typeof Otel;
+  readonly #tracer: Otel.Tracer;
+  readonly #logger: Logger;
+  #hasWarned = false;
+
+  constructor(api: typeof Otel, logger: Logger) {
+    this.#api = api;
+    this.#tracer = api.trace.getTracer("raftwork");
+    this.#logger = logger;
+  }
+
+  /** Wraps a client's start in a span below the caller's. `start` receives the context to store. */
+  async clientStart<T extends Pick<TracedRun, "workflowId" | "runNumber">>(
+    run: TracedRun,
+    origin: StartOrigin,
+    start: (trace: string | undefined) => Promise<T>,
+  ): Promise<T> {
+    const started = this.#guarded(() => this.#startSpan(run, origin, this.#api.context.active()));
+    if (started === undefined) return start(undefined);
+    try {
+      const answer = await start(started.trace);
+      // A debounced start may find a run with another id.
+      const found = { ...run, workflowId: answer.workflowId, runNumber: answer.runNumber };
+      this.#guarded(() => started.span.setAttributes(attributesOf(found, origin.nodeId)));
+      this.#end(started.span, {});
+      return answer;
+    } catch (error) {
+      this.#end(started.span, { error });
+      throw error;
+    }
+  }
+
+  /** Records a start that the leader is about to propose for a run, and returns the context to store. */
+  leaderStart(run: TracedRun, origin: StartOrigin): string | undefined {
+    const started = this.#guarded(() => this.#startSpan(run, origin, this.#load(origin.parent)));
+    if (started !== undefined) this.#end(started.span, {});
+    return started?.trace;
+  }
+
+  /** Starts the span of an attempt below its run's start. Returns null if the attempt has no span. */
+  attempt(about: TracedAttempt, trace: string | undefined): AttemptSpan | null {
+    const { run, stepName, key, attempt, node } = about;
+    if (run.workflowName === SCHEDULE_WORKFLOW) return null;
+    const started = this.#guarded(() => {
+      const parent = this.#load(trace);
+      const attributes = attributesOf(run, node.nodeId);
+      attributes["raftwork.operation.key"] = key;
+      attributes["raftwork.attempt"] = attempt;
+      const span = this.#tracer.startSpan(`step ${stepName}`, { attributes }, parent);
+      return { span, context: this.#api.trace.setSpan(parent, span) };
+    });
+    if (started === undefined) return null;
+    return {
+      call: (fn, argument) =>
+        this.#within(started.context, () => {
+          const result = fn(argument);
+          // A query builder starts its work in `then`, which must see the span too.
+          return isThenable(result) ? Promise.resolve(result) : result;
+        }),
+      end: (outcome) => {
+        this.#end(started.span, outcome);
+      },
+    };
+  }
+
+  /** Calls `fn` in the trace that a request's headers name. If the application's instrumentation is already in it, its span stays active. */
+  inRequest<T>(headers: Iterable<[string, string]>, fn: () => T): T {
+    const chosen = this.#guarded(() => {
+      const { context, propagation, trace, ROOT_CONTEXT } = this.#api;
+      const sent = propagation.extract(ROOT_CONTEXT, Object.fromEntries(headers));
+      const traceId = trace.getSpanContext(sent)?.traceId;
+      const isActive = traceId === trace.getSpanContext(context.active())?.traceId;
+      return traceId === undefined || isActive ? undefined : sent;
+    });
+    return chosen === undefined ? fn() : this.#within(chosen, fn);
+  }
+
+  /** Calls `fn` without an active span. */
+  detached<T>(fn: () => T): T {
+    return this.#within(this.#api.ROOT_CONTEXT, fn);
+  }
+
+  #startSpan(
+    run: TracedRun,
+    { nodeId, link }: StartOrigin,
+    parent: Otel.Context,
+  ): { readonly span: Otel.Span; readonly trace: string | undefined } | undefined {
+    // These runs serve many callers for a long time, so they belong to no caller's trace.
+    const { workflowName } = run;
+    if (workflowName === SCHEDULE_WORKFLOW || workflowName === COMMAND_NAME) return undefined;
+    const { trace, SpanKind, ROOT_CONTEXT } = this.#api;
+    const linked = trace.getSpanContext(this.#load(link));
+    const options = {
+      kind: SpanKind.PRODUCER,
+      attributes: attributesOf(run, nodeId),
+      links: linked === undefined ? [] : [{ context: linked }],
+    };
+    const span = this.#tracer.startSpan(`start ${workflowName}`, options, parent);
+    // If the context is too large, it is stored without its baggage.
+    const stored =
+      this.#store(trace.setSpan(parent, span)) ?? this.#store(trace.setSpan(ROOT_CONTEXT, span));
+    return { span, trace: stored };
+  }
+
+  /** Returns the propagator's headers as JSON; undefined if there are none, or too many bytes. */
+  #store(context: Otel.Context): string | undefined {
+    const headers = {};
+    this.#guarded(() => this.#api.propagation.inject(context, headers));
+    const text = JSON.stringify(headers);
+    return text === "{}" || Buffer.byteLength(text) > TRACE_BYTES_MAX ? undefined : text;
+  }
+
+  #load(stored: string | undefined): Otel.Context {
+    const { propagation, ROOT_CONTEXT } = this.#api;
+    if (stored === undefined) return ROOT_CONTEXT;
+    return (
+      this.#guarded(() => propagation.extract(ROOT_CONTEXT, JSON.parse(stored))) ?? ROOT_CONTEXT
+    );
+  }
+
+  #end(span: Otel.Span, outcome: object): void {
+    if ("error" in outcome) {
+      this.#guarded(() => {
+        const { name, message, stack } = failureOf(outcome.error);
+        span.setStatus({ code: this.#api.SpanStatusCode.ERROR, message });
+        span.setAttribute("error.type", name);
+        span.recordException({ name, message, stack });
+      });
+    }
+    this.#guarded(() => span.end());
+  }
+
+  /** Calls `fn` exactly once, even if the context manager throws before or after it. */
+  #within<T>(context: Otel.Context, fn: () => T): T {
+    let outcome = null as { readonly value: T } | { readonly error: unknown } | null;
+    this.#guarded(() => {
+      this.#api.context.with(context, () => {
+        try {
+          outcome = { value: fn() };
+        } catch (error) {
+          outcome = { error };
+        }
+      });
+    });
+    if (outcome === null) return fn();
+    if ("error" in outcome) throw outcome.error;
+    return outcome.value;
+  }
+
+  /** Calls into the SDK. Returns undefined if that throws. */
+  #guarded<T>(call: () => T): T | undefined {
+    try {
+      return call();
+    } catch (error) {
+      if (this.#hasWarned) return undefined;
+      this.#hasWarned = true;
+      const message =
+        "the OpenTelemetry SDK threw; spans may be missing, and runs are not affected";
+      this.#logger.warn({ err: error }, message);
+      return undefined;
+    }
+  }
+}
+
+function attributesOf(run: TracedRun, nodeId: string | undefined): Otel.Attributes {
+  return {
+    "raftwork.workflow.id": run.workflowId,
+    "raftwork.workflow.name": run.workflowName,
+    "raftwork.workflow.version": run.workflowVersion,
+    ...(run.runNumber === undefined ? null : { "raftwork.run.number": run.runNumber }),
+    ...(nodeId === undefined ? null : { "raftwork.node.id": nodeId }),
+  };
+}
