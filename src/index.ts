@@ -71,7 +71,14 @@ export type {
   ScheduledRun,
 } from "./api/description.ts";
 /** Events of a runtime. */
-export type { EventSource, MemberEvent, RunEnd, RuntimeEvents } from "./api/events.ts";
+export type {
+  EventSource,
+  GraphNodeEvent,
+  GraphNodeEvents,
+  MemberEvent,
+  RunEnd,
+  RuntimeEvents,
+} from "./api/events.ts";
 /** Graph workflows. */
 export type {
   AnyNextNode,
@@ -88,9 +95,11 @@ export type {
   GraphOptions,
   GraphRegistry,
   GraphRun,
+  GraphRunNode,
   GraphStart,
   GraphStatus,
   NamedGraphNode,
+  NamedGraphRunNode,
   NextNode,
   NextNodeOptions,
 } from "./api/graph.ts";

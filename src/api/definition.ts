@@ -111,6 +111,8 @@ export interface DefinitionDetails {
   readonly stepDefaults: StepOptions | undefined;
   /** Queue in which its runs wait to start; null if it has none. */
   readonly queue: CheckedQueue | null;
+  /** Probable mistakes, which are logged when the definition is registered. @defaultValue none */
+  readonly warnings?: readonly string[];
 }
 
 const definitions = new WeakMap<object, DefinitionDetails>();
@@ -183,6 +185,13 @@ export function definitionDetails(definition: unknown): DefinitionDetails | unde
   return typeof definition === "object" && definition !== null
     ? definitions.get(definition)
     : undefined;
+}
+
+/** Adds warnings to a definition, and returns it. */
+export function withWarnings<W extends object>(definition: W, warnings: readonly string[]): W {
+  const details = definitions.get(definition);
+  if (details !== undefined) definitions.set(definition, { ...details, warnings });
+  return definition;
 }
 
 function retentionOf(given: Duration | "forever" | undefined): number | null {

@@ -13,6 +13,30 @@ export interface RunEnd {
   readonly executionMs: number;
 }
 
+/** One execution of a graph node. */
+export interface GraphNodeEvent {
+  readonly workflowId: string;
+  readonly runNumber: number;
+  readonly workflowName: string;
+  /** Node name and a counter, such as `ocr#3`, as in the graph's status. */
+  readonly id: string;
+  readonly nodeName: string;
+}
+
+/** Events of graph nodes. Every cluster member that has the graph emits them. */
+export interface GraphNodeEvents {
+  /** The graph has started a node. Its step may still wait for a worker or a queue. Further attempts emit no event. */
+  graphNodeStarted: GraphNodeEvent;
+  graphNodeCompleted: GraphNodeEvent & {
+    /** Time since the node started, in ms, including all attempts. */
+    readonly durationMs: number;
+    /** The `data` that the node returned. */
+    readonly data: unknown;
+  };
+  /** A node has failed after its last attempt, whether or not the graph continues. Not emitted for a cancelled node. */
+  graphNodeFailed: GraphNodeEvent & { readonly durationMs: number; readonly error: Error };
+}
+
 /** The member that an event is about. */
 export interface MemberEvent {
   readonly nodeId: string;
@@ -22,7 +46,7 @@ export interface MemberEvent {
 }
 
 /** Events by name. Each is emitted after the change that it reports. The last ones before a crash may be repeated after the restart. */
-export interface RuntimeEvents {
+export interface RuntimeEvents extends GraphNodeEvents {
   workflowStarted: {
     readonly workflowId: string;
     readonly runNumber: number;

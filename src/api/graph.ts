@@ -43,7 +43,7 @@ export interface GraphNodeResult<State, C> {
   readonly update?: { readonly [K in keyof State]?: State[K] | undefined } | undefined;
   /** The nodes to run next. */
   readonly nextNodes?: ReadonlyArray<NextNode<C>> | undefined;
-  /** The node's own result, for `compensate` and the history. It is not part of the state. */
+  /** The node's own result, for the status, events, `compensate` and the history. It is not part of the state. */
   readonly data?: unknown;
 }
 
@@ -130,6 +130,15 @@ export interface GraphNode<State, Config, C = Record<string, unknown>>
     | undefined;
 }
 
+/** A graph node like {@link GraphNode} that needs no context. It names next nodes as `{ nodeName, config }`. */
+export interface GraphRunNode<State, Config, C = Record<string, unknown>>
+  extends Omit<GraphNode<State, Config, C>, "execute"> {
+  readonly run: (
+    state: State,
+    config: Config,
+  ) => GraphNodeResult<State, C> | Promise<GraphNodeResult<State, C>>;
+}
+
 /**
  * A graph node made of durable calls: it can wait for signals, sleep and run its own steps. Like a workflow function, it must be
  * deterministic.
@@ -155,6 +164,7 @@ export interface GraphOptions<State, C> {
   nodes: {
     readonly [K in NameIn<C>]:
       | GraphNode<State, C[K], C>
+      | GraphRunNode<State, C[K], C>
       | GraphFlowNode<State, C[K], C>
       | GraphNode<State, C[K], C>["execute"];
   };
@@ -217,6 +227,8 @@ export interface GraphExecution {
   readonly startedAt: number;
   /** Machine time in ms. */
   readonly endedAt: number;
+  /** The `data` that the node returned. Omitted if the execution with it is not a valid value of at most `payloadBytesMax`. */
+  readonly data?: unknown;
 }
 
 /** A graph node that is running, is waiting, or has failed permanently. */
@@ -276,6 +288,13 @@ export interface GraphStatus<State> {
 /** A named graph node, to be registered individually. */
 export interface NamedGraphNode<State, Config, C = Record<string, unknown>>
   extends Pick<GraphNode<State, Config, C>, "execute" | "canStart">,
+    StepOptions {
+  readonly name: string;
+}
+
+/** A named graph node that needs no context, to be registered individually. */
+export interface NamedGraphRunNode<State, Config, C = Record<string, unknown>>
+  extends Pick<GraphRunNode<State, Config, C>, "run" | "canStart">,
     StepOptions {
   readonly name: string;
 }
@@ -340,7 +359,11 @@ export interface GraphRegistry {
    * @throws {WorkflowAlreadyRegisteredError} if the name is taken.
    * @throws {InvalidArgumentError} naming the invalid part of the node.
    */
-  registerNode<State, Config>(node: NamedGraphNode<State, Config>): void;
+  registerNode<State, Config>(
+    node: NamedGraphNode<State, Config> | NamedGraphRunNode<State, Config>,
+  ): void;
+  /** Returns the sorted names of the nodes that `registerNode` has registered on this cluster member. */
+  listNodes(): string[];
   /**
    * Starts a run at `initialNodes`. When no node is left to run, it completes with the final state.
    * @throws {UnknownGraphNodeError} for a name that no node of the cluster has registered.

@@ -35,6 +35,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["maxResidentRuns", "number"],
   ["maxResidentBytes", "bytes"],
   ["stepConcurrency", "number"],
+  ["graphNodeConcurrency", "number"],
   ["labels", "list"],
   ["retention.age", "duration"],
   ["retention.runs", "number"],

@@ -1,5 +1,5 @@
 /** `defineGraph` turns a graph into a workflow definition whose function is the interpreter. */
-import { defineWorkflow, type WorkflowOptions } from "../api/definition.ts";
+import { defineWorkflow, type WorkflowOptions, withWarnings } from "../api/definition.ts";
 import type { GraphDefinition, GraphInput, GraphOptions } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
 import type { StandardSchemaV1 } from "../api/standard-schema.ts";
@@ -58,11 +58,12 @@ export function graphWorkflow(
   options: WorkflowOptions,
   plan: GraphPlan,
 ): GraphDefinition<unknown, Record<string, unknown>> {
-  return defineWorkflow(
+  const graph = defineWorkflow(
     { ...options, input: inputSchema(plan) },
     async (ctx, { first, ...start }: CheckedInput) =>
       new Interpreter(ctx as unknown as GraphRunContext, plan, start).run(first),
   );
+  return withWarnings(graph, plan.warnings);
 }
 
 /** Returns a schema that validates the input at the start, so that an unknown node name is rejected before a run exists. */

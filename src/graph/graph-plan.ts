@@ -25,6 +25,8 @@ export interface AnyGraphNode {
   /** Infinity for no limit. */
   readonly concurrency: number;
   readonly stepOptions: StepOptions;
+  /** Probable mistakes in the node. @defaultValue none */
+  readonly warnings?: readonly string[];
 }
 
 /** Combines a value written to a key with the key's current value. */
@@ -43,6 +45,8 @@ export interface GraphPlan {
   readonly concurrency: number;
   readonly onNodeFailure: "fail" | "deadLetter";
   readonly executionsMax: number;
+  /** Probable mistakes in the nodes. */
+  readonly warnings: readonly string[];
 }
 
 const GRAPH_KEYS = [
@@ -60,7 +64,7 @@ const GRAPH_KEYS = [
   "queue",
 ];
 const NODE_FUNCTIONS = ["execute", "flow", "canStart", "onFailure", "compensate"] as const;
-const OWN_KEYS: ReadonlySet<string> = new Set([...NODE_FUNCTIONS, "name", "concurrency"]);
+const OWN_KEYS: ReadonlySet<string> = new Set([...NODE_FUNCTIONS, "run", "name", "concurrency"]);
 /** Default limit of node executions per run. */
 export const EXECUTIONS_MAX = 1_000_000;
 
@@ -96,6 +100,7 @@ export function planOf<State, C>(options: GraphOptions<State, C>): GraphPlan {
     concurrency: limitOf(concurrency, "defineGraph.concurrency"),
     onNodeFailure: oneOf("defineGraph.onNodeFailure", input.onNodeFailure, ["fail", "deadLetter"]),
     executionsMax: limitOf(executionsMax, "defineGraph.executionsMax"),
+    warnings: [...nodes.values()].flatMap((node) => node.warnings ?? []),
   };
 }
 
@@ -114,7 +119,7 @@ function nodesOf(input: unknown): ReadonlyMap<string, AnyGraphNode> {
 export function nodeOf(input: unknown, field: string): AnyGraphNode {
   if (typeof input === "function") return nodeOf({ execute: input }, field);
   if (typeof input !== "object" || input === null) {
-    refuse(field, "a function, or an object with execute or flow", input);
+    refuse(field, "a function, or an object with execute, run or flow", input);
   }
   const node = input as Readonly<Record<string, unknown>>;
   const functions: Partial<Record<(typeof NODE_FUNCTIONS)[number], unknown>> = {};
@@ -125,11 +130,15 @@ export function nodeOf(input: unknown, field: string): AnyGraphNode {
     // Methods of a class need their instance.
     functions[name] = fn.bind(node);
   }
-  const { execute, flow, compensate } = functions;
-  if ((execute === undefined) === (flow === undefined)) {
-    refuse(field, "an object with either execute or flow", input);
-  }
+  const { flow, compensate } = functions;
   const isClass = Object.getPrototypeOf(node) !== Object.prototype;
+  const body = bodyOf(node, field, isClass);
+  if (body === "run") {
+    const { run } = node;
+    if (typeof run !== "function") refuse(`${field}.run`, "a function", run);
+    functions.execute = (_ctx: object, state: unknown, config: unknown): unknown =>
+      run.call(node, state, config);
+  }
   // Other fields of a class instance are not options, and are ignored.
   const keys = isClass ? STEP_OPTIONS : Object.keys(node).filter((key) => !OWN_KEYS.has(key));
   const options = keys.flatMap((key): Array<[string, unknown]> => {
@@ -150,7 +159,45 @@ export function nodeOf(input: unknown, field: string): AnyGraphNode {
     ...functions,
     concurrency,
     stepOptions: withNonRetryableErrors(stepOptions),
+    warnings: warningsOf(node, field, body),
   } as AnyGraphNode;
+}
+
+const BODIES = ["execute", "run", "flow"] as const;
+type Body = (typeof BODIES)[number];
+
+/** Returns the name of the function that does the node's work. A class with `execute` or `flow` may have a member `run` of its own. */
+function bodyOf(node: Readonly<Record<string, unknown>>, field: string, isClass: boolean): Body {
+  const defined = BODIES.filter((name) => node[name] !== undefined);
+  const [body, other] = isClass && defined.length > 1 ? defined.filter(isNotRun) : defined;
+  if (body !== undefined && other === undefined) return body;
+  throw new InvalidArgumentError({
+    field,
+    expected:
+      "an object with exactly one of execute(ctx, state, config), run(state, config) and flow(ctx, state, config)",
+    found: body === undefined ? "none of them" : defined.join(" and "),
+  });
+}
+
+function isNotRun(name: Body): boolean {
+  return name !== "run";
+}
+
+/** Finds functions that are never called, or that declare a parameter for a context that they do not get. */
+function warningsOf(node: Readonly<Record<string, unknown>>, field: string, body: Body): string[] {
+  const warnings: string[] = [];
+  for (const name of ["canStart", "run"]) {
+    const fn = node[name];
+    if (typeof fn !== "function") continue;
+    if (name === "run" && body !== "run") {
+      warnings.push(`${field} has both ${body} and run; the graph calls only ${body}`);
+    } else if (fn.length > 2) {
+      warnings.push(
+        `${field}.${name} declares ${fn.length} parameters, but gets no context; write ${name}(state, config)`,
+      );
+    }
+  }
+  return warnings;
 }
 
 /** Marks errors in the node's code that every attempt would repeat as non-retryable. */

@@ -7,7 +7,7 @@
  */
 import { EventEmitter, once } from "node:events";
 import type { StepContext } from "../api/context.ts";
-import { type AnyWorkflow, defineWorkflow } from "../api/definition.ts";
+import { type AnyWorkflow, defineWorkflow, withWarnings } from "../api/definition.ts";
 import type { HistoryEvent } from "../api/description.ts";
 import type {
   GraphDefinition,
@@ -18,6 +18,7 @@ import type {
   GraphStart,
   GraphStatus,
   NamedGraphNode,
+  NamedGraphRunNode,
 } from "../api/graph.ts";
 import { optionsObject } from "../api/options.ts";
 import type { StartOptions, WorkflowRun } from "../api/run.ts";
@@ -61,7 +62,9 @@ export class GraphNodeRegistry implements GraphRegistry {
     this.#host = host;
   }
 
-  registerNode<State, Config>(node: NamedGraphNode<State, Config>): void {
+  registerNode<State, Config>(
+    node: NamedGraphNode<State, Config> | NamedGraphRunNode<State, Config>,
+  ): void {
     const field = "runtime.graph.registerNode";
     const checked = nodeOf(node, field);
     for (const name of ["flow", "onFailure", "compensate", "concurrency"]) {
@@ -71,10 +74,15 @@ export class GraphNodeRegistry implements GraphRegistry {
     const { name } = node;
     assertWellFormed(name, `${field}: name`);
     const version = checked.canStart === undefined ? 1 : GATED_VERSION;
-    this.#host.register(defineWorkflow({ name: NODE_PREFIX + name, version }, async () => {}));
+    const advertised = defineWorkflow({ name: NODE_PREFIX + name, version }, async () => {});
+    this.#host.register(withWarnings(advertised, checked.warnings ?? []));
     this.#nodes.set(name, checked);
     this.#events.emit("registered");
     this.#define();
+  }
+
+  listNodes(): string[] {
+    return this.#names().toSorted();
   }
 
   async startWorkflow<State>(start: GraphStart<State>): Promise<GraphRun<State>> {
@@ -100,6 +108,7 @@ export class GraphNodeRegistry implements GraphRegistry {
       concurrency: Number.POSITIVE_INFINITY,
       onNodeFailure: "fail",
       executionsMax: EXECUTIONS_MAX,
+      warnings: [],
     };
     const graph = graphWorkflow({ name: GRAPH_NAME, version: 1 }, plan);
     this.#graph = graph;

@@ -1,5 +1,6 @@
 /** The queries of a graph run: its state, its running and waiting nodes, and a diagram of what ran. */
 import type { GraphConflict, GraphExecution, GraphItem, GraphStatus } from "../api/graph.ts";
+import { encodePayload } from "../model/payload-codec.ts";
 import type { GraphState } from "./graph-state.ts";
 import type { Item } from "./interpreter.ts";
 import type { GraphRunContext } from "./node-context.ts";
@@ -16,7 +17,7 @@ export const QUERIES = {
 /** Maximum length of each list in a report. Ten thousand items would not fit into one response. */
 const LISTED_MAX = 100;
 
-/** Executions per response. */
+/** Maximum number of executions per response. */
 const PAGE = 1000;
 const CONFIG_CHARACTERS_MAX = 60;
 
@@ -48,6 +49,8 @@ interface Reported {
   readonly edges: Edges;
   readonly executed: readonly GraphExecution[];
   readonly started: readonly NextItem[];
+  /** Maximum size of a response. */
+  readonly payloadBytesMax: number;
 }
 
 /** Registers the graph's query handlers. */
@@ -56,7 +59,7 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
   ctx.onQuery<string, boolean | undefined>(QUERIES.status, (hasEnded) =>
     reportOf(run, hasEnded === true),
   );
-  ctx.onQuery<string, number>(QUERIES.executed, (from) => run.executed.slice(from, from + PAGE));
+  ctx.onQuery<string, number>(QUERIES.executed, (from) => pageOf(run, from));
   ctx.onQuery(QUERIES.drawing, () => drawingOf(run.edges));
   // The n-th entry with a name belongs to the n-th step or scope of that name in the history.
   ctx.onQuery<string, number>(QUERIES.configs, (from) =>
@@ -64,6 +67,31 @@ export function answerFor(ctx: GraphRunContext, run: Reported): void {
       .slice(from, from + PAGE)
       .map(({ nodeName, config }) => [nodeName, config === undefined ? "" : configText(config)]),
   );
+}
+
+/** Returns as many executions as fit into one response, at least one if there is any. */
+function pageOf({ executed, payloadBytesMax }: Reported, from: number): GraphExecution[] {
+  const page = executed.slice(from, from + PAGE);
+  const fits = (part: unknown): boolean => {
+    try {
+      encodePayload(part, { field: "executed", limitBytes: payloadBytesMax });
+      return true;
+    } catch {
+      // Too large, or not a value: the data of a flow node is never committed, so nothing has checked it.
+      return false;
+    }
+  };
+  const checked: GraphExecution[] = [];
+  // Growing by doubling encodes a few responses' worth at most, however large the other executions are.
+  for (let length = 1; checked.length < page.length; length *= 2) {
+    const more = page.slice(checked.length, length).map((execution) => {
+      const { data, ...rest } = execution;
+      return data === undefined || fits([execution]) ? execution : rest;
+    });
+    if (checked.length > 0 && !fits([...checked, ...more])) break;
+    checked.push(...more);
+  }
+  return checked;
 }
 
 function configText(config: unknown): string {

@@ -6,12 +6,18 @@
  * Invariants: the state is never changed in place. The operations created depend only on the consumed events, the graph and the input:
  * recorded histories must replay on later versions.
  */
+import { createHash } from "node:crypto";
+import type { StepContext, StepOptions } from "../api/context.ts";
+import type { GraphNodeEvent } from "../api/events.ts";
 import type { GraphConflict, GraphExecution } from "../api/graph.ts";
 import { GraphLimitError, UnknownGraphNodeError } from "../errors/index.ts";
+import { errorOf, failureOf } from "../model/failure.ts";
+import { nameProblem } from "../model/names.ts";
 import type { Logger } from "../util/logger.ts";
+import type { GraphHost } from "../workflow/execution/graph-host.ts";
 import type { AnyGraphNode, GraphPlan } from "./graph-plan.ts";
 import { answerFor, countEdge, type Edges } from "./graph-report.ts";
-import { copyOf, GraphState } from "./graph-state.ts";
+import { copyOf, GraphState, isPlain } from "./graph-state.ts";
 import { callsOf, type GraphRunContext, withCalls } from "./node-context.ts";
 import {
   type Before,
@@ -36,6 +42,7 @@ const DISCARDABLE: ReadonlySet<Item["state"]> = new Set(["delayed", "ready", "de
 /** One run of a graph. */
 export class Interpreter {
   readonly #ctx: GraphRunContext;
+  readonly #host: GraphHost;
   readonly #plan: GraphPlan;
   readonly #start: GraphRunStart;
   readonly #state: GraphState;
@@ -64,9 +71,12 @@ export class Interpreter {
   #failure: { readonly error: unknown } | null = null;
   /** True while `#advance` is on the stack; its loop picks up new items. */
   #isAdvancing = false;
+  /** Names of the nodes that were reported for using their context as the state. */
+  #warned: Set<string> | null = null;
 
   constructor(ctx: GraphRunContext, plan: GraphPlan, start: GraphRunStart) {
     this.#ctx = ctx;
+    this.#host = ctx.graphHost();
     this.#plan = plan;
     this.#start = start;
     const { renewal } = start;
@@ -101,6 +111,7 @@ export class Interpreter {
       edges: this.#edges,
       executed: this.#executed,
       started: this.#started,
+      payloadBytesMax: this.#host.payloadBytesMax,
     });
     if (this.#start.renewal !== undefined) this.#restore(this.#start.renewal);
     for (const next of first) this.#add(next, null);
@@ -274,7 +285,15 @@ export class Interpreter {
         this.#done.push({ node, nodeName, config, data: outcome.data });
       }
       this.#state.apply(nodeName, outcome);
-      this.#executed.push({ ...execution, endedAt: this.#ctx.now() });
+      const { data } = outcome;
+      const endedAt = this.#ctx.now();
+      this.#executed.push(
+        data === undefined ? { ...execution, endedAt } : { ...execution, endedAt, data },
+      );
+      if (this.#host.countEvent("graphNodeCompleted")) {
+        const result = { durationMs: endedAt - item.since, data: copyForListener(data) };
+        this.#host.emit("graphNodeCompleted", { ...this.#eventOf(item), ...result });
+      }
       this.#remove(item);
       if (this.#failure === null) {
         for (const next of outcome.next ?? []) this.#add(next, nodeName);
@@ -299,7 +318,7 @@ export class Interpreter {
     const calls = callsOf(item, this.#start.metadata);
     const { execute, flow, gate } = node;
     if (flow !== undefined) {
-      this.#started.push(item.next);
+      this.#recordStart(item);
       return this.#ctx.scope(nodeName, async (scoped) => {
         const before = this.#before(nodeName);
         return outcomeOf(await flow(withCalls(scoped, calls), before.state, config), before);
@@ -311,19 +330,66 @@ export class Interpreter {
         scoped.step(nodeName, ({ abortSignal }) => gate?.(this.#state, config, abortSignal)),
       );
       item.state = "running";
+      item.since = this.#ctx.now();
     }
-    this.#started.push(item.next);
+    this.#recordStart(item);
     return this.#ctx.step<Outcome>(
       nodeName,
       async (step) => {
         // Use the latest state known here, because the step may have waited a long time.
         const before = this.#before(nodeName);
-        const ctx = withCalls(step, { ...calls, workflowId });
+        const ctx = withCalls(step, { ...calls, workflowId }, (key) => {
+          if (isPlain(before.state) && Object.hasOwn(before.state, key)) {
+            this.#warnOfContext(step, { nodeName, key });
+          }
+        });
         const state = copyOf(before.state, "the state");
-        return outcomeOf(await execute?.(ctx, state, copyOf(config, "config")), before);
+        const outcome = await execute?.(ctx, state, copyOf(config, "config"));
+        // Only a copy of the context has this function.
+        if ((outcome as Returned)?.globalState?.next === calls["next"]) {
+          this.#warnOfContext(step, { nodeName });
+        }
+        return outcomeOf(outcome, before);
       },
-      node.stepOptions,
+      this.#stepOptionsOf(nodeName, node),
     );
+  }
+
+  /**
+   * Adds the runtime's default limit, as a step queue. Only the leader reads a step's queue, and the history does not record it, so the
+   * limit may differ between cluster nodes and restarts.
+   */
+  #stepOptionsOf(nodeName: string, { stepOptions }: AnyGraphNode): StepOptions {
+    const concurrency = this.#host.nodeConcurrency;
+    if (concurrency === undefined || stepOptions.queue !== undefined) return stepOptions;
+    const full = `raftwork:node${JSON.stringify([this.#ctx.workflowName, nodeName])}`;
+    // A name that is too long would fail the node only where the limit is set.
+    const name =
+      nameProblem(full) === null ? full : createHash("sha256").update(full).digest("hex");
+    return { ...stepOptions, queue: { name, concurrency } };
+  }
+
+  /** Warns once per run of a node written as `execute(state)`. Its parameters cannot show that: `execute(ctx)` is valid. */
+  #warnOfContext({ logger }: StepContext, fields: { nodeName: string; key?: string }): void {
+    this.#warned ??= new Set();
+    if (this.#warned.has(fields.nodeName)) return;
+    this.#warned.add(fields.nodeName);
+    logger.warn(
+      fields,
+      "a graph node uses its context as the state; write run(state, config) or execute(ctx, state, config)",
+    );
+  }
+
+  #recordStart(item: Item): void {
+    this.#started.push(item.next);
+    if (this.#host.countEvent("graphNodeStarted")) {
+      this.#host.emit("graphNodeStarted", this.#eventOf(item));
+    }
+  }
+
+  #eventOf({ id, next }: Item): GraphNodeEvent {
+    const { workflowId, runNumber, workflowName } = this.#ctx;
+    return { workflowId, runNumber, workflowName, id, nodeName: next.nodeName };
   }
 
   #before(nodeName: string): Before {
@@ -346,6 +412,14 @@ export class Interpreter {
     const { nodeName, config } = item.next;
     const reason = error instanceof Error ? error : new Error(String(error));
     const isCancelled = this.#ctx.abortSignal.aborted;
+    if (!isCancelled && this.#host.countEvent("graphNodeFailed")) {
+      // Listeners get a copy, so that they cannot change what the graph sees.
+      const result = {
+        durationMs: this.#ctx.now() - item.since,
+        error: errorOf(failureOf(reason)),
+      };
+      this.#host.emit("graphNodeFailed", { ...this.#eventOf(item), ...result });
+    }
     item.state = isCancelled ? "cancelled" : "failed";
     item.error = isCancelled ? null : reason.message;
     item.since = this.#ctx.now();
@@ -396,6 +470,18 @@ export class Interpreter {
     item.state = "dead";
     this.#remove(item);
     this.#advance();
+  }
+}
+
+/** What a node may have returned, before it is validated. */
+type Returned = { readonly globalState?: { readonly next?: unknown } | null } | null | undefined;
+
+/** Never throws, because a listener must not change the run. The data of a flow node may be something that cannot be copied. */
+function copyForListener(data: unknown): unknown {
+  try {
+    return copyOf(data, "data");
+  } catch {
+    return undefined;
   }
 }
 

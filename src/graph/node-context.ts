@@ -1,10 +1,13 @@
 /** The contexts of graph nodes: a step or workflow context, extended with the graph's members. */
 import type { None } from "../api/messages.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
+import type { GraphHost } from "../workflow/execution/graph-host.ts";
 import type { Item } from "./interpreter.ts";
 
 /** The context of the workflow that runs a graph. */
-export type GraphRunContext = TypedWorkflowContext<unknown, None, None, None>;
+export type GraphRunContext = TypedWorkflowContext<unknown, None, None, None> & {
+  graphHost(): GraphHost;
+};
 
 type Calls = Readonly<Record<string, unknown>>;
 type AnyFunction = (...args: unknown[]) => unknown;
@@ -23,13 +26,14 @@ export function callsOf(item: Item, metadata: Readonly<Record<string, string>>):
   };
 }
 
-/** Returns the context extended with `calls`. Contexts of inner scopes are extended too. */
-export function withCalls(ctx: object, calls: Calls): object {
+/** Returns the context extended with `calls`. Contexts of inner scopes are extended too. `onMissing` gets each unknown name that is read. */
+export function withCalls(ctx: object, calls: Calls, onMissing?: (name: string) => void): object {
   return new Proxy(calls, {
     has: (_calls, name) => Reflect.has(calls, name) || Reflect.has(ctx, name),
     get: (_calls, name) => {
       if (Object.hasOwn(calls, name)) return Reflect.get(calls, name);
       const value: unknown = Reflect.get(ctx, name, ctx);
+      if (value === undefined && typeof name === "string" && !(name in ctx)) onMissing?.(name);
       if (typeof value !== "function") return value;
       // Methods of a class with private fields need the original object as `this`.
       return (...args: unknown[]): unknown =>

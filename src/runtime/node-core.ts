@@ -39,6 +39,8 @@ export interface ExecutionOptions {
   readonly maxResidentBytes?: number | undefined;
   /** Maximum number of steps that this node runs at a time. @defaultValue no limit */
   readonly stepConcurrency?: number | undefined;
+  /** Maximum concurrent executions of each graph node without a queue. @defaultValue no limit */
+  readonly graphNodeConcurrency?: number | undefined;
   /** Labels that steps can request with `runOn`. @defaultValue none */
   readonly labels?: readonly string[] | undefined;
   /** Placement of steps that may run on any node. Tests use "others" to run them all remotely. @defaultValue "any" */
@@ -315,6 +317,7 @@ export class NodeCore {
       userLogger: (options.userLogger ?? logger).child(names),
       settings: {
         ...execution,
+        graphEvents: this.events,
         foreignAwaitMs: FOREIGN_AWAIT_MS,
         payloadBytesMax: this.payloadBytesMax,
         turnBudgetMs: TURN_BUDGET_MS,

@@ -111,6 +111,12 @@ export interface RuntimeOptions {
   /** Maximum number of steps that this node runs at a time. Other steps wait or run on other nodes. @defaultValue no limit */
   stepConcurrency?: number | undefined;
   /**
+   * Maximum concurrent executions of each graph node, across all runs and cluster members. A node with a `queue` has that limit instead.
+   * The leader's value applies.
+   * @defaultValue no limit
+   */
+  graphNodeConcurrency?: number | undefined;
+  /**
    * Labels of this node, which steps can request with `runOn: { label }`, and which `cluster.info()` and member events show. Each node also has the label `node:` followed by its id.
    * @defaultValue none
    */
@@ -208,6 +214,7 @@ const KEYS = {
     "maxResidentRuns",
     "maxResidentBytes",
     "stepConcurrency",
+    "graphNodeConcurrency",
     "labels",
     "retention",
     "payloadBytesMax",
@@ -301,6 +308,10 @@ export function checkExecution(given: RuntimeOptions, isProduction: boolean): Ex
       given.stepConcurrency === undefined
         ? Infinity
         : checkCount("stepConcurrency", given.stepConcurrency, 1),
+    graphNodeConcurrency:
+      given.graphNodeConcurrency === undefined
+        ? undefined
+        : checkCount("graphNodeConcurrency", given.graphNodeConcurrency, 1),
     labels: checkLabels(given.labels),
     historyLimits: {
       historyEventsMax: checkCount("historyEventsMax", given.historyEventsMax ?? historyEventsMax),

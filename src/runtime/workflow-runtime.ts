@@ -165,7 +165,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   static async open(options?: RuntimeOptions): Promise<WorkflowRuntime> {
     const checked = checkOptions(options, process.env);
     for (const warning of checked.warnings) checked.logger.warn({ warning }, "check this option");
-    const registry = new Registry();
+    const registry = new Registry(checked.logger);
     for (const workflow of checked.workflows) registry.add(workflow);
     const random = new SeededRandom(randomSeed());
     const own = { ...checked, registry, random, ids: secureIds, scheduler: systemScheduler };

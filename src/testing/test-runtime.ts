@@ -41,6 +41,7 @@ export interface TestRuntimeOptions
     | "idleEviction"
     | "maxResidentRuns"
     | "maxResidentBytes"
+    | "graphNodeConcurrency"
     | "historyEventsMax"
     | "historyBytesMax"
     | "callTimeout"
@@ -68,6 +69,7 @@ const KEYS = {
     "idleEviction",
     "maxResidentRuns",
     "maxResidentBytes",
+    "graphNodeConcurrency",
     "historyEventsMax",
     "historyBytesMax",
     "callTimeout",
@@ -325,7 +327,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     // Imported lazily, so that it is not bundled into a file that production programs also load.
     const { openInlineCore } = await import("../runtime/inline-core.ts");
     const { options, clock, disk, steps, random, ids, logger, events, commands } = this.#parts;
-    const registry = new Registry();
+    const registry = new Registry(logger);
     for (const workflow of this.#workflows) registry.add(workflow);
     this.#instance.registry = registry;
     const opening = disk.open().then((backend) =>

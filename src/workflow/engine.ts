@@ -341,6 +341,10 @@ export class WorkflowEngine implements ExecutorHost {
     return (this.#slots.get(executor.run)?.closures ?? 0) > 0;
   }
 
+  graphCursorOf({ run }: RunExecutor): RunSlot | undefined {
+    return this.#slots.get(run);
+  }
+
   loggerOf(executor: RunExecutor): Logger {
     const { workflowId, runNumber, workflowName } = executor.run;
     return this.#userLogger.child({ workflowId, runNumber, workflowName });

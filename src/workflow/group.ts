@@ -497,16 +497,22 @@ function noClient(): never {
 }
 
 /** Events that are handled inside the group only. */
-type InternalListener = Pick<EngineListener, "outboxGrew" | "queueChanged" | "streamsGrew">;
+type InternalListener = Pick<
+  EngineListener,
+  "outboxGrew" | "queueChanged" | "streamsGrew" | "endedEarly"
+>;
 
 /** Routes those events to the parts that handle them. */
 function internalListener(
   parts: () => {
     readonly backgroundJobs: BackgroundJobs;
-    readonly calls: Pick<GroupCalls, "streams">;
+    readonly calls: Pick<GroupCalls, "streams" | "queries">;
   },
 ): InternalListener {
   return {
+    endedEarly: (run, cursor) => {
+      parts().calls.queries.emitLastGraphEvents(run, cursor);
+    },
     outboxGrew: () => {
       parts().backgroundJobs.checkOutbox();
     },

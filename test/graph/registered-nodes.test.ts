@@ -173,5 +173,5 @@ test("options that belong in defineGraph, a duplicate name and a node without ex
   }).toThrow(/registerNode: concurrency.*defineGraph/);
   expect(() => {
     graph.registerNode({ name: "none" } as never);
-  }).toThrow(/either execute or flow/);
+  }).toThrow(/exactly one of execute.*none of them/);
 });

@@ -452,6 +452,33 @@ runtime.graph.registerNode({
     nextNodes: [ctx.next("ValidateData", { threshold: 0.8 })],
   }),
 });
+// nodes without a context
+runtime.graph.registerNode({
+  name: "NoContext",
+  run: (state: { input: string }, config: { threshold: number }) => ({
+    update: { input: state.input + config.threshold },
+  }),
+  canStart: (state, config) => state.input.length > config.threshold,
+});
+defineGraph<DocState, DocNodes>({
+  name: "run",
+  version: 1,
+  nodes: {
+    extract: {
+      run: async (state, config) => {
+        is<typeof state, DocState>(true);
+        is<typeof config, { url: string }>(true);
+        return { nextNodes: [1, 2].map((page) => ({ nodeName: "ocr", config: { page } })) };
+      },
+      retry: { maximumAttempts: 2 },
+      compensate: (_step, { config }) => config.url,
+    },
+    // @ts-expect-error wrong config
+    ocr: { run: () => ({ nextNodes: [{ nodeName: "extract", config: { page: 1 } }] }) },
+    // @ts-expect-error run gets no context
+    publish: { run: (_ctx: object, _state: DocState, _config: undefined) => ({}) },
+  },
+});
 defineGraph<DocState, DocNodes>({
   name: "keys",
   version: 1,

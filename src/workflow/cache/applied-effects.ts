@@ -9,6 +9,7 @@ import { parseOperationKey } from "../../model/operation-key.ts";
 import { unreachable } from "../../util/assert.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Dispatcher } from "../dispatch/dispatcher.ts";
+import type { RunSlot } from "../dispatch/run-slot.ts";
 import type { AssignedSteps } from "../worker/assigned-steps.ts";
 import type { CachedRuns, RunSlots } from "./cached-runs.ts";
 import type { EngineListener, StepFailed } from "./engine-options.ts";
@@ -103,7 +104,10 @@ export class AppliedEffects {
     const slot = this.#slots.add(run, -1);
     const { command } = event;
     const forkedFrom = command.type === "RunStart" ? command.forkedFrom : undefined;
-    if (forkedFrom !== undefined) slot.freshFrom = firstOwn(forkedFrom);
+    if (forkedFrom !== undefined) {
+      slot.freshFrom = firstOwn(forkedFrom);
+      slot.knownThrough = slot.freshFrom - 1;
+    }
     // A fork already has a history, so it is hydrated like an existing run.
     const executor = forkedFrom === undefined ? this.#cachedRuns.start(slot) : null;
     if (executor !== null) {
@@ -153,6 +157,7 @@ export class AppliedEffects {
     this.#dispatcher.runEnded(effect, slot);
     this.#assigned?.runEnded(run, status);
     if (slot !== undefined) {
+      if (isBehind(slot, effect.event.seq - 1)) this.#listener.endedEarly?.(run, slot);
       this.#slots.remove(slot);
       this.#cachedRuns.ended(slot);
       slot.executor?.close(status, effect.event);
@@ -160,6 +165,12 @@ export class AppliedEffects {
     }
     this.#listener.runEnded(effect);
   }
+}
+
+/** Returns true if the run's function could, but has not yet, consumed the events through this seq. */
+function isBehind({ executor, knownThrough }: RunSlot, through: number): boolean {
+  if (executor === null) return knownThrough < through;
+  return executor.state !== "blocked" && (executor.consumedThrough < through || executor.isInTurn);
 }
 
 /** Returns the seq of a fork's first event that is not a copy. */

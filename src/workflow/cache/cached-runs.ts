@@ -6,6 +6,7 @@
  */
 import { WorkflowStuckError } from "../../errors/index.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
+import { heldAt } from "../../machine/queues.ts";
 import { encodeCommand } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodeRunEvents } from "../../model/run-record.ts";
@@ -394,6 +395,8 @@ export class RunSlots {
   add(run: ActiveRun, oldThrough: number = Infinity): RunSlot {
     const slot = new RunSlot(run);
     slot.oldThrough = oldThrough;
+    // The function of a paused run has not seen the events after the pause.
+    if (oldThrough >= 0) slot.knownThrough = Math.min(oldThrough, heldAt(run) ?? run.lastSeq);
     this.#byWorkflowId.set(run.workflowId, slot);
     return slot;
   }

@@ -14,6 +14,7 @@ import type { Proposals } from "../dispatch/proposals.ts";
 import type { StepDependencies } from "../dispatch/step-link.ts";
 import type { StepCalls } from "../dispatch/step-run.ts";
 import type { ExecutorSettings } from "../execution/executor.ts";
+import type { GraphEventCursor } from "../execution/graph-host.ts";
 import type { GroupTimes } from "../execution/group-times.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
@@ -35,6 +36,8 @@ export interface EngineListener {
   /** An event was appended to the history of a run that continues. */
   eventAppended(run: ActiveRun, event: RunEvent): void;
   runEnded(ended: RunEndedEffect): void;
+  /** A run has ended before its function here had consumed the other events. */
+  endedEarly?(run: ActiveRun, cursor: GraphEventCursor): void;
   runBlocked(run: ActiveRun, error: Error): void;
   /** Ended runs have left work in the outbox that affects other runs. */
   outboxGrew(): void;

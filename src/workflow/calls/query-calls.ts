@@ -12,19 +12,23 @@ import {
   WorkflowNotRegisteredError,
 } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
+import type { ActiveRun } from "../../machine/effects.ts";
 import type { RunView } from "../../machine/machine.ts";
 import type { Failure } from "../../model/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import { failureFromWire, failureToWire } from "../../model/failure-wire.ts";
 import type { RunEvent } from "../../model/history-event.ts";
+import { GRAPH_VENDOR } from "../../model/names.ts";
 import { isPublished } from "../../model/published.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire.ts";
+import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { QueryResult } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
-import { asActive, EndedRuns } from "../execution/ended-runs.ts";
+import { asActive, EndedRuns, ReplayedRun } from "../execution/ended-runs.ts";
 import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
+import { type GraphEventCursor, hasGraphListener } from "../execution/graph-host.ts";
 import { answerQuery, QUERY_NEXT_RUN, type Question } from "../execution/queries.ts";
 import type { Registry } from "../execution/registry.ts";
 import type { RunGuard } from "../execution/run-guard.ts";
@@ -49,6 +53,7 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
   };
   readonly settings: ExecutorSettings;
   readonly guard: RunGuard;
+  readonly logger: Logger;
   /** Used only to report its size. @defaultValue none */
   readonly dataDir?: string | undefined;
   /** Returns the highest log index known here to be committed. @defaultValue the applied index */
@@ -66,6 +71,8 @@ export class QueryCalls {
   readonly #options: QueryCallsOptions;
   readonly #endedRuns: EndedRuns;
   readonly #others: RemoteQueries;
+  /** Ended graphs are replayed one at a time, in the order of their ends. */
+  #graphReplays: Promise<void> = Promise.resolve();
   #isClosed = false;
   readonly #openedAt: number;
 
@@ -163,6 +170,34 @@ export class QueryCalls {
     });
   }
 
+  /** Emits the remaining events of a graph that ended before its function here had caught up. Does nothing without a listener. */
+  emitLastGraphEvents(run: ActiveRun, cursor: GraphEventCursor): void {
+    const { registry, settings, host, logger } = this.#options;
+    const definition = registry.get(run.workflowName, run.workflowVersion);
+    if (definition?.input?.["~standard"].vendor !== GRAPH_VENDOR) return;
+    if (settings.graphEvents === undefined || !hasGraphListener(settings.graphEvents)) return;
+    const name = { workflowId: run.workflowId, runNumber: run.runNumber };
+    const { knownThrough, graphEventCount } = cursor;
+    const replay = async (): Promise<void> => {
+      await host.loaded();
+      const ended = foundRun(host.machine, name);
+      const events = untilLastPause(await this.#eventsBeforeEnd(ended));
+      if (this.#isClosed) return;
+      const replayed = new ReplayedRun({
+        ...this.#options,
+        settings: { ...settings, verifyDeterminism: "off" },
+        run: asActive(ended),
+        definition,
+        graphCursor: { knownThrough, graphEventCount },
+      });
+      await replayed.feed(events).finally(() => replayed.close());
+    };
+    this.#graphReplays = this.#graphReplays.then(replay).catch((error: unknown) => {
+      if (this.#isClosed) return;
+      logger.warn({ ...name, err: error }, "the last events of a graph could not be emitted");
+    });
+  }
+
   /** Releases the cached ended runs. */
   close(): void {
     this.#isClosed = true;
@@ -207,6 +242,12 @@ export class QueryCalls {
     }
     return all.slice(0, -1);
   }
+}
+
+/** Returns the events that a function gets: none after a pause that was never resumed. */
+function untilLastPause(events: readonly RunEvent[]): readonly RunEvent[] {
+  const last = events.findLast(({ command }) => ["Pause", "Resume"].includes(command.type));
+  return last?.command.type === "Pause" ? events.slice(0, last.seq + 1) : events;
 }
 
 // Maximum number of queries in flight from this node to others; the rest are queued. A node that is flooded with queries would be late

@@ -43,6 +43,10 @@ export class RunSlot {
    * the state.
    */
   oldThrough: number = Infinity;
+  /** Seq of the last event that is not new to this node, or that a fork has copied. A graph emits no events up to it. */
+  knownThrough = -1;
+  /** Number of graph events that executors of the run have reached here. */
+  graphEventCount = 0;
   /** This node's term in which the history was last read; null if it was not leading then. */
   hydratedIn: number | null = null;
   /** While the run is reloaded for an event: that event's seq. What the function logs from there on is not a replay. */

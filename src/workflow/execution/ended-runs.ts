@@ -10,6 +10,7 @@ import { type Logger, silentLogger } from "../../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { RunExecutor } from "./executor.ts";
 import type { ExecutorHost, ExecutorSettings } from "./executor-host.ts";
+import type { GraphEventCursor } from "./graph-host.ts";
 import type { RegisteredWorkflow } from "./registry.ts";
 import { watchRejections } from "./rejection-watch.ts";
 import { isRunEnding } from "./run-ending.ts";
@@ -176,6 +177,8 @@ interface ReplayOptions {
   readonly settings: ExecutorSettings;
   readonly scheduler: Scheduler;
   readonly guard: RunGuard;
+  /** If set, a graph emits the events after it. @defaultValue it emits none */
+  readonly graphCursor?: GraphEventCursor | undefined;
 }
 
 const TURN_BUDGET_MS = 5;
@@ -193,11 +196,13 @@ export class ReplayedRun implements ExecutorHost {
   readonly #turns: TurnQueue;
   readonly #delays = new Set<TimerHandle>();
   readonly #stopWatching: () => void;
+  readonly #graphCursor: GraphEventCursor | undefined;
   #through = 0;
   #settled: () => void = () => {};
   #failed: (error: unknown) => void = () => {};
 
-  constructor({ run, definition, settings, scheduler, guard }: ReplayOptions) {
+  constructor({ run, definition, settings, scheduler, guard, graphCursor }: ReplayOptions) {
+    this.#graphCursor = graphCursor;
     this.settings = settings;
     this.#scheduler = scheduler;
     this.#turns = new TurnQueue({
@@ -272,6 +277,10 @@ export class ReplayedRun implements ExecutorHost {
 
   loggerOf(): Logger {
     return silentLogger;
+  }
+
+  graphCursorOf(): GraphEventCursor | undefined {
+    return this.#graphCursor;
   }
 
   hasClosures(): boolean {

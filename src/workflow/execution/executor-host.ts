@@ -5,6 +5,7 @@ import type { AnyWorkflowFn } from "../../api/definition.ts";
 import type { ActiveRun } from "../../machine/effects.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { RunExecutor } from "./executor.ts";
+import type { GraphEventCursor, GraphEventSink } from "./graph-host.ts";
 import type { Operation, OperationOptions } from "./operation.ts";
 import type { StepOptionsReader } from "./step-options.ts";
 import type { DeterminismMismatch } from "./verification.ts";
@@ -19,6 +20,10 @@ export interface ExecutorSettings {
   readonly verifyDeterminism: "always" | "sampled" | "off";
   /** @defaultValue none */
   readonly interceptStep?: StepInterceptor | undefined;
+  /** Maximum concurrent executions of each graph node without a queue. @defaultValue no limit */
+  readonly graphNodeConcurrency?: number | undefined;
+  /** Receives the events of graph nodes. @defaultValue none */
+  readonly graphEvents?: GraphEventSink | undefined;
 }
 
 /** A warning about a run, for the operator. */
@@ -58,6 +63,8 @@ export interface ExecutorHost {
   loggerOf(executor: RunExecutor): Logger;
   /** True while a step's function of this run is running on this node. */
   hasClosures(executor: RunExecutor): boolean;
+  /** Returns this node's position in the events of a graph run; undefined if the executor must emit none. */
+  graphCursorOf?(executor: RunExecutor): GraphEventCursor | undefined;
   /** Calls back after `delayMs`, as a macrotask. */
   delay(callback: () => void, delayMs: number): void;
 }

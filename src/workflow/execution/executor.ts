@@ -25,6 +25,7 @@ import {
   intercepted,
 } from "./executor-host.ts";
 import { FunctionCall } from "./function-call.ts";
+import { GraphHost } from "./graph-host.ts";
 import { NEVER, Operation, type OperationOptions } from "./operation.ts";
 import { Patches } from "./patches.ts";
 import { trackListeners } from "./promise-listeners.ts";
@@ -400,6 +401,11 @@ export class RunExecutor implements TurnTaker {
       this.block(toError(error));
       return NEVER;
     }
+  }
+
+  /** Creates the host for the interpreter of a graph. */
+  graphHost(): GraphHost {
+    return new GraphHost(this, this.#host.graphCursorOf?.(this) ?? null);
   }
 
   /** Ends a scope and removes its handlers. */

@@ -13,6 +13,7 @@ import {
   publishedBytesOf,
 } from "../../model/published.ts";
 import type { QueueLimits } from "../../model/queue-commands.ts";
+import { type Logger, silentLogger } from "../../util/logger.ts";
 import { checkStepOptions, StepOptionsReader } from "./step-options.ts";
 
 /** A definition with its function. */
@@ -34,6 +35,12 @@ export class Registry {
   readonly #queues = new Map<string, NamedQueue>();
   #published: readonly PublishedWorkflow[] | null = null;
   #publishedBytes = 0;
+  readonly #logger: Logger;
+
+  /** `logger` receives the warnings of definitions. */
+  constructor(logger: Logger = silentLogger) {
+    this.#logger = logger;
+  }
 
   /**
    * Adds a definition.
@@ -68,6 +75,9 @@ export class Registry {
     const registered: RegisteredWorkflow = { name, version, ...details, steps };
     versions.set(version, registered);
     this.#byName.set(name, versions);
+    for (const warning of details.warnings ?? []) {
+      this.#logger.warn({ workflowName: name, warning }, "check this definition");
+    }
     return registered;
   }
 

@@ -34,6 +34,7 @@ import type { Logger } from "../../util/logger.ts";
 import { catchRejection } from "../../util/thenable.ts";
 import { setAttributes } from "./attributes.ts";
 import type { RunExecutor } from "./executor.ts";
+import type { GraphHost } from "./graph-host.ts";
 import { makePromise, rejectOther, resolveOther } from "./promises.ts";
 import { handleQueries } from "./queries.ts";
 import { openVariable } from "./replicated-var.ts";
@@ -261,6 +262,11 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
 
   get scheduledTime(): number | null {
     return this.#executor.call.scheduledTime;
+  }
+
+  /** Only the interpreter of graphs calls it, once. */
+  graphHost(): GraphHost {
+    return this.#executor.graphHost();
   }
 
   /** Starts a child by workflow name for a scheduled time. Only the built-in schedule workflow calls it. */
