@@ -1,5 +1,5 @@
 /**
- * Graph nodes registered one by one: a class with a name and `execute`. A run names its first state and
+ * Graph nodes registered one by one: a class with a name and `execute`, or `run` if it needs no context. A run names its first state and
  * its first nodes, and ends when no node follows.
  *
  *   npx tsx examples/05-graph.ts
@@ -12,7 +12,6 @@ import { type GraphNodeContext, WorkflowRuntime } from "raftwork";
 interface State {
   readonly input: string;
   readonly result?: string;
-  readonly length?: number;
 }
 
 class Processor {
@@ -29,8 +28,10 @@ const runtime = await WorkflowRuntime.open({ dataDir });
 runtime.graph.registerNode(new Processor());
 runtime.graph.registerNode({
   name: "counter",
-  execute: (_ctx, { result = "" }: State) => ({ update: { length: result.length } }),
+  run: ({ result = "" }: State) => ({ data: result.length }),
 });
+console.log(`nodes: ${runtime.graph.listNodes().join(", ")}`);
+runtime.events.on("graphNodeCompleted", ({ id }) => console.log(`completed: ${id}`));
 
 const run = await runtime.graph.startWorkflow<State>({
   workflowId: "my-workflow-001",
@@ -42,7 +43,7 @@ await run.waitForCompletion();
 const { status, state, executed } = await run.getStatus();
 console.log(`status: ${status}`);
 console.log(`executed: ${executed.map(({ nodeName }) => nodeName).join(", ")}`);
-console.log(`result: ${state.result} (${state.length} characters)`);
+console.log(`result: ${state.result} (${String(executed[1]?.data)} characters)`);
 
 await runtime.close();
 await rm(dataDir, { recursive: true, force: true });

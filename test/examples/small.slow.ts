@@ -33,6 +33,8 @@ test("03: the fan-out counts every document and keeps their order", async () => 
 
 test("05: individually registered graph nodes run in sequence", async () => {
   const output = await example("05-graph.ts");
+  expect(output).toContain("nodes: counter, processor");
+  expect(output).toContain("completed: processor#0\ncompleted: counter#0");
   expect(output).toContain("executed: processor, counter");
   expect(output).toContain("result: processed: Hello, World! (24 characters)");
 });
