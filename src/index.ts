@@ -62,6 +62,7 @@ export type {
   OverlapPolicy,
   PageOptions,
   PendingOperation,
+  ReadOptions,
   RunDescription,
   RunFilter,
   RunPage,

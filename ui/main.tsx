@@ -3,7 +3,7 @@ import { effect } from "@preact/signals";
 import { render } from "preact";
 import { useEffect } from "preact/hooks";
 import { address, follow, linkTo } from "./app/address.ts";
-import { slowReads } from "./app/api.ts";
+import { hasQuorum, READ_ONLY, slowReads } from "./app/api.ts";
 import { areShortcutsShown, listenToKeys } from "./app/keys.ts";
 import { connect, connection, isSignedOut, me, signOut } from "./app/live.ts";
 import { ShortcutsDialog } from "./app/shortcuts-dialog.tsx";
@@ -20,11 +20,17 @@ const PAGES = [
   ["cluster", "Cluster"],
 ] as const;
 
-const CONNECTIONS = { connecting: "Connecting", live: "Live", lost: "Reconnecting" } as const;
+const CONNECTIONS = {
+  connecting: "Connecting",
+  live: "Live",
+  lost: "Reconnecting",
+  stale: "Read-only",
+} as const;
 
 function Bar() {
   const { page } = address.value;
   const isSlow = slowReads.value > 0 && connection.value !== "lost";
+  const isStale = !hasQuorum.value && connection.value === "live";
   return (
     <header class="bar">
       <a class="brand" href="./">
@@ -49,12 +55,21 @@ function Bar() {
           Sign out {me.value.name}
         </button>
       )}
-      <span class={`connection ${isSlow ? "lost" : connection.value}`} role="status">
+      <span class={`connection ${isSlow || isStale ? "lost" : connection.value}`} role="status">
         {isSlow
           ? `${me.value?.nodeId ?? "The node"} is responding slowly`
-          : CONNECTIONS[connection.value]}
+          : CONNECTIONS[isStale ? "stale" : connection.value]}
       </span>
     </header>
+  );
+}
+
+function NoQuorum() {
+  return (
+    <p class="no-quorum" role="alert">
+      <strong>No quorum: this data may be stale.</strong> It is the local state of{" "}
+      {me.value?.nodeId ?? "this node"}. {READ_ONLY}
+    </p>
   );
 }
 
@@ -76,6 +91,7 @@ function App() {
   return (
     <>
       <Bar />
+      {!hasQuorum.value && <NoQuorum />}
       {page === "runs" && <RunsPage />}
       {page === "workflows" && <WorkflowsPage />}
       {page === "cluster" && <ClusterPage />}

@@ -8,7 +8,7 @@ import type {
   UpdatesOf,
   WorkflowDefinition,
 } from "./definition.ts";
-import type { LookCounts, PageOptions, RunFilter, RunPage } from "./description.ts";
+import type { LookCounts, PageOptions, ReadOptions, RunFilter, RunPage } from "./description.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "./messages.ts";
 import type { CommandBroadcast, CommandOutcome } from "./node-commands.ts";
 import type { WorkflowQueue } from "./queue-handle.ts";
@@ -123,8 +123,7 @@ export interface WorkflowClient extends ScheduleCalls {
     options?: { runNumber?: number | undefined },
   ): RunOf<W>;
   /**
-   * Lists runs, the newest first. Reflects everything that was acknowledged before the call. Runs that start while you page through the
-   * list do not move others to another page.
+   * Lists runs, the newest first. Runs that start while you page through the list do not move others to another page.
    * @throws {InvalidArgumentError} for an unknown key, a value out of range, or a cursor of another filter.
    *
    * @example
@@ -147,8 +146,8 @@ export interface WorkflowClient extends ScheduleCalls {
    * console.log(open, byStage); // 12 { packed: 9, sent: 3 }
    * ```
    */
-  countRuns(filter?: RunFilter): Promise<number>;
-  countRuns(filter: RunFilter | undefined, options: CountOptions): Promise<RunCounts>;
+  countRuns(filter?: RunFilter, options?: ReadOptions & { by?: undefined }): Promise<number>;
+  countRuns(filter: RunFilter | undefined, options: CountOptions & ReadOptions): Promise<RunCounts>;
   /**
    * Applies an action, such as cancel, terminate, pause, resume, retry, signal or fork, to each run that matches a filter, by default to
    * 32 at a time. A failure for one run does not stop the others. Runs that start during the call are not included. Repeating the call is
@@ -181,7 +180,7 @@ export interface WorkflowClient extends ScheduleCalls {
    * if (all > 0) console.log(`${all} runs need a look, ${failed} of them have failed`);
    * ```
    */
-  countNeedsLook(): Promise<LookCounts>;
+  countNeedsLook(options?: ReadOptions): Promise<LookCounts>;
   /**
    * Returns a handle on a queue of runs (`defineQueue`, `queue` of a workflow), to pause it, change its limits, or see how many runs are
    * waiting.

@@ -158,8 +158,18 @@ export interface RunFilter {
 /** Number of runs that need attention, in total and per reason. */
 export type LookCounts = Readonly<Record<LookReason | "all", number>>;
 
+/** Options of every read. */
+export interface ReadOptions {
+  /**
+   * `linearizable` reflects everything that was acknowledged before the call, and needs a quorum. `local` reads this node's state, which
+   * may be stale, and works without a quorum.
+   * @defaultValue "linearizable"
+   */
+  consistency?: "linearizable" | "local" | undefined;
+}
+
 /** Selects one page of a listing. */
-export interface PageOptions {
+export interface PageOptions extends ReadOptions {
   /** Runs per page, from 1 to 1000. @defaultValue 100 */
   limit?: number | undefined;
   /** `nextCursor` of the previous page, with the same filter. @defaultValue the first page */

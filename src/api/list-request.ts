@@ -36,7 +36,9 @@ export function listRequest(
   page: PageOptions | undefined,
 ): RunQuery {
   const wanted = runConditions("listRuns", filter);
-  const { limit, cursor } = optionsObject("listRuns: page", page, { known: ["limit", "cursor"] });
+  const { limit, cursor } = optionsObject("listRuns: page", page, {
+    known: ["limit", "cursor", "consistency"],
+  });
   return { ...wanted, limit: checkLimit(limit), cursor: checkCursor(cursor) };
 }
 
@@ -228,9 +230,11 @@ function checkPrefix(field: string, prefix: unknown): string {
 }
 
 /** Returns the field by which counts are grouped. @throws {InvalidArgumentError} */
-export function countBy(options: CountOptions | undefined): CountBy {
-  const { by } = optionsObject<Partial<CountOptions>>("countRuns: options", options, {
-    known: ["by"],
+export function countBy(
+  options: { readonly by?: CountOptions["by"] | undefined } | undefined,
+): CountBy {
+  const { by } = optionsObject("countRuns: options", options, {
+    known: ["by", "consistency"],
   });
   if (by === undefined) return null;
   if (by === "status" || by === "workflowName") return by;

@@ -2,9 +2,9 @@
 import { assertWellFormed } from "../model/names.ts";
 import { optionsObject } from "./options.ts";
 import { checkLimits, type QueueLimitOptions, shownLimits } from "./queue.ts";
-import type { CallOptions } from "./run.ts";
+import type { CallOptions, DescribeOptions } from "./run.ts";
 import type { CallBounds, QueueChange, WorkflowService } from "./service.ts";
-import { callBounds } from "./start-request.ts";
+import { callBounds, readBounds } from "./start-request.ts";
 
 /** Run counts for one key of a queue. */
 export interface QueueKeyDescription {
@@ -56,14 +56,14 @@ export interface WorkflowQueue {
    */
   update(limits: QueueLimitOptions | null, options?: CallOptions): Promise<void>;
   /**
-   * Returns the status of the queue. Reflects everything that was acknowledged before the call.
+   * Returns the status of the queue.
    *
    * @example
    * ```ts
    * const { waiting, running } = await runtime.getQueue("mail").describe();
    * ```
    */
-  describe(options?: CallOptions): Promise<QueueDescription>;
+  describe(options?: DescribeOptions): Promise<QueueDescription>;
 }
 
 export interface QueueDependencies {
@@ -97,8 +97,10 @@ export class QueueHandle implements WorkflowQueue {
     await this.#set(call, { limits: checked }, options);
   }
 
-  async describe(options?: CallOptions): Promise<QueueDescription> {
-    const bounds = this.#bounds("queue.describe", options);
+  async describe(options?: DescribeOptions): Promise<QueueDescription> {
+    const known = ["consistency", "callTimeout", "abortSignal"];
+    const given = optionsObject("queue.describe", options, { known });
+    const bounds = readBounds("queue.describe", given, this.#dependencies.callTimeoutMs);
     const { limits, keys, ...rest } = await this.#dependencies.service.describeQueue(
       this.name,
       bounds,

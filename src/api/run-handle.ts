@@ -16,10 +16,10 @@ import type { StreamRowPart } from "../model/stream-commands.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import type { DefinitionDetails } from "./definition.ts";
-import type { HistoryEvent, JsonObject, RunDescription } from "./description.ts";
+import type { HistoryEvent, JsonObject, ReadOptions, RunDescription } from "./description.ts";
 import { historyEvent } from "./history-view.ts";
 import { messageInput, signalRequest } from "./message-requests.ts";
-import { checkFlag, describeValue, oneOf, optionsObject } from "./options.ts";
+import { checkFlag, describeValue, optionsObject } from "./options.ts";
 import {
   type CallOptions,
   type DescribeOptions,
@@ -37,7 +37,7 @@ import type {
   StartedUpdate,
   WorkflowService,
 } from "./service.ts";
-import { callBounds, checkedSignal } from "./start-request.ts";
+import { callBounds, checkedSignal, readBounds } from "./start-request.ts";
 import type { StreamOptions, StreamPart } from "./streams.ts";
 
 /** Shared by all handles of a client. */
@@ -118,10 +118,20 @@ export class RunHandle {
     await service.signal(this.#target, request, this.#bounds("signal", {}));
   }
 
-  async query(name: string, ...given: readonly unknown[]): Promise<unknown> {
-    const { service, payloadBytesMax } = this.#dependencies;
+  query(name: string, ...given: readonly unknown[]): Promise<unknown> {
+    return this.queryWith({}, name, ...given);
+  }
+
+  /** @internal `query` with a consistency, for schedules and the HTTP API. */
+  async queryWith(
+    options: ReadOptions,
+    name: string,
+    ...given: readonly unknown[]
+  ): Promise<unknown> {
+    const { service, payloadBytesMax, callTimeoutMs } = this.#dependencies;
+    const bounds = readBounds("query", options, callTimeoutMs);
     const input = messageInput("query", name, { given, limitBytes: payloadBytesMax });
-    const answer = await service.query(this.#target, { name, input }, this.#bounds("query", {}));
+    const answer = await service.query(this.#target, { name, input }, bounds);
     return decodePayload(answer, `answer of query ${JSON.stringify(name)}`);
   }
 
@@ -187,11 +197,9 @@ export class RunHandle {
     const given = optionsObject("describe", options, {
       known: ["consistency", "callTimeout", "abortSignal"],
     });
-    const consistency = oneOf("describe.consistency", given.consistency, ["linearizable", "local"]);
-    const { summary, ...details } = await this.#dependencies.service.describe(this.#target, {
-      ...this.#bounds("describe", given),
-      isLocal: consistency === "local",
-    });
+    const { service, callTimeoutMs } = this.#dependencies;
+    const bounds = readBounds("describe", given, callTimeoutMs);
+    const { summary, ...details } = await service.describe(this.#target, bounds);
     const values: [string, unknown][] = [];
     for (const [name, payload] of details.variables)
       values.push([name, decodePayload(payload, name)]);
@@ -206,11 +214,11 @@ export class RunHandle {
 
   async *history(options?: HistoryOptions): AsyncGenerator<HistoryEvent, void, undefined> {
     const given = optionsObject("history", options, {
-      known: ["from", "follow", "callTimeout", "abortSignal"],
+      known: ["from", "follow", "consistency", "callTimeout", "abortSignal"],
     });
     let from = offsetFrom("history.from", given.from);
     const wait = checkFlag("history.follow", given.follow);
-    const bounds = this.#bounds("history", given);
+    const bounds = readBounds("history", given, this.#dependencies.callTimeoutMs);
     let target: RunTarget = this.#target;
     const { workflowId, workflowName } = this.#target;
     let runId: Uint8Array | null = null;
@@ -262,10 +270,7 @@ export class RunHandle {
 
   /** Reads the run's workflow name and version from the cluster, for a run that this node does not know yet. */
   async #fetchWorkflow(bounds: CallBounds): Promise<{ name: string; version: number }> {
-    const { summary } = await this.#dependencies.service.describe(this.#target, {
-      ...bounds,
-      isLocal: false,
-    });
+    const { summary } = await this.#dependencies.service.describe(this.#target, bounds);
     return { name: summary.workflowName, version: summary.workflowVersion };
   }
 
@@ -304,18 +309,19 @@ async function* readStream<T>(
   source: StreamSource,
 ): AsyncGenerator<StreamPart<T>, void, undefined> {
   assertWellFormed(name, "stream: name");
-  const known = ["from", "follow", "abortSignal"];
-  const { abortSignal, follow, ...given } = optionsObject("stream", options, { known });
+  const known = ["from", "follow", "consistency", "abortSignal"];
+  const { follow, ...given } = optionsObject("stream", options, { known });
   let from = offsetFrom("stream.from", given.from);
   const wait = follow === undefined || checkFlag("stream.follow", follow);
-  const bounds = callBounds("stream", { abortSignal }, source.callTimeoutMs);
+  let bounds = readBounds("stream", given, source.callTimeoutMs);
   let { target } = source;
   const { workflowId, workflowName } = target;
   let runId: Uint8Array | null = null;
   for (;;) {
-    // Only the first read must be linearizable; later ones can be local.
-    const request = { name, from, wait, isLocal: runId !== null };
+    const request = { name, from, wait };
     const { parts, isLast, ...found } = await source.service.stream(target, request, bounds);
+    // Only the first read must be linearizable; later ones can be local.
+    bounds = { ...bounds, isLocal: true };
     // Pin this run, even if it continues as new or another run starts under its workflow id.
     const { runNumber } = found;
     target = { workflowId, runNumber, workflowName };

@@ -10,7 +10,7 @@ import {
   type SignalsOf,
   type UpdatesOf,
 } from "./definition.ts";
-import type { HistoryEvent, JsonObject, RunDescription } from "./description.ts";
+import type { HistoryEvent, JsonObject, ReadOptions, RunDescription } from "./description.ts";
 import type {
   AnswerOfFn,
   FnNamed,
@@ -143,17 +143,11 @@ export type StartUpdateArgs<Input extends readonly unknown[]> = Input extends re
     ? [options?: StartUpdateOptions<Input[0]>]
     : [options: StartUpdateOptions<Input[0]> & { input: Input[0] }];
 
-/** Options for describing a run. */
-export interface DescribeOptions extends CallOptions {
-  /**
-   * `linearizable` reflects everything that was acknowledged before the call; `local` reads this node's state, which may be stale.
-   * @defaultValue "linearizable"
-   */
-  consistency?: "linearizable" | "local" | undefined;
-}
+/** Options for describing a run or a queue. */
+export interface DescribeOptions extends CallOptions, ReadOptions {}
 
 /** Selects a part of a history. */
-export interface HistoryOptions extends CallOptions {
+export interface HistoryOptions extends CallOptions, ReadOptions {
   /** Index of the first event. @defaultValue 0 */
   from?: number | undefined;
   /** If true, waits for further events until the run has ended. @defaultValue false */

@@ -2,7 +2,12 @@
 import type { Duration } from "../util/duration.ts";
 import type { KnownName, Named } from "./client.ts";
 import type { AnyWorkflow, InputOf } from "./definition.ts";
-import type { OverlapPolicy, PageOptions, ScheduleDescription } from "./description.ts";
+import type {
+  OverlapPolicy,
+  PageOptions,
+  ReadOptions,
+  ScheduleDescription,
+} from "./description.ts";
 import type { RunOf, StartOptions, WorkflowRun } from "./run.ts";
 
 /** When and how a schedule starts runs. Either `cron` or `every` is required. */
@@ -133,7 +138,7 @@ export interface Schedule<Run = WorkflowRun, Input = unknown> {
    * const { nextTimes } = await runtime.getSchedule("daily").describe();
    * ```
    */
-  describe(): Promise<ScheduleDescription>;
+  describe(options?: ReadOptions): Promise<ScheduleDescription>;
   /**
    * Deletes the schedule. Runs in progress continue.
    *

@@ -17,6 +17,12 @@ export interface CallBounds {
   readonly abortSignal: AbortSignal | undefined;
 }
 
+/** Bounds and consistency of a read. */
+export interface ReadBounds extends CallBounds {
+  /** If true, reads this node's state, which may be stale. @defaultValue false */
+  readonly isLocal?: boolean | undefined;
+}
+
 /** One start call. */
 export interface StartRequest {
   readonly workflowId: string;
@@ -160,8 +166,6 @@ export interface StreamRequest {
   readonly from: number;
   /** If the run is open and has no parts from `from` on: true waits for more, false returns none. */
   readonly wait: boolean;
-  /** If true, reads this node's state, which may be stale. */
-  readonly isLocal: boolean;
 }
 
 /** Consecutive parts of a stream. */
@@ -236,7 +240,7 @@ export interface WorkflowService {
   /** @throws {WorkflowNotFoundError} */
   resume(target: RunTarget, bounds: CallBounds): Promise<void>;
   /** Resolves with the encoded result. @throws {WorkflowNotFoundError} @throws {HandlerNotFoundError} @throws {QueryFailedError} */
-  query(target: RunTarget, request: QueryRequest, bounds: CallBounds): Promise<Uint8Array>;
+  query(target: RunTarget, request: QueryRequest, bounds: ReadBounds): Promise<Uint8Array>;
   /**
    * Resolves when the run has accepted the update. @throws {WorkflowNotFoundError} @throws {HandlerNotFoundError} @throws
    * {UpdateRefusedError} @throws {RunEndedError}
@@ -254,22 +258,22 @@ export interface WorkflowService {
    */
   settlePromise(promiseId: string, outcome: Outcome, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
-  describe(target: RunTarget, bounds: CallBounds & { isLocal: boolean }): Promise<DescribedRun>;
+  describe(target: RunTarget, bounds: ReadBounds): Promise<DescribedRun>;
   /** Retries steps that wait for a retry, and the run if it is blocked on the node that gets the call. @throws {WorkflowNotFoundError} */
   retry(target: RunTarget, bounds: CallBounds): Promise<void>;
   /** @throws {WorkflowNotFoundError} */
-  events(target: RunTarget, request: EventsRequest, bounds: CallBounds): Promise<EventsAnswer>;
+  events(target: RunTarget, request: EventsRequest, bounds: ReadBounds): Promise<EventsAnswer>;
   /** @throws {WorkflowNotFoundError} */
-  stream(target: RunTarget, request: StreamRequest, bounds: CallBounds): Promise<StreamAnswer>;
-  list(request: RunQuery, bounds: CallBounds): Promise<ListAnswer>;
+  stream(target: RunTarget, request: StreamRequest, bounds: ReadBounds): Promise<StreamAnswer>;
+  list(request: RunQuery, bounds: ReadBounds): Promise<ListAnswer>;
   /** Returns the number of runs per group. */
-  count(request: CountRequest, bounds: CallBounds): Promise<ReadonlyMap<string, number>>;
+  count(request: CountRequest, bounds: ReadBounds): Promise<ReadonlyMap<string, number>>;
   /** Counts the runs that need attention. */
-  countNeedsLook(bounds: CallBounds): Promise<LookCounts>;
+  countNeedsLook(bounds: ReadBounds): Promise<LookCounts>;
   /** Pauses or resumes a queue, or changes its limits. */
   setQueue(change: QueueChange, bounds: CallBounds): Promise<void>;
   /** Returns the status of a queue. An unknown queue is reported as empty. */
-  describeQueue(name: string, bounds: CallBounds): Promise<DescribedQueue>;
+  describeQueue(name: string, bounds: ReadBounds): Promise<DescribedQueue>;
   /** Returns the log clock, in ms since 1970. */
   now(): number;
   /** Returns the workflow name and version of a run; undefined if this node does not know the run. */

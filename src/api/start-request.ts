@@ -11,8 +11,8 @@ import type { WorkflowClient } from "./client.ts";
 import { checkVersion, type DefinitionDetails } from "./definition.ts";
 import type { SignalInput } from "./message-requests.ts";
 import { describeValue, oneOf, optionsObject } from "./options.ts";
-import type { CallOptions, StartOptions } from "./run.ts";
-import type { CallBounds, SignalRequest, StartRequest } from "./service.ts";
+import type { CallOptions, DescribeOptions, StartOptions } from "./run.ts";
+import type { CallBounds, ReadBounds, SignalRequest, StartRequest } from "./service.ts";
 import { withValidated } from "./standard-schema.ts";
 
 /** Start options that control when the run starts executing. */
@@ -277,6 +277,12 @@ export function callBounds(call: string, options: CallOptions, fallbackMs: numbe
         : checkCallTimeout(parseTimeLeft(callTimeout, `${call}.callTimeout`), call),
     abortSignal: checkedSignal(`${call}.abortSignal`, abortSignal),
   };
+}
+
+/** Like {@link callBounds}, with the consistency of a read. @throws {InvalidArgumentError} */
+export function readBounds(call: string, options: DescribeOptions, fallbackMs: number): ReadBounds {
+  const consistency = oneOf(`${call}.consistency`, options.consistency, ["linearizable", "local"]);
+  return { ...callBounds(call, options, fallbackMs), isLocal: consistency === "local" };
 }
 
 /** @throws {InvalidArgumentError} if the timeout is longer than the deduplication window of request ids. */

@@ -1,4 +1,5 @@
 /** Streams: output that steps publish while they run, and the options for reading it. This file has types only. */
+import type { ReadOptions } from "./description.ts";
 
 /** Writes to one stream of a run. */
 export interface StreamWriter<T = unknown> {
@@ -34,7 +35,7 @@ export type StreamPart<T = unknown> =
   | { readonly type: "reset"; readonly offset: number; readonly step: string };
 
 /** Selects a part of a stream. */
-export interface StreamOptions {
+export interface StreamOptions extends ReadOptions {
   /** Offset of the first part. @defaultValue 0 */
   from?: number | undefined;
   /** If true, reads until the run has ended. If false, stops at the current end of the stream. @defaultValue true */

@@ -10,6 +10,8 @@ import { type AddressFlags, type ServerAddresses, serverAddresses } from "./serv
 /** Flags of every command that calls a server. */
 export interface ServerFlags extends AddressFlags {
   readonly tokenFile?: string | undefined;
+  /** Undefined for a command that does not have the flag. */
+  readonly consistency?: "linearizable" | "local" | undefined;
 }
 
 /** Query parameters. Undefined ones are omitted, and a list is sent as a repeated parameter. */
@@ -82,8 +84,10 @@ class BrokenAnswerError extends CommandError {
 export class ApiClient {
   readonly #addresses: ServerAddresses;
   readonly #token: string | null;
+  readonly #consistency: ServerFlags["consistency"];
 
-  private constructor(addresses: ServerAddresses, token: string | null) {
+  private constructor(addresses: ServerAddresses, token: string | null, flags: ServerFlags) {
+    this.#consistency = flags.consistency;
     this.#addresses = addresses;
     this.#token = token;
   }
@@ -99,7 +103,7 @@ export class ApiClient {
       const from = tokenFile ?? "RAFTWORK_TOKEN";
       throw new CommandError(`${from}: expected one token, found other text`, EXIT.usage);
     }
-    return new ApiClient(addresses, sent);
+    return new ApiClient(addresses, sent, flags);
   }
 
   /** Returns the first address at which a server responds, with any status. @throws {CommandError} if none does. */
@@ -171,9 +175,11 @@ export class ApiClient {
   }
 
   async #send(path: string, request: ApiRequest): Promise<Response> {
-    return checkResponse(
-      await this.#fetchFirst((base) => urlOf(base, path, request.query), request),
-    );
+    // The default is not sent, because older nodes refuse the parameter.
+    const consistency = this.#consistency === "local" ? "local" : undefined;
+    const query = { ...request.query, consistency };
+    const response = await this.#fetchFirst((base) => urlOf(base, path, query), request);
+    return checkResponse(response, this.#consistency !== undefined);
   }
 
   /** Tries each address in order and returns the first response. */
@@ -248,15 +254,18 @@ function urlOf(base: URL, path: string, query: Parameters = {}): URL {
   return url;
 }
 
-async function checkResponse(response: Response): Promise<Response> {
+async function checkResponse(response: Response, hasConsistencyFlag: boolean): Promise<Response> {
   const type = response.headers.get("content-type") ?? "";
   if (response.ok && (response.status === 204 || /json/.test(type))) return response;
   if (!type.startsWith("application/problem+json")) {
     await response.body?.cancel();
     throw foreignAnswer(response);
   }
-  const { code, detail, status, issues = [] } = (await response.json()) as ProblemAnswer;
+  const { code, detail, status, hint, issues = [] } = (await response.json()) as ProblemAnswer;
   const lines = issues.map(({ path, message }) => `\n  ${path || "(root)"}: ${message}`);
+  if (code === "ERR_NO_QUORUM" && hint !== undefined && hasConsistencyFlag) {
+    lines.push("\nAdd --consistency local to read this node's state, which may be stale.");
+  }
   // An unknown route must not be reported as a missing run.
   const isUnknown = code === "ERR_REQUEST_REFUSED" && (status === 404 || status === 405);
   const exitCode = EXIT_BY_CODE.get(code) ?? EXIT_BY_STATUS.get(status) ?? EXIT.refused;

@@ -42,6 +42,7 @@ function withRunFilters(command: Command): Command {
 
 function addLists(raftwork: Command): void {
   withRunFilters(raftwork.command("list").description("list runs, newest first"))
+    .addOption(consistencyOption())
     .option("-n, --limit <count>", "maximum number of runs", "100")
     .addOption(new Option("-a, --all", "list all runs").conflicts("limit"))
     .option("-q, --quiet", "print ids only")
@@ -52,6 +53,7 @@ function addLists(raftwork: Command): void {
       await list(flags);
     });
   withRunFilters(raftwork.command("count").description("count runs"))
+    .addOption(consistencyOption())
     .option("--by <what>", "group by status, workflow or attribute:name")
     .option("--watch", "refresh every second")
     .action(async (flags: CountFlags) => {
@@ -59,6 +61,7 @@ function addLists(raftwork: Command): void {
       await count(flags);
     });
   withServerFlags(raftwork.command("workflows").description("list workflows with their versions"))
+    .addOption(consistencyOption())
     .option("-q, --quiet", "print names only")
     .addOption(watchOption("refresh every second"))
     .action(async (flags: ServerFlags & OutputFlags) => {
@@ -119,6 +122,7 @@ function addReads(raftwork: Command): void {
   withRunFlags(
     raftwork.command("describe <id>").description("show the status and timeline of a run"),
   )
+    .addOption(consistencyOption())
     .option("--no-timeline", "omit the timeline")
     .option("--watch", "refresh every second")
     .action(async (id: string, flags: DescribeFlags) => {
@@ -126,6 +130,7 @@ function addReads(raftwork: Command): void {
       await describe(id, flags);
     });
   withRunFlags(raftwork.command("history <id>").description("list the events of a run"))
+    .addOption(consistencyOption())
     .option("--from <index>", "start at this event")
     .option("-n, --last <count>", "number of events to show from the end")
     .option("-f, --follow", "follow new events until the run ends")
@@ -138,6 +143,7 @@ function addReads(raftwork: Command): void {
       .command("stream <id> <name>")
       .description("print what the steps of a run write to a stream"),
   )
+    .addOption(consistencyOption())
     .option("--from <offset>", "start at this offset")
     .option("--no-follow", "print the existing chunks and exit")
     .action(async (id: string, name: string, flags: StreamFlags) => {
@@ -145,6 +151,7 @@ function addReads(raftwork: Command): void {
       await stream(id, name, flags);
     });
   withRunFlags(raftwork.command("result <id>").description("wait for a run and print its result"))
+    .addOption(consistencyOption())
     .option("--timeout <length>", "maximum time to wait, such as 30s or 0")
     .action(async (id: string, flags: ResultFlags) => {
       const { result } = await import("./run.ts");
@@ -214,10 +221,12 @@ function addMessages(raftwork: Command): void {
     });
   withRunFlags(
     raftwork.command("query <id> <name> [input]").description("send a query and print its result"),
-  ).action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
-    const { query } = await import("./messages.ts");
-    await query({ workflowId, name, value }, flags);
-  });
+  )
+    .addOption(consistencyOption())
+    .action(async (workflowId: string, name: string, ...[value, flags]: Rest) => {
+      const { query } = await import("./messages.ts");
+      await query({ workflowId, name, value }, flags);
+    });
 }
 
 /** Arguments after the name of a signal, update or query. */
@@ -276,6 +285,7 @@ function addQueues(raftwork: Command): void {
   withServerFlags(
     queue.command("describe <name>").description("show a queue's limits and run counts"),
   )
+    .addOption(consistencyOption())
     .option("--watch", "refresh every second")
     .action(async (name: string, flags: ServerFlags & OutputFlags) => {
       const { describeQueue } = await import("./queue.ts");
@@ -316,6 +326,7 @@ const SCHEDULE_CHANGES: ReadonlyArray<readonly [ScheduleChange, string]> = [
 export function addScheduleCommands(raftwork: Command): void {
   const schedule = raftwork.command("schedule").description("manage schedules");
   withServerFlags(schedule.command("list").description("list schedules with their next times"))
+    .addOption(consistencyOption())
     .option("-q, --quiet", "print ids only")
     .addOption(watchOption("refresh every second"))
     .action(async (flags: ScheduleFlags) => {
@@ -326,10 +337,12 @@ export function addScheduleCommands(raftwork: Command): void {
     schedule
       .command("describe <schedule>")
       .description("show a schedule's next times and newest runs"),
-  ).action(async (id: string, flags: ScheduleFlags) => {
-    const { describeSchedule } = await import("./schedules.ts");
-    await describeSchedule(id, flags);
-  });
+  )
+    .addOption(consistencyOption())
+    .action(async (id: string, flags: ScheduleFlags) => {
+      const { describeSchedule } = await import("./schedules.ts");
+      await describeSchedule(id, flags);
+    });
   withServerFlags(schedule.command("trigger <schedule>").description("start a run now"))
     .option("-q, --quiet", "print the workflow id only")
     .action(async (id: string, flags: ScheduleFlags) => {
@@ -414,4 +427,11 @@ function withServerFlags(command: Command): Command {
 /** Returns `--watch` for a command that also has `--quiet` or `--null`, with which it conflicts. */
 function watchOption(description: string): Option {
   return new Option("--watch", description).conflicts(["quiet", "null"]);
+}
+
+/** Returns `--consistency` for a command that only reads. */
+function consistencyOption(): Option {
+  return new Option("--consistency <level>", "local needs no quorum, but may be stale")
+    .choices(["linearizable", "local"])
+    .default("linearizable");
 }

@@ -18,7 +18,13 @@ import {
   type SignalsOf,
   type UpdatesOf,
 } from "../api/definition.ts";
-import type { LookCounts, PageOptions, RunFilter, RunPage } from "../api/description.ts";
+import type {
+  LookCounts,
+  PageOptions,
+  ReadOptions,
+  RunFilter,
+  RunPage,
+} from "../api/description.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
 import { type SignalInput, signalRequest } from "../api/message-requests.ts";
 import type { AnswerOfFn, FnNamed, InputOfFn, NameOf } from "../api/messages.ts";
@@ -38,11 +44,18 @@ import type {
 import type { CountOptions, RunCounts } from "../api/run-filter.ts";
 import { type HandleDependencies, RunHandle, type UpdateHandle } from "../api/run-handle.ts";
 import type { Schedule, ScheduleOf, ScheduleOptions, SchedulePage } from "../api/schedule.ts";
-import type { CallBounds, ListAnswer, SignalRequest, WorkflowService } from "../api/service.ts";
+import type {
+  CallBounds,
+  ListAnswer,
+  ReadBounds,
+  SignalRequest,
+  WorkflowService,
+} from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
 import {
   callBounds,
   type NewestWorkflow,
+  readBounds,
   type StartableWorkflow,
   type StartInput,
   startChoices,
@@ -245,7 +258,9 @@ export class RunClient implements WorkflowClient {
   }
 
   async listRuns(filter?: RunFilter, page?: PageOptions): Promise<RunPage> {
-    const { runs, nextCursor } = await this.#list(listRequest(filter, page));
+    const query = listRequest(filter, page);
+    const bounds = this.#readBounds("listRuns", page);
+    const { runs, nextCursor } = await this.#service().list(query, bounds);
     return { runs, nextCursor };
   }
 
@@ -254,7 +269,8 @@ export class RunClient implements WorkflowClient {
     action: RunAction,
     options?: ForEachRunOptions,
   ): Promise<BulkResult> {
-    const list = (query: RunQuery): Promise<ListAnswer> => this.#list(query);
+    const list = (query: RunQuery): Promise<ListAnswer> =>
+      this.#service().list(query, this.#readBounds("forEachRun"));
     return forEachRun(
       { list, dependencies: this.#handleDependencies() },
       { filter, action },
@@ -262,17 +278,24 @@ export class RunClient implements WorkflowClient {
     );
   }
 
-  countRuns(filter?: RunFilter): Promise<number>;
-  countRuns(filter: RunFilter | undefined, options: CountOptions): Promise<RunCounts>;
-  async countRuns(filter?: RunFilter, options?: CountOptions): Promise<number | RunCounts> {
+  countRuns(filter?: RunFilter, options?: ReadOptions & { by?: undefined }): Promise<number>;
+  countRuns(filter: RunFilter | undefined, options: CountOptions & ReadOptions): Promise<RunCounts>;
+  async countRuns(
+    filter?: RunFilter,
+    options?: ReadOptions & { by?: CountOptions["by"] | undefined },
+  ): Promise<number | RunCounts> {
     const wanted = runConditions("countRuns", filter);
     const by = countBy(options);
-    const counts = await this.#service().count({ conditions: wanted, by }, this.#defaultBounds);
+    const counts = await this.#service().count(
+      { conditions: wanted, by },
+      this.#readBounds("countRuns", options),
+    );
     return by === null ? (counts.get(ALL_RUNS) ?? 0) : shownCounts(counts);
   }
 
-  async countNeedsLook(): Promise<LookCounts> {
-    return this.#service().countNeedsLook(this.#defaultBounds);
+  async countNeedsLook(options?: ReadOptions): Promise<LookCounts> {
+    const given = optionsObject("countNeedsLook", options, { known: ["consistency"] });
+    return this.#service().countNeedsLook(this.#readBounds("countNeedsLook", given));
   }
 
   getQueue(name: string): WorkflowQueue {
@@ -306,11 +329,6 @@ export class RunClient implements WorkflowClient {
     return outcomes as CommandOutcome<Result>[];
   }
 
-  #list(query: RunQuery): Promise<ListAnswer> {
-    const { callTimeoutMs: timeoutMs } = this.#options;
-    return this.#service().list(query, { timeoutMs, abortSignal: undefined });
-  }
-
   #settlePromise(id: string, outcome: Outcome, options: CallOptions | undefined): Promise<void> {
     const call = outcome.type === "value" ? "resolvePromise" : "rejectPromise";
     const given = optionsObject(call, options, { known: ["callTimeout", "abortSignal"] });
@@ -335,8 +353,8 @@ export class RunClient implements WorkflowClient {
     return request;
   }
 
-  get #defaultBounds(): CallBounds {
-    return { timeoutMs: this.#options.callTimeoutMs, abortSignal: undefined };
+  #readBounds(call: string, options?: ReadOptions): ReadBounds {
+    return readBounds(call, options ?? {}, this.#options.callTimeoutMs);
   }
 
   #service(): WorkflowService {

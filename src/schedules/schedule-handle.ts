@@ -1,9 +1,10 @@
 /** The client side of schedules. Each call is an update or a query on the schedule's own run. */
 import type { WorkflowClient } from "../api/client.ts";
 import type { AnyWorkflow } from "../api/definition.ts";
-import type { PageOptions, ScheduleDescription } from "../api/description.ts";
+import type { PageOptions, ReadOptions, ScheduleDescription } from "../api/description.ts";
 import { checkFlag, describeValue, optionsObject } from "../api/options.ts";
 import type { RunOf, WorkflowRun } from "../api/run.ts";
+import type { RunHandle } from "../api/run-handle.ts";
 import type {
   BackfillOptions,
   Schedule,
@@ -97,7 +98,7 @@ export async function listSchedules(
   const found = await Promise.all(
     runs.map(async ({ workflowId }) => {
       const handle = new ScheduleHandle(host, workflowId.slice(scheduleRunId("").length), null);
-      return handle.describe().catch((error: unknown) => {
+      return handle.describe({ consistency: page?.consistency }).catch((error: unknown) => {
         // It has been deleted meanwhile.
         if (error instanceof ScheduleNotFoundError) return null;
         throw error;
@@ -167,9 +168,10 @@ export class ScheduleHandle implements Schedule {
     }
   }
 
-  async describe(): Promise<ScheduleDescription> {
-    const { status } = await this.#unwrap(this.#run.describe());
-    const state = await this.#state();
+  async describe(options?: ReadOptions): Promise<ScheduleDescription> {
+    const parsed = optionsObject("describe", options, { known: ["consistency"] });
+    const { status } = await this.#unwrap(this.#run.describe(parsed));
+    const state = await this.#state(parsed);
     const { isDeleted, spec, pause, recentRuns, lastError } = state;
     if (isDeleted || status !== "running") throw this.#notFound();
     const { start, workflowName, input, cron, timeZone, startAt, endAt, overlap } = spec;
@@ -227,8 +229,9 @@ export class ScheduleHandle implements Schedule {
     return this.#host.getRun(scheduleWorkflow, scheduleRunId(this.scheduleId));
   }
 
-  #state(): Promise<ScheduleState> {
-    return this.#unwrap(this.#run.query("state"));
+  #state(options: ReadOptions = {}): Promise<ScheduleState> {
+    const run = this.#run as unknown as RunHandle;
+    return this.#unwrap(run.queryWith(options, "state") as Promise<ScheduleState>);
   }
 
   /** Awaits a call on the schedule's run, and translates its errors into schedule errors. */

@@ -363,4 +363,5 @@ export const problemAnswer: v.GenericSchema<ProblemAnswer> = v.object({
   retryable: v.boolean(),
   issues: v.optional(v.array(v.object({ path: v.string(), message: v.string() }))),
   neededRole: v.optional(role),
+  hint: v.optional(v.string()),
 });

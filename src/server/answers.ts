@@ -311,6 +311,8 @@ export interface ProblemAnswer {
   readonly issues?: readonly { readonly path: string; readonly message: string }[] | undefined;
   /** The role that the call needs; only with status 403. */
   readonly neededRole?: Role | undefined;
+  /** How to read without a quorum; only with `ERR_NO_QUORUM`, from a route that accepts `consistency`. */
+  readonly hint?: string | undefined;
 }
 
 // Queues of runs.

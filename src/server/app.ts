@@ -8,6 +8,7 @@ import { Hono } from "hono";
 import * as v from "valibot";
 import {
   InvalidArgumentError,
+  NoQuorumError,
   PayloadTooLargeError,
   RaftworkError,
   ValidationError,
@@ -24,7 +25,7 @@ import type { Health } from "./health.ts";
 import type { Metrics } from "./metrics.ts";
 import type { PageFiles } from "./page-files.ts";
 import { API_PATH, decodePart, pathBelow } from "./paths.ts";
-import type { Caller, Route, RouteParts } from "./route.ts";
+import type { Caller, Route, RouteAnswer, RouteParts } from "./route.ts";
 
 export interface ServerAppOptions extends RouteParts {
   readonly health: Health;
@@ -173,7 +174,7 @@ export class ServerApp {
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
     const call = { ...this.#options, caller, path, query, body: body as never, request, env, view };
     const tracing = activeTracing(node.core.logger);
-    const handle = (): ReturnType<Route["handle"]> => route.handle(call);
+    const handle = (): ReturnType<Route["handle"]> => handleConsistently(route, call);
     const answer = await (tracing === null ? handle() : tracing.inRequest(request.headers, handle));
     if (answer instanceof Response) return answer;
     const { status } = answer;
@@ -221,6 +222,23 @@ export class ServerApp {
     // Do not redirect to the URL with a trailing slash: Next.js redirects that one back here.
     if (name === "" && !pathname.endsWith("/")) return page.fromAbove(pathname);
     return page.answer(name, request.headers.get("if-none-match"));
+  }
+}
+
+/** Calls a route's handler with the requested consistency. A linearizable read that finds no quorum points to the local one. */
+async function handleConsistently(
+  route: Route,
+  call: Parameters<Route["handle"]>[0],
+): Promise<RouteAnswer<unknown>> {
+  const { consistency } = call.query;
+  try {
+    return await route.handle(
+      consistency === "local" ? { ...call, node: call.node.local() } : call,
+    );
+  } catch (error) {
+    if (consistency !== "linearizable" || !(error instanceof NoQuorumError)) throw error;
+    const hint = "Add consistency=local to the query to read this node's state, which may be stale";
+    return problemResponse(error, { hint });
   }
 }
 
@@ -322,8 +340,8 @@ function problemOf(error: unknown): ProblemAnswer {
   return { ...known, issues: error.issues };
 }
 
-function problemResponse(error: unknown): Response {
-  const body = problemOf(error);
+function problemResponse(error: unknown, more?: Pick<ProblemAnswer, "hint">): Response {
+  const body = { ...problemOf(error), ...more };
   const headers = new Headers({ "content-type": "application/problem+json" });
   if (error instanceof NotSignedInError) headers.set("www-authenticate", "Bearer");
   const retryAfterS = error instanceof RequestRefusedError ? error.retryAfterS : RETRY_AFTER_S;

@@ -14,6 +14,7 @@ import type {
   WorkflowAnswer,
   WorkflowVersionAnswer,
 } from "./answers.ts";
+import { consistency } from "./query-schemas.ts";
 import { type Route, route } from "./route.ts";
 import type { ServedNode } from "./served-node.ts";
 import type { WorkflowFigures } from "./workflow-figures.ts";
@@ -28,9 +29,10 @@ export const clusterReads: readonly Route[] = [
     path: "/workflows",
     role: "read",
     summary: "Lists the workflows that are registered or used by runs, with their versions",
+    query: { consistency },
     answers: { 200: workflowsAnswer },
     handle: async ({ node, figures }) => {
-      const known = await figures.workflows(node.asOf().time);
+      const known = await figures.workflows(node);
       const workflows = workflowsOf(node, known);
       return { status: 200, body: { asOf: node.asOf(), workflows, since: known.since } };
     },

@@ -1,6 +1,7 @@
 /** Statistics that a server collects for its page: run and step outcomes per workflow, commit latency, and recent cluster activity. */
 
 import { listRequest } from "../api/list-request.ts";
+import type { ReadBounds } from "../api/service.ts";
 import type { ActiveRun, RunEndedEffect } from "../machine/effects.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import type { RunName } from "../model/state-keys.ts";
@@ -29,11 +30,11 @@ export class Figures {
     this.cluster = new ClusterFigures(node, this.#seen);
   }
 
-  /** Returns the workflow statistics, including runs that ended before the server opened. `now` is the cluster time. */
-  async workflows(now: number): Promise<WorkflowFigures> {
-    await this.#earlier.added();
+  /** Returns the workflow statistics, including runs that ended before the server opened. */
+  async workflows(node: ServedNode): Promise<WorkflowFigures> {
+    await this.#earlier.added(node.bounds());
     const { figures } = this.#seen;
-    figures.upTo(now);
+    figures.upTo(node.asOf().time);
     return figures;
   }
 
@@ -124,8 +125,8 @@ class EarlierRuns {
   }
 
   /** Resolves when the earlier runs have been added, or reading them has failed. */
-  added(): Promise<void> {
-    this.#adding ??= this.#add().catch((error: unknown) => {
+  added(bounds: ReadBounds): Promise<void> {
+    this.#adding ??= this.#add(bounds).catch((error: unknown) => {
       // No quorum. The counts so far are still returned, and the next request retries.
       this.#node.core.logger.debug({ err: error }, "earlier runs could not be read");
       this.#adding = null;
@@ -133,12 +134,12 @@ class EarlierRuns {
     return this.#adding;
   }
 
-  async #add(): Promise<void> {
+  async #add(bounds: ReadBounds): Promise<void> {
     const startedAfter = Math.max(0, this.#before - DAY_MS);
     const status = ["completed", "failed", "timedOut"] as const;
     const query = listRequest({ status, startedAfter }, { limit: RUNS_MAX });
     const { calls, reader } = this.#node.core.group;
-    const { runs, nextCursor } = await calls.list(query, this.#node.bounds());
+    const { runs, nextCursor } = await calls.list(query, bounds);
     let oldest = this.#before;
     let bytes = 0;
     for (const run of runs) {

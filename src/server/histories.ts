@@ -85,7 +85,12 @@ export async function eventLines(node: ServedNode, lines: HistoryLines): Promise
   const { workflowId, runNumber, historyLength } = await node.find(lines.target);
   const from = lines.from ?? (last === undefined ? 0 : Math.max(0, historyLength - last));
   const run = node.runtime.getRun(workflowId, { runNumber });
-  const events = run.history({ from, follow, abortSignal: request.signal });
+  const events = run.history({
+    from,
+    follow,
+    consistency: node.consistency,
+    abortSignal: request.signal,
+  });
   const answerOf = (event: HistoryEvent): HistoryEventAnswer => {
     const original = originalOf(event);
     invariant(original !== undefined, "history() yields no copies of events");

@@ -17,6 +17,15 @@ export const flag: Parameter<boolean> = v.pipe(
   v.transform((input) => input === "true"),
 );
 
+/** Consistency of a read. The handler of a route with this parameter gets a node that reads accordingly. */
+export const consistency: Parameter<"linearizable" | "local"> = v.optional(
+  v.pipe(
+    v.picklist(["linearizable", "local"], "Expected linearizable or local"),
+    v.description("local: the state of this node, which needs no quorum and may be stale"),
+  ),
+  "linearizable",
+);
+
 /** An integer within a range; undefined if omitted. */
 export function whole({ min, max }: { min: number; max: number }): Parameter<number | undefined> {
   const expected = `Expected an integer from ${min} to ${max}`;

@@ -4,6 +4,7 @@ import type { QueueLimitOptions } from "../api/queue.ts";
 import type { WorkflowQueue } from "../api/queue-handle.ts";
 import { queueAnswer } from "./answer-schemas.ts";
 import type { QueueLimitsAnswer } from "./answers.ts";
+import { consistency } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 
 const duration = v.union([v.number(), v.string()]);
@@ -26,8 +27,9 @@ export const queueCalls: readonly Route[] = [
     path: "/queues/{name}",
     role: "read",
     summary: "Describes a queue: its limits and its numbers of waiting and running runs",
+    query: { consistency },
     answers: { 200: queueAnswer },
-    handle: async (call) => ({ status: 200, body: await queueOf(call).describe() }),
+    handle: async (call) => ({ status: 200, body: await queueOf(call).describe(call.query) }),
   }),
   route({
     method: "POST",

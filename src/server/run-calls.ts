@@ -1,6 +1,7 @@
 /** Routes that start, change or query runs. They delegate to the runtime and the run's handle. */
 import * as v from "valibot";
 import type { CallOptions, StartOptions, WorkflowRun } from "../api/run.ts";
+import type { RunHandle } from "../api/run-handle.ts";
 import type { Duration } from "../util/duration.ts";
 import { messageAnswer, startedAnswer, value } from "./answer-schemas.ts";
 import type {
@@ -11,7 +12,7 @@ import type {
   StartedAnswer,
   StartRunRequest,
 } from "./answers.ts";
-import { whole } from "./query-schemas.ts";
+import { consistency, whole } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { targetOf } from "./run-reads.ts";
 import { decodeInput, shownValue } from "./values.ts";
@@ -129,13 +130,14 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/queries/{name}",
     role: "read",
     summary: "Sends a query and returns its result",
-    query,
+    query: { ...query, consistency },
     body: messageBody,
     answers: { 200: messageAnswer },
     handle: async (call) => {
       const { path, body, view } = call;
       const input = decodeInput(body.input, "input", view.isExact);
-      const answer = await runOf(call).query(path["name"] ?? "", input);
+      const run = runOf(call) as unknown as RunHandle;
+      const answer = await run.queryWith(call.query, path["name"] ?? "", input);
       return { status: 200, body: answerBody(shownValue(answer, view)) };
     },
   }),

@@ -16,7 +16,7 @@ import {
 import type { FailureAnswer, ResultAnswer, RunAnswer } from "./answers.ts";
 import { RequestRefusedError } from "./errors.ts";
 import { eventLines, historyPage } from "./histories.ts";
-import { flag, statuses, text, texts, time, whole } from "./query-schemas.ts";
+import { consistency, flag, statuses, text, texts, time, whole } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { countRows, csvResponse, listRows, runRow } from "./run-lists.ts";
 import type { ServedNode } from "./served-node.ts";
@@ -68,6 +68,7 @@ export const runReads: readonly Route[] = [
       limit: whole({ min: 1, max: LIST_RUNS_MAX }),
       cursor: text,
       shape: flag,
+      consistency,
     },
     answers: { 200: runsAnswer },
     handle: async (call) => {
@@ -84,7 +85,7 @@ export const runReads: readonly Route[] = [
     path: "/run-counts",
     role: "read",
     summary: "Counts runs; `by` groups them by status, workflow or attribute:name",
-    query: { ...selection, by: text },
+    query: { ...selection, by: text, consistency },
     answers: { 200: runCountsAnswer },
     handle: async (call) => {
       const { node, query } = call;
@@ -100,7 +101,7 @@ export const runReads: readonly Route[] = [
     path: "/runs/{id}",
     role: "read",
     summary: "Describes the newest run of a workflow id, or the run with the given number",
-    query: { run: runNumber, valueBytesMax: byteCount },
+    query: { run: runNumber, valueBytesMax: byteCount, consistency },
     answers: { 200: runAnswer },
     handle: async (call) => ({ status: 200, body: await describe(call.node, call) }),
   }),
@@ -117,6 +118,7 @@ export const runReads: readonly Route[] = [
       limit: whole({ min: 1, max: EVENTS_MAX }),
       follow: flag,
       valueBytesMax: byteCount,
+      consistency,
     },
     answers: { 200: historyAnswer },
     handle: async (call) => {
@@ -141,7 +143,7 @@ export const runReads: readonly Route[] = [
     path: "/runs/{id}/result",
     role: "read",
     summary: "Returns the result of a run, waiting up to `wait` for it",
-    query: { run: runNumber, wait: text },
+    query: { run: runNumber, wait: text, consistency },
     answers: { 200: resultAnswer, 202: resultAnswer },
     handle: async (call) => {
       const body = await resultOf(call.node, call);

@@ -6,7 +6,7 @@ import { LIST_RUNS_MAX } from "../model/limits.ts";
 import { parseTime } from "../util/time-text.ts";
 import { scheduleAnswer, schedulesAnswer, triggeredAnswer } from "./answer-schemas.ts";
 import type { BackfillBody, ReasonBody, ScheduleAnswer } from "./answers.ts";
-import { text, whole } from "./query-schemas.ts";
+import { consistency, text, whole } from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
 import { shownValue, shownValues, type ValueView } from "./values.ts";
 
@@ -28,7 +28,7 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules",
     role: "read",
     summary: "Lists schedules, newest first",
-    query: { limit: whole({ min: 1, max: LIST_RUNS_MAX }), cursor: text },
+    query: { limit: whole({ min: 1, max: LIST_RUNS_MAX }), cursor: text, consistency },
     answers: { 200: schedulesAnswer },
     handle: async ({ node, query, view }) => {
       const { schedules, nextCursor } = await node.runtime.listSchedules(query);
@@ -41,10 +41,11 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules/{schedule}",
     role: "read",
     summary: "Describes a schedule: its options, its next times and its newest runs",
+    query: { consistency },
     answers: { 200: scheduleAnswer },
     handle: async (call) => ({
       status: 200,
-      body: answerOf(await scheduleOf(call).describe(), call.view),
+      body: answerOf(await scheduleOf(call).describe(call.query), call.view),
     }),
   }),
   route({

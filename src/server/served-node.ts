@@ -1,6 +1,6 @@
 /** The server's view of its node: the public runtime, and the internals that the public API does not expose. */
-import type { RunSummary } from "../api/description.ts";
-import type { CallBounds, DescribedRun, RunTarget } from "../api/service.ts";
+import type { ReadOptions, RunSummary } from "../api/description.ts";
+import type { DescribedRun, ReadBounds, RunTarget } from "../api/service.ts";
 import { WorkflowNotFoundError } from "../errors/index.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { assertWellFormed } from "../model/names.ts";
@@ -18,10 +18,18 @@ const END = Number.MAX_SAFE_INTEGER;
 export class ServedNode {
   readonly runtime: WorkflowRuntime;
   readonly core: NodeCore;
+  /** Consistency of the reads through this view. */
+  readonly consistency: ReadOptions["consistency"];
 
-  constructor(runtime: WorkflowRuntime, core: NodeCore) {
+  constructor(runtime: WorkflowRuntime, core: NodeCore, consistency?: ReadOptions["consistency"]) {
     this.runtime = runtime;
     this.core = core;
+    this.consistency = consistency;
+  }
+
+  /** Returns a view of the same node whose reads need no quorum, and may be stale. */
+  local(): ServedNode {
+    return new ServedNode(this.runtime, this.core, "local");
   }
 
   /** Returns the log index and time that a response reflects. @throws {RuntimeClosedError} */
@@ -30,16 +38,12 @@ export class ServedNode {
     return { index: group.appliedIndex, time: group.machineTimeNow(), nodeId };
   }
 
-  /** Returns the timeout and abort signal for a read. */
-  bounds(): CallBounds {
-    return { timeoutMs: READ_MS, abortSignal: undefined };
+  /** Returns the timeout and consistency of a read. */
+  bounds(): ReadBounds {
+    return { timeoutMs: READ_MS, abortSignal: undefined, isLocal: this.consistency === "local" };
   }
 
-  /**
-   * Returns the summary of a run. The read is linearizable: it reflects every earlier acknowledged write.
-   *
-   * @throws {WorkflowNotFoundError} @throws {NoQuorumError}
-   */
+  /** Returns the summary of a run. @throws {WorkflowNotFoundError} @throws {NoQuorumError} */
   async find(target: RunTarget): Promise<RunSummary> {
     const { calls } = this.core.group;
     const { runNumber } = await calls.events(target, { from: END, wait: false }, this.bounds());
@@ -54,19 +58,23 @@ export class ServedNode {
   /** Describes a run without decoding its values. @throws {WorkflowNotFoundError} @throws {NoQuorumError} */
   describe(target: RunTarget): Promise<DescribedRun> {
     assertWellFormed(target.workflowId, "workflowId");
-    return this.core.group.calls.describe(target, { ...this.bounds(), isLocal: false });
+    return this.core.group.calls.describe(target, this.bounds());
   }
 
-  /** Yields the events of a run from `from` up to `end`, in pages of at most 1,000 events or about 1 MiB. */
+  /**
+   * Yields the events of a run from `from` up to `end`, in pages of at most 1,000 events or about 1 MiB. The caller has found them on this
+   * node, so no quorum is needed.
+   */
   async *events(
     { workflowId, runNumber }: RunName,
     from: number,
     end: number,
   ): AsyncGenerator<readonly RunEvent[], void, undefined> {
     const { calls } = this.core.group;
+    const bounds = { ...this.bounds(), isLocal: true };
     for (let next = from; next < end; ) {
       const request = { from: next, wait: false };
-      const { events } = await calls.events({ workflowId, runNumber }, request, this.bounds());
+      const { events } = await calls.events({ workflowId, runNumber }, request, bounds);
       yield events.filter(({ seq }) => seq < end);
       next = (events.at(-1)?.seq ?? end) + 1;
     }

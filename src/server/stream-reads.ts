@@ -3,7 +3,7 @@ import type { StreamPart } from "../api/streams.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { streamAnswer } from "./answer-schemas.ts";
 import type { StreamPartAnswer } from "./answers.ts";
-import { flag, whole } from "./query-schemas.ts";
+import { consistency, flag, whole } from "./query-schemas.ts";
 import { type Route, route } from "./route.ts";
 import { targetOf } from "./run-reads.ts";
 import { acceptsLines, jsonLinesResponse } from "./streaming.ts";
@@ -25,6 +25,7 @@ export const streamReads: readonly Route[] = [
       from: whole({ min: 0, max: Number.MAX_SAFE_INTEGER }),
       limit: whole({ min: 1, max: PARTS_MAX }),
       follow: flag,
+      consistency,
     },
     answers: { 200: streamAnswer },
     handle: async (call) => {
@@ -38,8 +39,8 @@ export const streamReads: readonly Route[] = [
       // Look the run up first: the status reports a missing run, and is sent before the first line.
       const { workflowId, runNumber, status } = await node.find(targetOf(call));
       const run = node.runtime.getRun(workflowId, { runNumber });
-      const abortSignal = request.signal;
-      const parts = run.stream(path["name"] ?? "", { from, follow, abortSignal });
+      const options = { from, follow, consistency: query.consistency, abortSignal: request.signal };
+      const parts = run.stream(path["name"] ?? "", options);
       const answerOf = (part: StreamPart): StreamPartAnswer => partAnswer(part, view);
       if (areLines) return jsonLinesResponse(request, parts, { limit, answerOf });
       const page: StreamPartAnswer[] = [];

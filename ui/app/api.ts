@@ -1,6 +1,6 @@
 /** Client for the HTTP API of the node that serves the page. */
 import { signal } from "@preact/signals";
-import type { AsOf, ProblemAnswer } from "../../src/server/answers.ts";
+import type { AsOf, MessageAnswer, ProblemAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { syncClock } from "./clock.ts";
 
@@ -28,6 +28,35 @@ const SLOW_MS = 3000;
 /** Number of reads that have been in flight for more than three seconds. */
 export const slowReads = signal(0);
 
+/** False while the node reaches no quorum. Reads are then local, and changes are refused. */
+export const hasQuorum = signal(true);
+/** Explains why an action is refused. */
+export const READ_ONLY =
+  "Nothing can be changed until a majority of the nodes is running and connected.";
+
+/** Routes that never need a quorum, and so have no `consistency`. */
+const ALWAYS_LOCAL = /^\/(me|session|cluster|cluster\/figures)$/;
+/** Aborts the linearizable reads in flight when the quorum is lost. */
+let quorumLost = new AbortController();
+
+/** Switches to local reads. */
+export function loseQuorum(): void {
+  hasQuorum.value = false;
+  quorumLost.abort();
+  quorumLost = new AbortController();
+}
+
+/** Makes a linearizable read, and sets `hasQuorum` from its outcome. Returns `hasQuorum`. */
+export async function checkQuorum(): Promise<boolean> {
+  try {
+    await call("/runs?limit=1", { signal: quorumLost.signal });
+    hasQuorum.value = true;
+  } catch (error) {
+    if (isNoQuorum(error)) loseQuorum();
+  }
+  return hasQuorum.peek();
+}
+
 /** Sends a GET request. @throws {ProblemError} if the server refuses it, {UnreachableError} if it cannot be reached. */
 export async function read<T extends object>(
   path: string,
@@ -40,7 +69,7 @@ export async function read<T extends object>(
     slowReads.value += 1;
   }, SLOW_MS);
   try {
-    const answer = (await call(path + queryOf(params), { signal: abortSignal })) as T;
+    const answer = (await readWithFallback(path, params, { signal: abortSignal })) as T;
     if ("asOf" in answer) syncClock((answer.asOf as AsOf).time);
     return answer;
   } finally {
@@ -49,12 +78,20 @@ export async function read<T extends object>(
   }
 }
 
+/** Sends a query to a run. It is a read, but has a body. */
+export async function sendQuery<T>(path: string, params: Params, input: unknown): Promise<T> {
+  const headers = { "content-type": "application/json" };
+  const options = { method: "POST", headers, body: JSON.stringify({ input }) };
+  return ((await readWithFallback(path, params, options)) as MessageAnswer).value as T;
+}
+
 /** Sends a mutating request with a new idempotency key, so that a retransmission takes effect once. */
 export async function send<T>(
   path: string,
   body: unknown = {},
   { method = "POST", params = {} }: { method?: string; params?: Params } = {},
 ): Promise<T> {
+  if (!hasQuorum.peek() && !ALWAYS_LOCAL.test(path)) throw new Error(READ_ONLY);
   // `crypto.randomUUID` exists only on https and localhost.
   const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
   const headers = { "content-type": "application/json", "idempotency-key": key };
@@ -74,6 +111,30 @@ export function errorText(error: unknown): string {
     return [error.message, ...issues].join("\n");
   }
   return error instanceof Error ? error.message : String(error);
+}
+
+/** Reads linearizably while there is a quorum, otherwise locally. */
+async function readWithFallback(
+  path: string,
+  params: Params,
+  options: RequestInit,
+): Promise<unknown> {
+  if (ALWAYS_LOCAL.test(path)) return call(path + queryOf(params), options);
+  if (hasQuorum.peek()) {
+    const lost = quorumLost.signal;
+    try {
+      const either = options.signal ? AbortSignal.any([options.signal, lost]) : lost;
+      return await call(path + queryOf(params), { ...options, signal: either });
+    } catch (error) {
+      if (isNoQuorum(error)) loseQuorum();
+      else if (!lost.aborted) throw error;
+    }
+  }
+  return call(path + queryOf({ ...params, consistency: "local" }), options);
+}
+
+function isNoQuorum(error: unknown): boolean {
+  return error instanceof ProblemError && error.problem.code === "ERR_NO_QUORUM";
 }
 
 async function call(url: string, options: RequestInit): Promise<unknown> {

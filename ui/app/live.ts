@@ -23,7 +23,7 @@ export const mayOperate = computed(
 /** True if the server requires a token first. */
 export const isSignedOut = signal(false);
 
-type Listener = (change: ChangesEvent) => void;
+type Listener = (change: Omit<ChangesEvent, "asOf">) => void;
 
 const listeners = new Set<Listener>();
 let source: EventSource | null = null;
@@ -33,6 +33,11 @@ let timer: ReturnType<typeof setTimeout> | undefined;
 export function onChanges(listener: Listener): () => void {
   listeners.add(listener);
   return () => listeners.delete(listener);
+}
+
+/** Makes every view fetch its data again. */
+export function reloadAll(): void {
+  for (const listener of listeners) listener({ runs: [], more: true, cluster: true });
 }
 
 /** Connects, and reconnects after failures while the tab is visible. */

@@ -1,14 +1,24 @@
-/** The cluster status as the node reports it. It is fetched when it changes, and polled every second while the cluster page is visible. */
-import { effect, signal } from "@preact/signals";
+/**
+ * The cluster status as the node reports it. It is fetched when it changes, and polled every second on the cluster page and while there
+ * is no leader or no quorum.
+ */
+import { computed, effect, signal } from "@preact/signals";
 import type { ClusterAnswer } from "../../src/server/answers.ts";
+import { hasMajority } from "../../src/view/cluster.ts";
 import { address } from "../app/address.ts";
-import { read } from "../app/api.ts";
-import { onChanges } from "../app/live.ts";
+import { checkQuorum, hasQuorum, loseQuorum, read } from "../app/api.ts";
+import { onChanges, reloadAll } from "../app/live.ts";
 
 const PERIOD_MS = 1000;
 
 /** The latest response; null until there is one. */
 export const cluster = signal<ClusterAnswer | null>(null);
+
+const isPolled = computed(
+  () =>
+    address.value.page === "cluster" || !hasQuorum.value || cluster.value?.leaderNodeId === null,
+);
+let isChecking = false;
 
 /** Keeps `cluster` up to date until the returned function is called. */
 export function watchCluster(): () => void {
@@ -16,7 +26,7 @@ export function watchCluster(): () => void {
     if (change.cluster) void load();
   });
   const stopLoading = effect(() => {
-    if (address.value.page !== "cluster") return undefined;
+    if (!isPolled.value) return undefined;
     void load();
     const timer = setInterval(() => {
       if (!document.hidden) void load();
@@ -34,7 +44,21 @@ export function watchCluster(): () => void {
 async function load(): Promise<void> {
   try {
     cluster.value = await read<ClusterAnswer>("/cluster");
+    await followQuorum(cluster.value);
   } catch {
     // Keep the last response. The top bar reports a lost connection.
+  }
+}
+
+/** Updates `hasQuorum`. A missing leader alone proves nothing: during an ordinary election, a linearizable read waits and succeeds. */
+async function followQuorum({ leaderNodeId, members }: ClusterAnswer): Promise<void> {
+  const hasLeader = leaderNodeId !== null;
+  const hadQuorum = hasQuorum.peek();
+  if (!hasLeader && !hasMajority(members)) loseQuorum();
+  else if (hasLeader !== hadQuorum && !isChecking) {
+    isChecking = true;
+    const isBack = (await checkQuorum()) && !hadQuorum;
+    isChecking = false;
+    if (isBack) reloadAll();
   }
 }

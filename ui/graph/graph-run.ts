@@ -1,10 +1,10 @@
 /** State of the open graph run: its nodes and edges, and the status of their executions. */
 
 import { computed, effect, signal } from "@preact/signals";
-import type { MessageAnswer, RunAnswer } from "../../src/server/answers.ts";
+import type { RunAnswer } from "../../src/server/answers.ts";
 import { pathPart } from "../../src/util/path-part.ts";
 import { type OperationName, operationName } from "../../src/view/operation-name.ts";
-import { ProblemError, runPath, send, UnreachableError } from "../app/api.ts";
+import { ProblemError, runPath, sendQuery, UnreachableError } from "../app/api.ts";
 import { run } from "../runs/open-run.ts";
 import { type DrawnGraph, readDrawing } from "./read-drawing.ts";
 
@@ -58,10 +58,9 @@ export function watchGraph(): () => void {
   let isLoading = false;
   let next: RunAnswer | null = null;
   const load = async ({ workflowId, runNumber, status }: RunAnswer): Promise<void> => {
-    const query = async <T>(name: string, input?: unknown): Promise<T> => {
+    const query = <T>(name: string, input?: unknown): Promise<T> => {
       const path = runPath(workflowId, `/queries/${pathPart(`raftwork:${name}`)}`);
-      return (await send<MessageAnswer>(path, { input }, { params: { run: runNumber } }))
-        .value as T;
+      return sendQuery<T>(path, { run: runNumber }, input);
     };
     const [{ nodes }, drawing] = await Promise.all([
       query<{ nodes: [string, NodeCounts][] }>("status", status !== "running"),

@@ -2,7 +2,7 @@
 import { useSignal } from "@preact/signals";
 import type { ComponentChildren } from "preact";
 import { useEffect, useId, useRef } from "preact/hooks";
-import { errorText } from "../app/api.ts";
+import { errorText, hasQuorum, READ_ONLY } from "../app/api.ts";
 
 /** Props of `Dialog`. */
 export interface DialogProps {
@@ -38,21 +38,26 @@ export function Dialog({ title, verb, isDanger, children, onSubmit, onClose }: D
     }
     isBusy.value = false;
   };
+  const shownProblem = hasQuorum.value ? problem.value : READ_ONLY;
   return (
     <dialog ref={ref} aria-labelledby={id} onClose={onClose}>
       <form onSubmit={(event) => void submit(event)}>
         <h2 id={id}>{title}</h2>
         {children}
-        {problem.value !== null && (
+        {shownProblem !== null && (
           <p class="problem" role="alert">
-            {problem}
+            {shownProblem}
           </p>
         )}
         <footer>
           <button type="button" onClick={() => ref.current?.close()}>
             Back
           </button>
-          <button type="submit" class={isDanger === true ? "danger" : "main"} disabled={isBusy}>
+          <button
+            type="submit"
+            class={isDanger === true ? "danger" : "main"}
+            disabled={isBusy.value || !hasQuorum.value}
+          >
             {verb}
           </button>
         </footer>

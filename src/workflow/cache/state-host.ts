@@ -218,6 +218,11 @@ export class StateHost implements LogSink {
     await this.appliedThrough(await this.#log.readIndex());
   }
 
+  /** Resolves when a read may start: a local read needs only a loaded state. @throws {NoQuorumError} */
+  readable({ isLocal }: { readonly isLocal?: boolean | undefined }): Promise<void> {
+    return isLocal === true ? this.loaded() : this.caughtUp();
+  }
+
   onEvents(events: readonly LogEvent[]): void {
     for (const event of events) {
       if (event.type === "snapshotInstalled") this.#replaced(event);

@@ -14,6 +14,7 @@ import type {
   ListAnswer,
   QueryRequest,
   QueueChange,
+  ReadBounds,
   RunEnding,
   RunTarget,
   SignalRequest,
@@ -191,8 +192,8 @@ export class GroupCalls implements WorkflowService {
     });
   }
 
-  query(target: RunTarget, request: QueryRequest, bounds: CallBounds): Promise<Uint8Array> {
-    return this.#bounded(bounds, () => this.queries.query(target, request, bounds.timeoutMs));
+  query(target: RunTarget, request: QueryRequest, bounds: ReadBounds): Promise<Uint8Array> {
+    return this.#bounded(bounds, () => this.queries.query(target, request, bounds));
   }
 
   async startUpdate(
@@ -240,16 +241,12 @@ export class GroupCalls implements WorkflowService {
     return setQueue(change, this.#options.ids, (options) => this.#propose(bounds, options));
   }
 
-  describeQueue(name: string, bounds: CallBounds): Promise<DescribedQueue> {
-    return this.#caughtUp(bounds).then(() => describedQueue(name, this.#options));
+  describeQueue(name: string, bounds: ReadBounds): Promise<DescribedQueue> {
+    return this.#read(bounds, () => describedQueue(name, this.#options));
   }
 
-  describe(target: RunTarget, bounds: CallBounds & { isLocal: boolean }): Promise<DescribedRun> {
-    const { reader, host } = this.#options;
-    return this.#bounded(bounds, async () => {
-      await (bounds.isLocal ? host.loaded() : host.caughtUp());
-      return reader.describe(this.#find(target));
-    });
+  describe(target: RunTarget, bounds: ReadBounds): Promise<DescribedRun> {
+    return this.#read(bounds, (reader) => reader.describe(this.#find(target)));
   }
 
   async retry(target: RunTarget, bounds: CallBounds): Promise<void> {
@@ -262,7 +259,7 @@ export class GroupCalls implements WorkflowService {
     );
   }
 
-  events(target: RunTarget, request: EventsRequest, bounds: CallBounds): Promise<EventsAnswer> {
+  events(target: RunTarget, request: EventsRequest, bounds: ReadBounds): Promise<EventsAnswer> {
     return readEvents(
       target,
       { ...request, bounds },
@@ -270,19 +267,19 @@ export class GroupCalls implements WorkflowService {
     );
   }
 
-  stream(target: RunTarget, request: StreamRequest, bounds: CallBounds): Promise<StreamAnswer> {
+  stream(target: RunTarget, request: StreamRequest, bounds: ReadBounds): Promise<StreamAnswer> {
     return this.streams.answer(target, request, bounds);
   }
 
-  list(request: RunQuery, bounds: CallBounds): Promise<ListAnswer> {
+  list(request: RunQuery, bounds: ReadBounds): Promise<ListAnswer> {
     return this.#read(bounds, (reader) => reader.list(request));
   }
 
-  count(request: CountRequest, bounds: CallBounds): Promise<ReadonlyMap<string, number>> {
+  count(request: CountRequest, bounds: ReadBounds): Promise<ReadonlyMap<string, number>> {
     return this.#read(bounds, (reader, isOver) => reader.count(request, isOver));
   }
 
-  countNeedsLook(bounds: CallBounds): Promise<LookCounts> {
+  countNeedsLook(bounds: ReadBounds): Promise<LookCounts> {
     return this.#read(bounds, (reader) => reader.countNeedsLook());
   }
 
@@ -416,8 +413,21 @@ export class GroupCalls implements WorkflowService {
     });
   }
 
-  #read<T>(bounds: CallBounds, read: ReadRuns<T>): Promise<T> {
-    return readCaughtUp(this.#options, read, (work) => this.#bounded(bounds, work));
+  /** Reads with the consistency that the bounds request. `isOver` returns true once the caller has stopped waiting. */
+  async #read<T>(
+    bounds: ReadBounds,
+    read: (reader: RunReader, isOver: () => boolean) => T | Promise<T>,
+  ): Promise<T> {
+    const { host, reader } = this.#options;
+    let isOver = false;
+    try {
+      return await this.#bounded(bounds, async () => {
+        await host.readable(bounds);
+        return read(reader, () => isOver);
+      });
+    } finally {
+      isOver = true;
+    }
   }
 
   /** Resolves when everything acknowledged before the call is applied here. @throws {NoQuorumError} */
@@ -603,28 +613,6 @@ function describedQueue(
         ? null
         : Array.from(keys ?? [], ([key, { waiting, running }]) => ({ key, waiting, running })),
   };
-}
-
-// ---- linearizable reads
-
-/** A read of runs. `isOver` returns true once the caller has stopped waiting. */
-type ReadRuns<T> = (reader: RunReader, isOver: () => boolean) => T | Promise<T>;
-
-/** Reads once this node has applied everything acknowledged before the call. `within` bounds the work. */
-async function readCaughtUp<T>(
-  { host, reader }: { readonly host: StateHost; readonly reader: RunReader },
-  read: ReadRuns<T>,
-  within: (work: () => Promise<T>) => Promise<T>,
-): Promise<T> {
-  let isOver = false;
-  try {
-    return await within(async () => {
-      await host.caughtUp();
-      return read(reader, () => isOver);
-    });
-  } finally {
-    isOver = true;
-  }
 }
 
 // ---- ids of updates and promises

@@ -2,9 +2,9 @@
  * QueryCalls queries the functions of runs: on this node if it can run them, otherwise on the leader, then on the other nodes that have
  * the definition.
  *
- * Invariant: an answer reflects everything that was acknowledged before the query, whichever node gives it.
+ * Invariant: unless the query is local, its answer reflects everything that was acknowledged before the query, whichever node gives it.
  */
-import type { QueryRequest, RunTarget } from "../../api/service.ts";
+import type { QueryRequest, ReadBounds, RunTarget } from "../../api/service.ts";
 import {
   QueryFailedError,
   UpdateRefusedError,
@@ -91,11 +91,11 @@ export class QueryCalls {
    * @throws {QueryFailedError}
    * @throws {WorkflowNotRegisteredError} when no node has the definition.
    */
-  async query(target: RunTarget, request: QueryRequest, timeoutMs: number): Promise<Uint8Array> {
+  async query(target: RunTarget, request: QueryRequest, bounds: ReadBounds): Promise<Uint8Array> {
     const { host, scheduler } = this.#options;
-    const until = scheduler.now() + timeoutMs;
+    const until = scheduler.now() + bounds.timeoutMs;
     const follow = target.follow ?? target.runNumber === null;
-    await host.caughtUp();
+    await host.readable(bounds);
     for (;;) {
       const run = foundRun(host.machine, target);
       const leftMs = until - scheduler.now();

@@ -8,6 +8,7 @@ import type {
   CallBounds,
   EventsAnswer,
   EventsRequest,
+  ReadBounds,
   RunEnding,
   RunTarget,
   WaitBounds,
@@ -195,16 +196,16 @@ export interface FollowingDependencies {
   readonly bounded: <T>(bounds: CallBounds, work: () => Promise<T>) => Promise<T>;
 }
 
-/** Reads a run's events, once everything acknowledged before the call is applied. Waits for the next event if requested. */
+/** Reads a run's events. Waits for the next event if requested. */
 export async function readEvents(
   target: RunTarget,
-  request: EventsRequest & { readonly bounds: CallBounds },
+  request: EventsRequest & { readonly bounds: ReadBounds },
   dependencies: FollowingDependencies & { readonly reader: RunReader; readonly waits: RunWaits },
 ): Promise<EventsAnswer> {
   const { host, reader, scheduler, bounded } = dependencies;
   const { bounds } = request;
   const from = scheduler.now();
-  await bounded(bounds, () => host.caughtUp());
+  await bounded(bounds, () => host.readable(bounds));
   const run = foundRun(host.machine, target);
   let timeoutMs = bounds.timeoutMs - (scheduler.now() - from);
   if (request.wait && run.status === "running" && run.historyLength <= request.from) {

@@ -5,7 +5,7 @@
  * the state and subscribes synchronously, so it misses nothing in between.
  */
 import type {
-  CallBounds,
+  ReadBounds,
   RunTarget,
   StreamAnswer,
   StreamRequest,
@@ -102,11 +102,11 @@ export class StreamCalls implements StreamSink {
   async answer(
     target: RunTarget,
     request: StreamRequest,
-    bounds: CallBounds,
+    bounds: ReadBounds,
   ): Promise<StreamAnswer> {
     const { host, bounded } = this.#options;
-    const { name, wait, isLocal } = request;
-    await bounded(bounds, () => (isLocal ? host.loaded() : host.caughtUp()));
+    const { name, wait } = request;
+    await bounded(bounds, () => host.readable(bounds));
     const run = foundRun(host.machine, target);
     const answer = this.#read(run, request);
     if (!wait || answer.isLast || answer.parts.length > 0) return answer;
