@@ -138,7 +138,8 @@ function stepQueue(options: Queue, field: string): StepQueue {
   throw new InvalidArgumentError({ field, expected, found: "one with limits per key only" });
 }
 
-function checkRate(options: RateOptions, field: string): QueueRate {
+/** Validates a rate. @throws {InvalidArgumentError} naming the field. */
+export function checkRate(options: RateOptions, field: string): QueueRate {
   const { limit, per } = optionsObject(field, options, { known: ["limit", "per"] });
   const perMs = parseDuration(per, `${field}.per`);
   if (perMs > 0) return { limit: count(limit, `${field}.limit`), perMs };

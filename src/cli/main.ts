@@ -74,6 +74,7 @@ function program(): Command {
     .description("create a token and its line for the tokens file")
     .option("--role <role>", "metrics, read, operate or admin", "read")
     .option("--expires <date>", "last day on which the token is valid")
+    .option("--rate <rate>", "maximum request rate on each node, such as 100/1s")
     .option("--json", "print JSON")
     .action(async (name: string, options: TokenFlags) => {
       const { createToken } = await import("./token.ts");

@@ -2,6 +2,7 @@
 import { oneOf } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { Role } from "../server/answers.ts";
+import { RATE_FORMS, rateOfText } from "../server/rate-limits.ts";
 import { newToken, ROLES } from "../server/tokens.ts";
 import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
 
@@ -9,17 +10,21 @@ import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
 export interface TokenFlags {
   readonly role?: string | undefined;
   readonly expires?: string | undefined;
+  readonly rate?: string | undefined;
   readonly json?: boolean | undefined;
 }
 
 /** Prints the token once; it is not stored. The instructions and the line for the file go to stderr. */
 export function createToken(name: string, given: TokenFlags): void {
   const role = oneOf("--role", (given.role ?? "read") as Role, ROLES);
-  const { expires } = given;
+  const { expires, rate } = given;
   if (expires !== undefined && Number.isNaN(endOfTime(expires))) {
     throw new InvalidArgumentError({ field: "--expires", expected: TIME_FORMS, found: expires });
   }
-  const { token, line } = newToken({ name, role, expires });
+  if (rate !== undefined && rateOfText(rate) === null) {
+    throw new InvalidArgumentError({ field: "--rate", expected: RATE_FORMS, found: rate });
+  }
+  const { token, line } = newToken({ name, role, expires, rate });
   if (given.json) {
     process.stdout.write(`${JSON.stringify({ token, line })}\n`);
     return;

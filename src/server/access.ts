@@ -8,10 +8,12 @@ import type { IncomingMessage } from "node:http";
 import type { TLSSocket } from "node:tls";
 import { parse as parseCookies } from "hono/utils/cookie";
 import type { RateLimiterMemory } from "rate-limiter-flexible";
+import type { RateOptions } from "../api/queue.ts";
 import type { Role } from "./answers.ts";
 import { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
+import { checkRequestRate, RateLimits, type RequestRate } from "./rate-limits.ts";
 import type { Caller } from "./route.ts";
-import type { CheckedOptions } from "./serve-options.ts";
+import type { CheckedOptions, KnownCaller } from "./serve-options.ts";
 import type { KnownToken, Tokens } from "./tokens.ts";
 import { mayDo } from "./tokens.ts";
 
@@ -40,6 +42,7 @@ export interface AccessOptions
 /** Identifies callers and checks their roles. */
 export class Access {
   readonly #options: AccessOptions;
+  readonly #rates = new RateLimits();
   #limiter: RateLimiterMemory | null = null;
 
   constructor(options: AccessOptions) {
@@ -49,7 +52,7 @@ export class Access {
   /**
    * Returns the caller, who must have the role `needed` or a higher one.
    *
-   * @throws {NotSignedInError} @throws {RoleTooLowError} @throws {RequestRefusedError}
+   * @throws {NotSignedInError} @throws {RoleTooLowError} @throws {RateLimitedError} @throws {RequestRefusedError}
    */
   async allow(request: Request, env: RequestBindings, needed: Role): Promise<Caller> {
     const caller = await this.#callerOf(request, env);
@@ -108,22 +111,32 @@ export class Access {
     const { auth, tokens } = this.#options;
     if (auth === null) return this.#localCaller(request, env);
     const own = (await auth.authenticate?.(request)) ?? null;
-    if (own !== null) return { name: own.name, role: own.role, hasSession: false };
+    if (own !== null) return this.#admitNamed(own);
     const bearer = /^Bearer +(\S+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
     if (bearer !== undefined) {
-      const { name, role } = await this.#tokenOf(bearer, this.addressOf(request, env));
-      return { name, role, hasSession: false };
+      return this.#admitToken(await this.#tokenOf(bearer, this.addressOf(request, env)), false);
     }
     const cookies = parseCookies(request.headers.get("cookie") ?? "", SESSION_COOKIE);
     const session = cookies[SESSION_COOKIE];
     const known = session === undefined ? null : ((await tokens?.ofSession(session)) ?? null);
-    if (known !== null) {
-      return { name: known.name, role: known.role, hasSession: true };
-    }
+    if (known !== null) return this.#admitToken(known, true);
     const client = this.#clientOf(env);
-    if (client !== null) return client;
+    if (client !== null) return this.#admitNamed(client);
     const { anonymous = "none" } = auth;
     return anonymous === "none" ? null : { name: "anonymous", role: anonymous, hasSession: false };
+  }
+
+  /** Counts a request against its token's rate. Sessions count with the token that they were exchanged for. */
+  async #admitToken(token: KnownToken, hasSession: boolean): Promise<Caller> {
+    const { name, role, sha256, rate } = token;
+    if (rate !== null) await this.#rates.count(`token ${sha256}`, name, rate);
+    return { name, role, hasSession };
+  }
+
+  /** Counts a request against the rate of a caller from `authenticate` or `clients`. */
+  async #admitNamed({ name, role, rate }: KnownCaller): Promise<Caller> {
+    if (rate !== undefined) await this.#rates.count(`name ${name}`, name, rateInCode(rate));
+    return { name, role, hasSession: false };
   }
 
   #localCaller(request: Request, { incoming }: RequestBindings): Caller {
@@ -170,12 +183,20 @@ export class Access {
   }
 
   /** Returns the caller if it presented a certificate signed by the client CA and is listed in `auth.clients`. */
-  #clientOf({ incoming }: RequestBindings): Caller | null {
+  #clientOf({ incoming }: RequestBindings): KnownCaller | null {
     const socket = incoming?.socket as Partial<TLSSocket> | undefined;
     if (socket?.authorized !== true) return null;
     const name = socket.getPeerCertificate?.().subject.CN;
-    const client = this.#options.auth?.clients?.find((one) => one.name === name);
-    return client === undefined ? null : { ...client, hasSession: false };
+    return this.#options.auth?.clients?.find((one) => one.name === name) ?? null;
+  }
+}
+
+/** An invalid rate is the server's mistake, not the caller's, so it is logged and answered with 500. */
+function rateInCode(rate: RateOptions): RequestRate {
+  try {
+    return checkRequestRate(rate, "rate");
+  } catch (cause) {
+    throw new Error("serve.auth.authenticate returned an invalid rate", { cause });
   }
 }
 

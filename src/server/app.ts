@@ -20,7 +20,12 @@ import type { Logger } from "../util/logger.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
 import type { RequestBindings } from "./access.ts";
 import type { LeftAnswer, ProblemAnswer, StartedAnswer, TransferredAnswer } from "./answers.ts";
-import { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
+import {
+  NotSignedInError,
+  RateLimitedError,
+  RequestRefusedError,
+  RoleTooLowError,
+} from "./errors.ts";
 import type { Health } from "./health.ts";
 import type { Metrics } from "./metrics.ts";
 import type { PageFiles } from "./page-files.ts";
@@ -311,6 +316,7 @@ const STATUS_BY_CODE: ReadonlyMap<string, number> = new Map([
   ["ERR_UPDATE_FAILED", 422],
   ["ERR_QUERY_FAILED", 422],
   ["ERR_OVERLOADED", 429],
+  ["ERR_RATE_LIMITED", 429],
   ["ERR_NOT_AVAILABLE", 501],
   ["ERR_NO_QUORUM", 503],
   ["ERR_NOT_LEADER", 503],
@@ -344,7 +350,8 @@ function problemResponse(error: unknown, more?: Pick<ProblemAnswer, "hint">): Re
   const body = { ...problemOf(error), ...more };
   const headers = new Headers({ "content-type": "application/problem+json" });
   if (error instanceof NotSignedInError) headers.set("www-authenticate", "Bearer");
-  const retryAfterS = error instanceof RequestRefusedError ? error.retryAfterS : RETRY_AFTER_S;
+  const hasDelay = error instanceof RequestRefusedError || error instanceof RateLimitedError;
+  const retryAfterS = hasDelay ? error.retryAfterS : RETRY_AFTER_S;
   const mayRetry = body.status === 429 || body.status === 503;
   if (mayRetry && retryAfterS !== null) headers.set("retry-after", `${retryAfterS}`);
   return new Response(JSON.stringify(body), { status: body.status, headers });

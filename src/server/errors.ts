@@ -46,3 +46,24 @@ export class RequestRefusedError extends RaftworkError {
     this.retryable = this.retryAfterS !== null;
   }
 }
+
+/** The caller has sent more requests to this node than its `rate` allows. The request had no effect. */
+export class RateLimitedError extends RaftworkError {
+  readonly code = "ERR_RATE_LIMITED";
+  readonly retryable = true;
+  /** Seconds until the next window starts. */
+  readonly retryAfterS: number;
+
+  constructor(limited: {
+    readonly name: string;
+    readonly limit: number;
+    readonly perMs: number;
+    readonly retryAfterS: number;
+  }) {
+    const { name, limit, perMs, retryAfterS } = limited;
+    super(
+      `${JSON.stringify(name)} has exceeded its rate of ${limit}/${perMs / 1000}s on this node; retry in ${retryAfterS} s`,
+    );
+    this.retryAfterS = retryAfterS;
+  }
+}

@@ -3,7 +3,12 @@
 /** Request and response types of the API. */
 export type * from "./answers.ts";
 /** Errors for refused requests. */
-export { NotSignedInError, RequestRefusedError, RoleTooLowError } from "./errors.ts";
+export {
+  NotSignedInError,
+  RateLimitedError,
+  RequestRefusedError,
+  RoleTooLowError,
+} from "./errors.ts";
 /** Opens the server of a node. */
 export { type RaftworkServer, serve } from "./serve.ts";
 export type { ServeOptions } from "./serve-options.ts";

@@ -2,9 +2,11 @@
 import { X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { describeValue, oneOf, optionsObject } from "../api/options.ts";
+import type { RateOptions } from "../api/queue.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { Role } from "./answers.ts";
 import type { MetricsRegistry } from "./metrics.ts";
+import { checkRequestRate } from "./rate-limits.ts";
 import { ROLES } from "./tokens.ts";
 
 /** A caller identified by `authenticate` or by a client certificate. */
@@ -12,6 +14,8 @@ export interface KnownCaller {
   /** For the audit log and the page. */
   readonly name: string;
   readonly role: Role;
+  /** Maximum number of requests under this name per window (at most a day), on each node. @defaultValue no limit */
+  readonly rate?: RateOptions | undefined;
 }
 
 /** Authentication and roles of callers. */
@@ -229,13 +233,14 @@ function checkAuth(
   if (!Array.isArray(clients)) refuse("auth.clients", "an array of { name, role }", clients);
   for (const [at, client] of clients.entries()) {
     const field = `serve.auth.clients[${at}]`;
-    const { name, role } = optionsObject<Partial<KnownCaller>>(field, client, {
-      known: ["name", "role"],
+    const { name, role, rate } = optionsObject<Partial<KnownCaller>>(field, client, {
+      known: ["name", "role", "rate"],
     });
     if (typeof name !== "string" || name === "")
       refuse(`auth.clients[${at}].name`, "a string", name);
     if (role === undefined) refuse(`auth.clients[${at}].role`, "a role", role);
     oneOf(`${field}.role`, role, ROLES);
+    if (rate !== undefined) checkRequestRate(rate, `${field}.rate`);
   }
   const showsCertificates = typeof tls === "object" && (tls?.clients ?? "none") !== "none";
   if (!showsCertificates) refuse("auth.clients", "absent without tls.clients", clients);

@@ -1,6 +1,6 @@
 /**
- * API tokens, session cookies and roles. The tokens file holds only SHA-256 hashes, as a YAML list of `{ name, role, sha256, expires }`,
- * and is reloaded when it changes. A token whose expiry is a date is valid through that day.
+ * API tokens, session cookies and roles. The tokens file holds only SHA-256 hashes, as a YAML list of `{ name, role, sha256, expires,
+ * rate }`, and is reloaded when it changes. A token whose expiry is a date is valid through that day.
  *
  * A browser exchanges its token for a cookie that is signed with the token's hash as the key. So every node with the same file can verify
  * the cookie, no session is stored, and the cookie becomes invalid with its token.
@@ -16,6 +16,7 @@ import { nearestName } from "../util/plain-name.ts";
 import { endOfTime, TIME_FORMS } from "../util/time-text.ts";
 import { role } from "./answer-schemas.ts";
 import type { Role } from "./answers.ts";
+import { RATE_FORMS, type RequestRate, rateOfText } from "./rate-limits.ts";
 
 /** One token of the file. */
 export interface KnownToken {
@@ -25,6 +26,8 @@ export interface KnownToken {
   readonly sha256: string;
   /** In ms since 1970; null if the token never expires. */
   readonly expiresAt: number | null;
+  /** Null if the token has no limit. */
+  readonly rate: RequestRate | null;
 }
 
 /** Minimum interval between checks for a changed file, in ms. */
@@ -38,6 +41,15 @@ const entry = v.strictObject({
   role: v.pipe(v.string(), v.trim(), v.toLowerCase(), role),
   sha256: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/i, "64 hexadecimal digits")),
   expires: v.nullish(v.pipe(v.string(), v.trim())),
+  rate: v.nullish(
+    v.pipe(
+      v.string(({ received }) => `${RATE_FORMS}, not ${received}`),
+      v.check(
+        (text) => rateOfText(text) !== null,
+        ({ input }) => `${RATE_FORMS}, not ${shownRate(input)}`,
+      ),
+    ),
+  ),
 });
 const entries = v.array(entry);
 
@@ -46,13 +58,15 @@ export function newToken({
   name,
   role: given,
   expires,
+  rate,
 }: {
   readonly name: string;
   readonly role: Role;
   readonly expires?: string | undefined;
+  readonly rate?: string | undefined;
 }): { readonly token: string; readonly line: string } {
   const token = `rw_${randomBytes(TOKEN_BYTES).toString("base64url")}`;
-  const fields = { name, role: given, sha256: hashOf(token), expires };
+  const fields = { name, role: given, sha256: hashOf(token), expires, rate };
   // JSON is valid YAML, and escapes any character in the name.
   return { token, line: `- ${JSON.stringify(fields)}` };
 }
@@ -150,7 +164,7 @@ export class Tokens {
  * @throws {InvalidArgumentError} naming the invalid entry.
  */
 async function tokensOf(text: string, field: string): Promise<readonly KnownToken[]> {
-  const expected = "a list of { name, role, sha256, expires }";
+  const expected = "a list of { name, role, sha256, expires, rate }";
   const { isNode, parseDocument, visit } = await import("yaml");
   const document = parseDocument(text, { prettyErrors: false, merge: true });
   const refuse = (found: string, offset: number = 0): never => {
@@ -176,13 +190,18 @@ async function tokensOf(text: string, field: string): Promise<readonly KnownToke
     const node = document.getIn(keys, true) ?? document.getIn(keys.slice(0, 1), true);
     return refuse(issueText(issue), isNode(node) ? node.range?.[0] : 0);
   }
-  return result.output.map(({ expires, sha256, ...token }) => {
+  return result.output.map(({ expires, rate, sha256, ...token }) => {
     const expiresAt = expires ? endOfTime(expires) : null;
     if (Number.isNaN(expiresAt)) {
       const found = `${JSON.stringify(expires)} for ${token.name}`;
       throw new InvalidArgumentError({ field, expected: `${TIME_FORMS} in expires`, found });
     }
-    return { ...token, sha256: sha256.toLowerCase(), expiresAt };
+    return {
+      ...token,
+      sha256: sha256.toLowerCase(),
+      expiresAt,
+      rate: rate ? rateOfText(rate) : null,
+    };
   });
 }
 
@@ -198,6 +217,11 @@ function issueText({ path, expected, message, input }: v.BaseIssue<unknown>): st
   }
   if (input === undefined || input === null) return `an entry without ${key}`;
   return `${key} must be ${message.includes(" but received ") ? expected : message}`;
+}
+
+/** A long text is not quoted: it could be a token that was pasted in the wrong place. */
+function shownRate(text: string): string {
+  return text.length < TOKEN_BYTES ? JSON.stringify(text) : `a text of ${text.length} characters`;
 }
 
 function isValid({ expiresAt }: KnownToken): boolean {

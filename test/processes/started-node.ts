@@ -28,6 +28,7 @@ export const built: Installed = {
 /** Nodes of one test, with their data directories. */
 export class StartedNodes {
   readonly #processes: ChildProcess[] = [];
+  readonly #newest = new Map<string, ChildProcess>();
   readonly #logs = new Map<string, Readable>();
   readonly #logTexts = new Map<string, string>();
   readonly #directory: string;
@@ -61,6 +62,7 @@ export class StartedNodes {
       },
     });
     this.#processes.push(child);
+    this.#newest.set(nodeId, child);
     this.#logs.set(nodeId, child.stderr);
     child.stderr.on("data", (data: Buffer) => {
       this.#logTexts.set(nodeId, this.logOf(nodeId) + data.toString());
@@ -80,6 +82,13 @@ export class StartedNodes {
     // Who waits hears of it; a test that failed elsewhere ends the node without anybody who waits.
     voters.catch(() => undefined);
     return voters;
+  }
+
+  /** Sends SIGKILL to a running node, and resolves when its process is gone. */
+  async kill(nodeId: string): Promise<void> {
+    const child = this.#newest.get(nodeId);
+    if (child?.kill("SIGKILL") !== true) throw new Error(`${nodeId} is not running`);
+    await once(child, "exit");
   }
 
   /** Everything that a node has logged so far. */

@@ -29,14 +29,15 @@ function me(url: string, client: string | null): Promise<{ status: number; text:
   });
 }
 
-test("a certificate from the client CA identifies the caller; one from another CA does not", async () => {
+test("a certificate from the client CA identifies the caller and its rate; one from another CA does not", async () => {
   const tls = { cert: read("a"), key: key("a"), ca: read("ca"), clients: "optional" } as const;
   const name = /CN=(.*)/.exec(new X509Certificate(read("b")).subject)?.[1] ?? "";
-  const auth = { clients: [{ name, role: "operate" }] } as const;
+  const auth = { clients: [{ name, role: "operate", rate: { limit: 2, per: "1h" } }] } as const;
   await using served = await openServed([], { tls, auth });
   expect(served.server.url).toMatch(/^https:/);
   expect(await me(served.server.url, "b")).toMatchObject({ status: 200 });
   expect((await me(served.server.url, "b")).text).toContain('"role":"operate"');
+  expect((await me(served.server.url, "b")).status).toBe(429);
   expect((await me(served.server.url, "stranger")).status).toBe(401);
   expect((await me(served.server.url, null)).status).toBe(401);
 });
