@@ -12,6 +12,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Shell } from "../cli/support/transcripts.ts";
 import { openBrowser, openPage } from "../page/browser.ts";
 import { type Got, got } from "../server/support/served.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { built, freePorts, StartedNodes } from "./started-node.ts";
 
@@ -67,7 +68,7 @@ async function checkReads(url: string): Promise<void> {
 }
 
 async function checkCommands(shell: Shell): Promise<void> {
-  const checks = COMMANDS.map(async ([command, expected]) => {
+  const checks = (IS_FULL ? COMMANDS : COMMANDS.slice(0, 1)).map(async ([command, expected]) => {
     const output = await shell.run(`raftwork ${command} --consistency local`);
     expect(output).toContain(expected);
     expect(output).not.toContain("[exit code");
@@ -109,7 +110,11 @@ async function checkReadOnlyPage(page: Page): Promise<void> {
 
 test("each node limits a token's rate, and the last of three is read-only until a second is back", async () => {
   const directory = await mkdtemp(join(tmpdir(), "raftwork-minority-"));
-  const [nodes, browser, ports] = await Promise.all([StartedNodes.open(), openBrowser(), freePorts(6)]);
+  const [nodes, browser, ports] = await Promise.all([
+    StartedNodes.open(),
+    openBrowser(),
+    freePorts(6),
+  ]);
   const urls = ports.slice(3).map((port) => `http://127.0.0.1:${port}/`);
   const [url = ""] = urls;
   const shell = new Shell(url);
@@ -124,7 +129,7 @@ test("each node limits a token's rate, and the last of three is read-only until 
   const start = async (at: number, more = {}): Promise<void> => {
     const environment = {
       MEMBERS: "3",
-      RAFTWORK_LOG_LEVEL: "error",
+      RAFTWORK_LOG_LEVEL: "silent",
       RAFTWORK_CLUSTER_DISCOVERY: JSON.stringify({ type: "static", addresses }),
       RAFTWORK_CLUSTER_BOOTSTRAP_EXPECT: "3",
       RAFTWORK_SERVER_PORT: `${ports[at + 3]}`,
@@ -140,10 +145,14 @@ test("each node limits a token's rate, and the last of three is read-only until 
 
   for (const workflowId of ["g-1", "o-1", "o-2"]) {
     const body = { workflow: workflowId === "g-1" ? "greet" : "order", workflowId };
-    await expect.poll(async () => (await call(url, "/runs", body)).status, EVENTUALLY).toBeLessThan(300);
+    await expect
+      .poll(async () => (await call(url, "/runs", body)).status, EVENTUALLY)
+      .toBeLessThan(300);
   }
   for (const [path, expected, body] of READS) {
-    await expect.poll(async () => (await call(url, path, body)).body, EVENTUALLY).toMatchObject(expected);
+    await expect
+      .poll(async () => (await call(url, path, body)).body, EVENTUALLY)
+      .toMatchObject(expected);
   }
   // The page's content security policy would block the axe script.
   const { page, complaints } = await openPage(browser, url, { bypassCSP: true });

@@ -27,7 +27,10 @@ function freezeClock(): void {
 }
 
 function openWithRate(rate: string): Promise<Tokens> {
-  writeFileSync(tokensFile, `- name: ci\n  role: read\n  sha256: ${"a".repeat(64)}\n  rate: ${rate}`);
+  writeFileSync(
+    tokensFile,
+    `- name: ci\n  role: read\n  sha256: ${"a".repeat(64)}\n  rate: ${rate}`,
+  );
   return Tokens.open(tokensFile, silentLogger);
 }
 
@@ -82,21 +85,34 @@ test("authenticate sets a rate for each name; an invalid one is logged as the se
   expect(lines.at(-1)?.fields).toMatchObject({ err: { cause: { field: "rate.limit" } } });
 });
 
-test.each(["100/1s", "5/500ms", "100 / 1 min", "1/1d", ""])("the rate %j is accepted", async (rate) => {
-  await expect(openWithRate(rate)).resolves.toBeInstanceOf(Tokens);
-});
-
-test.each(["100", "0/1s", "-1/1s", "1.5/1s", "100/s", "100/0s", "100/-1s", "100/2d", "100/1", "fast"])(
-  "the rate %j is refused with line, field and value",
+test.each(["100/1s", "5/500ms", "100 / 1 min", "1/1d", ""])(
+  "the rate %j is accepted",
   async (rate) => {
-    await expect(openWithRate(rate)).rejects.toThrow(
-      `line 4: rate must be 1 or more requests per 1ms to 1d, such as 100/1s, not "${rate}"`,
-    );
+    await expect(openWithRate(rate)).resolves.toBeInstanceOf(Tokens);
   },
 );
 
+test.each([
+  "100",
+  "0/1s",
+  "-1/1s",
+  "1.5/1s",
+  "100/s",
+  "100/0s",
+  "100/-1s",
+  "100/2d",
+  "100/1",
+  "fast",
+])("the rate %j is refused with line, field and value", async (rate) => {
+  await expect(openWithRate(rate)).rejects.toThrow(
+    `line 4: rate must be 1 or more requests per 1ms to 1d, such as 100/1s, not "${rate}"`,
+  );
+});
+
 test("a rate that is no text is refused, and a token in its place is not repeated", async () => {
-  await expect(openWithRate("{ limit: 1, per: 1s }")).rejects.toThrow(/line 4: rate .* not Object$/);
+  await expect(openWithRate("{ limit: 1, per: 1s }")).rejects.toThrow(
+    /line 4: rate .* not Object$/,
+  );
   const { token } = newToken({ name: "ci", role: "read" });
   await expect(openWithRate(token)).rejects.toThrow(/not a text of 46 characters$/);
 });
