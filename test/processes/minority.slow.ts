@@ -161,6 +161,10 @@ test("each node limits a token's rate, and the last of three is read-only until 
   await Promise.all([nodes.kill("birch"), nodes.kill("cedar")]);
   await checkReadOnlyPage(page);
   await Promise.all([checkReads(url), checkCommands(shell)]);
+  await page.getByRole("link", { name: "Workflows" }).click();
+  await page.getByRole("button", { name: "Pause nightly" }).click();
+  await page.locator(".problem", { hasText: "Nothing can be changed" }).waitFor();
+  expect(await violationsOf(page)).toEqual([]);
 
   await nodes.kill("amber");
   await start(0);

@@ -103,7 +103,7 @@ function Row({ schedule, onAct }: RowProps) {
       {mayOperate.value && (
         <td>
           <div class="actions">
-            <button type="button" aria-label={`Start ${scheduleId} now`} onClick={act("trigger")}>
+            <button type="button" aria-label={`Start now: ${scheduleId}`} onClick={act("trigger")}>
               Start now
             </button>
             {pausedAt === null ? (
