@@ -21,6 +21,7 @@ export type {
   ClusterInfo,
   ClusterMember,
   ClusterStats,
+  EncryptionInfo,
   LeaveOptions,
   MemberRole,
   MemberStats,
@@ -211,6 +212,8 @@ export { defineGraph } from "./graph/define-graph.ts";
 export { matchesError } from "./model/failure.ts";
 /** How steps are retried. */
 export { RetryAfter, type RetryPolicy } from "./model/retry-policy.ts";
+/** Encryption at rest. */
+export type { EncryptionOptions, KeyRing } from "./runtime/host/encryption-options.ts";
 /** Options of a runtime. */
 export type { RuntimeOptions } from "./runtime/options.ts";
 /** A node that runs workflows. */

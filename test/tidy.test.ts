@@ -42,7 +42,7 @@ const LAYERS: Readonly<Record<string, number>> = {
 };
 /** Rooms of a folder, from the lowest to the highest; "" is the folder itself. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {
-  storage: ["base", "table", "journal", "group", ""],
+  storage: ["base", "table", "journal", "group", "encryption", ""],
   cluster: ["discovery", ""],
   workflow: ["execution", "dispatch", "worker", "cache", "calls", ""],
   runtime: ["host", "watch", "thread", ""],

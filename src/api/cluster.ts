@@ -42,6 +42,18 @@ export interface ClusterInfo {
   readonly members: readonly ClusterMember[];
   /** Links that have been down for some seconds, including those between other nodes. A node that is down has none. */
   readonly brokenLinks: readonly BrokenLink[];
+  /** Encryption of this node's data directory; absent if it is not encrypted. */
+  readonly encryption?: EncryptionInfo;
+}
+
+/** The encryption keys of one node, by name. */
+export interface EncryptionInfo {
+  /** The key that encrypts new data. */
+  readonly currentKey: string;
+  /** The keys without which the node cannot open its directory. A rotation is complete when only the current key is left. */
+  readonly keysInUse: readonly string[];
+  /** True until all data from before the encryption has been rewritten and removed from the files. */
+  readonly hasPlaintext: boolean;
 }
 
 /** A member and the statistics that it reports. They are null if it did not respond within a second. */

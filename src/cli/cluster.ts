@@ -59,7 +59,8 @@ export async function clusterInfo(flags: ServerFlags & OutputFlags): Promise<voi
     const cluster = await client.request<ClusterAnswer>("/cluster");
     if (flags.json) return { lines: jsonLines([cluster]) };
     const rows = cluster.members.map((member) => memberRow(member, cluster));
-    return { lines: tableLines(MEMBER_HEADINGS, rows, screen), notes: [cluster.standing] };
+    const notes = [cluster.standing, ...encryptionNotes(cluster)];
+    return { lines: tableLines(MEMBER_HEADINGS, rows, screen), notes };
   }, flags.watch);
 }
 
@@ -94,6 +95,15 @@ export async function workflows(flags: ServerFlags & OutputFlags): Promise<void>
     if (rows.length === 0) return { lines: [], notes: ["No workflows are registered."] };
     return { lines: tableLines(WORKFLOW_HEADINGS, rows, screen) };
   }, flags.watch);
+}
+
+function encryptionNotes({ encryption, asOf }: ClusterAnswer): string[] {
+  if (encryption === undefined) return [];
+  const { currentKey, keysInUse, hasPlaintext } = encryption;
+  const old = keysInUse.filter((name) => name !== currentKey).map((name) => `data of key ${name}`);
+  if (hasPlaintext) old.push("plaintext");
+  const rest = old.length === 0 ? "needs no other key" : `is still rewriting ${old.join(" and ")}`;
+  return [oneLine(`Node ${asOf.nodeId} encrypts with key ${currentKey} and ${rest}.`)];
 }
 
 function memberRow(member: MemberAnswer, cluster: AnyClusterAnswer): Cell[] {

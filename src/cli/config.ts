@@ -5,6 +5,7 @@ import { readConfig } from "../config/index.ts";
 import { OPTION_KINDS, SECRET_OPTIONS } from "../config/option-kinds.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { storedNodeId } from "../runtime/host/option-expansion.ts";
+import { openKeys } from "../runtime/node-parts.ts";
 import { type CheckedOptions, checkOptions } from "../runtime/options.ts";
 import { Tokens } from "../server/tokens.ts";
 import { readTls } from "../transport/tls.ts";
@@ -57,6 +58,7 @@ export async function checkConfig(given: ConfigFlags): Promise<void> {
     await Tokens.open(tokensFile, logger);
   }
   if (checked.cluster?.tls !== undefined) await readTls(checked.cluster.tls);
+  await openKeys(checked);
   checkDirectory(checked);
   process.stdout.write(`The configuration is valid. Options set: ${found.size}.\n`);
 }

@@ -154,7 +154,8 @@ function addObject(given: Record<string, unknown>, prefix: string, target: Targe
     const inner = `${group.split(".").slice(0, depth).join(".")}.`;
     if (value === null || value === undefined) continue;
     if (typeof value !== "object" || Array.isArray(value)) {
-      const found = describeValue(value);
+      // It might be a key.
+      const found = inner === "encryption." ? "a value" : describeValue(value);
       refuse(from, { expected: `options below ${inner.slice(0, -1)}`, found });
     }
     const below = { ...target, keys: [...keys, key], typed: typed as Target["typed"] };

@@ -24,6 +24,8 @@ export type OptionKind =
 export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, OptionKind>([
   ["nodeId", "text"],
   ["dataDir", "path"],
+  ["encryption.keyFile", "path"],
+  ["encryption.refreshInterval", "duration"],
   ["logLevel", "choice"],
   ["logFormat", "choice"],
   ["replay", "choice"],

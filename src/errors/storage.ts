@@ -85,6 +85,18 @@ export class DataDirMismatchError extends RaftworkError {
   }
 }
 
+/** An encryption key is missing, wrong or invalid, or the keys could not be loaded. No data was changed. */
+export class EncryptionKeyError extends RaftworkError {
+  readonly code = "ERR_ENCRYPTION_KEY";
+  readonly retryable = false;
+  readonly dataDir: string;
+
+  constructor({ dataDir, problem }: { dataDir: string; problem: string }) {
+    super(`No usable encryption keys for the data directory ${dataDir}: ${problem}`);
+    this.dataDir = dataDir;
+  }
+}
+
 /** A snapshot transfer did not complete. The partial snapshot must not be used, but the next transfer may succeed. */
 export class SnapshotTransferError extends RaftworkError {
   readonly code = "ERR_SNAPSHOT_TRANSFER";

@@ -9238,6 +9238,9 @@ export namespace raftwork {
         /** NodeRecord groups. */
         groups: number[];
 
+        /** NodeRecord encryption. */
+        encryption?: (raftwork.EncryptionRecord.$Properties|null);
+
         /**
          * Encodes the specified NodeRecord message. Does not implicitly {@link raftwork.NodeRecord.verify|verify} messages.
          * @param message NodeRecord message or plain object to encode
@@ -9268,12 +9271,141 @@ export namespace raftwork {
             /** NodeRecord groups */
             groups?: (number[]|null);
 
+            /** NodeRecord encryption */
+            encryption?: (raftwork.EncryptionRecord.$Properties|null);
+
             /** Unknown fields preserved while decoding when enabled */
             $unknowns?: Uint8Array[];
         }
 
         /** Shape of a NodeRecord. */
         type $Shape = raftwork.NodeRecord.$Properties;
+    }
+
+    /**
+     * Properties of an EncryptionRecord.
+     * @deprecated Use raftwork.EncryptionRecord.$Properties instead.
+     */
+    interface IEncryptionRecord extends raftwork.EncryptionRecord.$Properties {
+    }
+
+    /** Represents an EncryptionRecord. */
+    class EncryptionRecord {
+
+        /**
+         * Constructs a new EncryptionRecord.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: raftwork.EncryptionRecord.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** EncryptionRecord keys. */
+        keys: raftwork.EncryptionKeyRecord.$Properties[];
+
+        /** EncryptionRecord hasPlaintext. */
+        hasPlaintext: boolean;
+
+        /**
+         * Encodes the specified EncryptionRecord message. Does not implicitly {@link raftwork.EncryptionRecord.verify|verify} messages.
+         * @param message EncryptionRecord message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: raftwork.EncryptionRecord.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an EncryptionRecord message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {raftwork.EncryptionRecord & raftwork.EncryptionRecord.$Shape} EncryptionRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): raftwork.EncryptionRecord & raftwork.EncryptionRecord.$Shape;
+    }
+
+    namespace EncryptionRecord {
+
+        /** Properties of an EncryptionRecord. */
+        interface $Properties {
+
+            /** EncryptionRecord keys */
+            keys?: (raftwork.EncryptionKeyRecord.$Properties[]|null);
+
+            /** EncryptionRecord hasPlaintext */
+            hasPlaintext?: (boolean|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an EncryptionRecord. */
+        type $Shape = raftwork.EncryptionRecord.$Properties;
+    }
+
+    /**
+     * Properties of an EncryptionKeyRecord.
+     * @deprecated Use raftwork.EncryptionKeyRecord.$Properties instead.
+     */
+    interface IEncryptionKeyRecord extends raftwork.EncryptionKeyRecord.$Properties {
+    }
+
+    /** Represents an EncryptionKeyRecord. */
+    class EncryptionKeyRecord {
+
+        /**
+         * Constructs a new EncryptionKeyRecord.
+         * @param [properties] Properties to set
+         */
+        constructor(properties?: raftwork.EncryptionKeyRecord.$Properties);
+
+        /** Unknown fields preserved while decoding when enabled */
+        $unknowns?: Uint8Array[];
+
+        /** EncryptionKeyRecord name. */
+        name: string;
+
+        /** EncryptionKeyRecord check. */
+        check: Uint8Array;
+
+        /**
+         * Encodes the specified EncryptionKeyRecord message. Does not implicitly {@link raftwork.EncryptionKeyRecord.verify|verify} messages.
+         * @param message EncryptionKeyRecord message or plain object to encode
+         * @param [writer] Writer to encode to
+         * @returns Writer
+         */
+        static encode(message: raftwork.EncryptionKeyRecord.$Properties, writer?: $protobuf.Writer): $protobuf.Writer;
+
+        /**
+         * Decodes an EncryptionKeyRecord message from the specified reader or buffer.
+         * @param reader Reader or buffer to decode from
+         * @param [length] Message length if known beforehand
+         * @returns {raftwork.EncryptionKeyRecord & raftwork.EncryptionKeyRecord.$Shape} EncryptionKeyRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        static decode(reader: ($protobuf.Reader|Uint8Array), length?: number): raftwork.EncryptionKeyRecord & raftwork.EncryptionKeyRecord.$Shape;
+    }
+
+    namespace EncryptionKeyRecord {
+
+        /** Properties of an EncryptionKeyRecord. */
+        interface $Properties {
+
+            /** EncryptionKeyRecord name */
+            name?: (string|null);
+
+            /** EncryptionKeyRecord check */
+            check?: (Uint8Array|null);
+
+            /** Unknown fields preserved while decoding when enabled */
+            $unknowns?: Uint8Array[];
+        }
+
+        /** Shape of an EncryptionKeyRecord. */
+        type $Shape = raftwork.EncryptionKeyRecord.$Properties;
     }
 
     /**

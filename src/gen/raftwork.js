@@ -24404,6 +24404,7 @@ export const raftwork = $root.raftwork = (() => {
          * @typedef {Object} raftwork.NodeRecord.$Properties
          * @property {raftwork.IdentityRecord.$Properties|null} [identity] NodeRecord identity
          * @property {Array.<number>|null} [groups] NodeRecord groups
+         * @property {raftwork.EncryptionRecord.$Properties|null} [encryption] NodeRecord encryption
          * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
          */
 
@@ -24453,6 +24454,14 @@ export const raftwork = $root.raftwork = (() => {
         NodeRecord.prototype.groups = $util.emptyArray;
 
         /**
+         * NodeRecord encryption.
+         * @member {raftwork.EncryptionRecord.$Properties|null|undefined} encryption
+         * @memberof raftwork.NodeRecord
+         * @instance
+         */
+        NodeRecord.prototype.encryption = null;
+
+        /**
          * Encodes the specified NodeRecord message. Does not implicitly {@link raftwork.NodeRecord.verify|verify} messages.
          * @function encode
          * @memberof raftwork.NodeRecord
@@ -24472,6 +24481,8 @@ export const raftwork = $root.raftwork = (() => {
                 $root.raftwork.IdentityRecord.encode(message.identity, writer.uint32(/* id 1, wireType 2 =*/10).fork(), _depth + 1).ldelim();
             if (message.groups != null && message.groups.length)
                 writer.uint32(/* id 2, wireType 2 =*/18).uint64s(message.groups);
+            if (message.encryption != null && $Object.hasOwnProperty.call(message, "encryption"))
+                $root.raftwork.EncryptionRecord.encode(message.encryption, writer.uint32(/* id 3, wireType 2 =*/26).fork(), _depth + 1).ldelim();
             if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
                 for (let i = 0; i < message.$unknowns.length; ++i)
                     writer.raw(message.$unknowns[i]);
@@ -24536,6 +24547,12 @@ export const raftwork = $root.raftwork = (() => {
                         message.groups.push(reader.uint64());
                         continue;
                     }
+                case 3: {
+                        if (wireType !== 2)
+                            break;
+                        message.encryption = $root.raftwork.EncryptionRecord.decode(reader, reader.size(), $undefined, _depth + 1, message.encryption);
+                        continue;
+                    }
                 }
                 reader.skipType(wireType, _depth, tag);
                 if (!reader.discardUnknown) {
@@ -24554,6 +24571,319 @@ export const raftwork = $root.raftwork = (() => {
         };
 
         return NodeRecord;
+    })();
+
+    raftwork.EncryptionRecord = (function() {
+
+        /**
+         * Properties of an EncryptionRecord.
+         * @typedef {Object} raftwork.EncryptionRecord.$Properties
+         * @property {Array.<raftwork.EncryptionKeyRecord.$Properties>|null} [keys] EncryptionRecord keys
+         * @property {boolean|null} [hasPlaintext] EncryptionRecord hasPlaintext
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of an EncryptionRecord.
+         * @memberof raftwork
+         * @interface IEncryptionRecord
+         * @augments raftwork.EncryptionRecord.$Properties
+         * @deprecated Use raftwork.EncryptionRecord.$Properties instead.
+         */
+
+        /**
+         * Shape of an EncryptionRecord.
+         * @typedef {raftwork.EncryptionRecord.$Properties} raftwork.EncryptionRecord.$Shape
+         */
+
+        /**
+         * Constructs a new EncryptionRecord.
+         * @memberof raftwork
+         * @classdesc Represents an EncryptionRecord.
+         * @constructor
+         * @param {raftwork.EncryptionRecord.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const EncryptionRecord = function (properties) {
+            this.keys = [];
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * EncryptionRecord keys.
+         * @member {Array.<raftwork.EncryptionKeyRecord.$Properties>} keys
+         * @memberof raftwork.EncryptionRecord
+         * @instance
+         */
+        EncryptionRecord.prototype.keys = $util.emptyArray;
+
+        /**
+         * EncryptionRecord hasPlaintext.
+         * @member {boolean} hasPlaintext
+         * @memberof raftwork.EncryptionRecord
+         * @instance
+         */
+        EncryptionRecord.prototype.hasPlaintext = false;
+
+        /**
+         * Encodes the specified EncryptionRecord message. Does not implicitly {@link raftwork.EncryptionRecord.verify|verify} messages.
+         * @function encode
+         * @memberof raftwork.EncryptionRecord
+         * @static
+         * @param {raftwork.EncryptionRecord.$Properties} message EncryptionRecord message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        EncryptionRecord.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.keys != null && message.keys.length)
+                for (let i = 0; i < message.keys.length; ++i)
+                    $root.raftwork.EncryptionKeyRecord.encode(message.keys[i], writer.uint32(/* id 1, wireType 2 =*/10).fork(), _depth + 1).ldelim();
+            if (message.hasPlaintext != null && $Object.hasOwnProperty.call(message, "hasPlaintext") && message.hasPlaintext !== false)
+                writer.uint32(/* id 2, wireType 0 =*/16).bool(message.hasPlaintext);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes an EncryptionRecord message from the specified reader or buffer.
+         * @function decode
+         * @memberof raftwork.EncryptionRecord
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {raftwork.EncryptionRecord & raftwork.EncryptionRecord.$Shape} EncryptionRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        EncryptionRecord.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.raftwork.EncryptionRecord();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if (!(message.keys && message.keys.length))
+                            message.keys = [];
+                        message.keys.push($root.raftwork.EncryptionKeyRecord.decode(reader, reader.size(), $undefined, _depth + 1));
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 0)
+                            break;
+                        if (value = reader.bool())
+                            message.hasPlaintext = value;
+                        else
+                            delete message.hasPlaintext;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return EncryptionRecord;
+    })();
+
+    raftwork.EncryptionKeyRecord = (function() {
+
+        /**
+         * Properties of an EncryptionKeyRecord.
+         * @typedef {Object} raftwork.EncryptionKeyRecord.$Properties
+         * @property {string|null} [name] EncryptionKeyRecord name
+         * @property {Uint8Array|null} [check] EncryptionKeyRecord check
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+
+        /**
+         * Properties of an EncryptionKeyRecord.
+         * @memberof raftwork
+         * @interface IEncryptionKeyRecord
+         * @augments raftwork.EncryptionKeyRecord.$Properties
+         * @deprecated Use raftwork.EncryptionKeyRecord.$Properties instead.
+         */
+
+        /**
+         * Shape of an EncryptionKeyRecord.
+         * @typedef {raftwork.EncryptionKeyRecord.$Properties} raftwork.EncryptionKeyRecord.$Shape
+         */
+
+        /**
+         * Constructs a new EncryptionKeyRecord.
+         * @memberof raftwork
+         * @classdesc Represents an EncryptionKeyRecord.
+         * @constructor
+         * @param {raftwork.EncryptionKeyRecord.$Properties=} [properties] Properties to set
+         * @property {Array.<Uint8Array>} [$unknowns] Unknown fields preserved while decoding when enabled
+         */
+        const EncryptionKeyRecord = function (properties) {
+            if (properties)
+                for (let keys = $Object.keys(properties), i = 0; i < keys.length; ++i)
+                    if (properties[keys[i]] != null && keys[i] !== "__proto__")
+                        this[keys[i]] = properties[keys[i]];
+        };
+
+        /**
+         * EncryptionKeyRecord name.
+         * @member {string} name
+         * @memberof raftwork.EncryptionKeyRecord
+         * @instance
+         */
+        EncryptionKeyRecord.prototype.name = "";
+
+        /**
+         * EncryptionKeyRecord check.
+         * @member {Uint8Array} check
+         * @memberof raftwork.EncryptionKeyRecord
+         * @instance
+         */
+        EncryptionKeyRecord.prototype.check = $util.newBuffer([]);
+
+        /**
+         * Encodes the specified EncryptionKeyRecord message. Does not implicitly {@link raftwork.EncryptionKeyRecord.verify|verify} messages.
+         * @function encode
+         * @memberof raftwork.EncryptionKeyRecord
+         * @static
+         * @param {raftwork.EncryptionKeyRecord.$Properties} message EncryptionKeyRecord message or plain object to encode
+         * @param {$protobuf.Writer} [writer] Writer to encode to
+         * @returns {$protobuf.Writer} Writer
+         */
+        EncryptionKeyRecord.encode = function (message, writer, _depth) {
+            if (!writer)
+                writer = $Writer.create();
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $util.recursionLimit)
+                throw $Error("max depth exceeded");
+            if (message.name != null && $Object.hasOwnProperty.call(message, "name") && message.name !== "")
+                writer.uint32(/* id 1, wireType 2 =*/10).string(message.name);
+            if (message.check != null && $Object.hasOwnProperty.call(message, "check") && message.check.length)
+                writer.uint32(/* id 2, wireType 2 =*/18).bytes(message.check);
+            if (message.$unknowns != null && $Object.hasOwnProperty.call(message, "$unknowns"))
+                for (let i = 0; i < message.$unknowns.length; ++i)
+                    writer.raw(message.$unknowns[i]);
+            return writer;
+        };
+
+        /**
+         * Decodes an EncryptionKeyRecord message from the specified reader or buffer.
+         * @function decode
+         * @memberof raftwork.EncryptionKeyRecord
+         * @static
+         * @param {$protobuf.Reader|Uint8Array} reader Reader or buffer to decode from
+         * @param {number} [length] Message length if known beforehand
+         * @returns {raftwork.EncryptionKeyRecord & raftwork.EncryptionKeyRecord.$Shape} EncryptionKeyRecord
+         * @throws {Error} If the payload is not a reader or valid buffer
+         * @throws {$protobuf.util.ProtocolError} If required fields are missing
+         */
+        EncryptionKeyRecord.decode = function (reader, length, _end, _depth, _target) {
+            if (!(reader instanceof $Reader))
+                reader = $Reader.create(reader);
+            if (_depth === $undefined)
+                _depth = 0;
+            if (_depth > $Reader.recursionLimit)
+                throw $Error("max depth exceeded");
+            let end, message, value;
+            if (length === $undefined)
+                end = reader.len;
+            else {
+                end = reader.pos + length;
+                if (end > reader.len)
+                    throw $RangeError("index out of range");
+                length = reader.len;
+                reader.len = end;
+            }
+            message = _target || new $root.raftwork.EncryptionKeyRecord();
+            while (reader.pos < end) {
+                let start = reader.pos;
+                let tag = reader.tag();
+                if (tag === _end) {
+                    _end = $undefined;
+                    break;
+                }
+                let wireType = tag & 7;
+                switch (tag >>>= 3) {
+                case 1: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.stringVerify()).length)
+                            message.name = value;
+                        else
+                            delete message.name;
+                        continue;
+                    }
+                case 2: {
+                        if (wireType !== 2)
+                            break;
+                        if ((value = reader.bytes()).length)
+                            message.check = value;
+                        else
+                            delete message.check;
+                        continue;
+                    }
+                }
+                reader.skipType(wireType, _depth, tag);
+                if (!reader.discardUnknown) {
+                    $util.makeProp(message, "$unknowns", false);
+                    (message.$unknowns || (message.$unknowns = [])).push(reader.raw(start, reader.pos));
+                }
+            }
+            if (length !== $undefined) {
+                if (reader.pos !== end)
+                    throw $RangeError("index out of range");
+                reader.len = length;
+            }
+            if (_end !== $undefined)
+                throw $Error("missing end group");
+            return message;
+        };
+
+        return EncryptionKeyRecord;
     })();
 
     raftwork.WitnessRecord = (function() {

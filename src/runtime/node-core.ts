@@ -23,6 +23,7 @@ import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
 import type { Registry } from "../workflow/execution/registry.ts";
 import type { RunGuard } from "../workflow/execution/run-guard.ts";
 import { WorkflowGroup } from "../workflow/group.ts";
+import type { KeySource } from "./host/key-source.ts";
 import type { NodeHost, NodeHostOptions } from "./host/node-host.ts";
 import type { OpenRaftHost, RaftHost } from "./host/raft-host.ts";
 import { EVENT_NAMES, EventHub, nodeListener, reachabilityEvents } from "./node-events.ts";
@@ -72,6 +73,8 @@ export interface NodeCoreOptions extends Omit<NodeHostOptions, "labels"> {
   readonly retention: Retention;
   /** The node takes ownership of it, as of the backend. @defaultValue none */
   readonly guard?: CloseableGuard | undefined;
+  /** Refreshes the keys of an encrypted node while it is open. @defaultValue none */
+  readonly keySource?: KeySource | undefined;
   /** Called once the Raft host has stopped. @defaultValue none */
   readonly onStopped?: (() => Promise<void>) | undefined;
 }
@@ -87,6 +90,7 @@ export type WorkflowSideOptions = Omit<
   | "tapLog"
   | "abortSignal"
   | "onWorked"
+  | "onKeyUsage"
   | "isGathered"
   | "openRunQueue"
 >;
@@ -121,6 +125,7 @@ export class NodeCore {
   readonly commands: CommandHandlers;
   readonly #host: RaftHost;
   readonly #guard: CloseableGuard | undefined;
+  readonly #keySource: KeySource | undefined;
   readonly #onStopped: (() => Promise<void>) | undefined;
   readonly #reachability: Repeating;
   #group: WorkflowGroup | null = null;
@@ -146,6 +151,7 @@ export class NodeCore {
     this.commands = commands;
     this.#host = host;
     this.#guard = options.guard;
+    this.#keySource = options.keySource;
     this.#onStopped = options.onStopped;
     this.payloadBytesMax = host.limits.payloadBytesMax;
     this.#reachability = reachabilityEvents({
@@ -179,6 +185,7 @@ export class NodeCore {
       core = new NodeCore({ ...options, commands }, host);
       if (failure !== null) core.#fail(failure);
       await core.#openGroup(options);
+      if (host.encryption !== null) options.keySource?.start(host.encryption);
       const { events } = core;
       // By then, the caller that awaited `open` has added its listeners.
       core.scheduler.setImmediate(() => events.release());
@@ -229,10 +236,12 @@ export class NodeCore {
 
   /** Cluster status and membership calls. */
   get clusterAdmin(): ClusterAdmin {
-    const { admin } = this.#host;
+    const { admin, encryption } = this.#host;
     const info = (): ClusterInfo => {
       try {
-        return admin.info();
+        return encryption === null
+          ? admin.info()
+          : { ...admin.info(), encryption: encryption.usage };
       } catch (error) {
         throw this.#failure === null ? error : this.#closedError();
       }
@@ -285,6 +294,7 @@ export class NodeCore {
     this.#group?.stop(new RuntimeClosedError()).catch((error: unknown) => {
       this.logger.debug({ err: error }, "the workflows of an abandoned node did not stop cleanly");
     });
+    this.#keySource?.stop();
     this.#host.abandon();
   }
 
@@ -386,6 +396,7 @@ export class NodeCore {
     const group = this.#group;
     const host = this.#host;
     this.#reachability.stop();
+    this.#keySource?.stop();
     host.closing();
     if (group !== null) {
       if (drainMs > 0 && this.#failure === null) await group.drain(drainMs);

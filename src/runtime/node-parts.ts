@@ -1,10 +1,11 @@
-/** Opens the process resources of a runtime: the data directory, the crash-loop guard and the network. */
+/** Opens the process resources of a runtime: the encryption keys, the data directory, the crash-loop guard and the network. */
 import { Discoveries } from "../cluster/discovery/discoveries.ts";
 import type { OpenDiscovery } from "../cluster/discovery/options.ts";
 import { DataDir } from "../storage/base/data-dir.ts";
 import { LevelBackend } from "../storage/level-backend.ts";
 import { openRunQueue } from "../util/contention.ts";
 import type { Logger } from "../util/logger.ts";
+import { systemScheduler } from "../util/scheduler.ts";
 import { openTransport } from "./host/open-transport.ts";
 import { openInlineCore } from "./inline-core.ts";
 import { NodeCore, type NodeCoreOptions, type WorkflowSideOptions } from "./node-core.ts";
@@ -49,7 +50,10 @@ async function openInline(options: DiscoveringParts): Promise<NodeCore> {
 /** Opens the storage, guard and transport for an inline Raft host. @throws as {@link openCore} does. */
 export async function openNodeParts(
   options: CheckedOptions,
-): Promise<Required<Pick<NodeCoreOptions, "backend" | "guard" | "cluster">>> {
+): Promise<
+  Required<Pick<NodeCoreOptions, "backend" | "guard" | "cluster" | "keys" | "keySource">>
+> {
+  const keys = await openKeys(options);
   const { dataDir, lockTimeoutMs, busyPoll } = options;
   const backend = await LevelBackend.open({
     dataDir,
@@ -59,7 +63,7 @@ export async function openNodeParts(
   let guard: NodeGuard | null = null;
   try {
     guard = new NodeGuard(options);
-    return { backend, guard, cluster: await openTransport(options) };
+    return { ...keys, backend, guard, cluster: await openTransport(options) };
   } catch (error) {
     await guard?.close();
     await backend.close();
@@ -68,6 +72,7 @@ export async function openNodeParts(
 }
 
 async function openThreaded(options: DiscoveringParts): Promise<NodeCore> {
+  const keys = await openKeys(options);
   const directory = await DataDir.acquire(options);
   let guard: NodeGuard;
   try {
@@ -76,16 +81,34 @@ async function openThreaded(options: DiscoveringParts): Promise<NodeCore> {
     await directory.close();
     throw error;
   }
-  return NodeCore.open({ ...options, guard }, (dependencies) =>
+  return NodeCore.open({ ...options, ...keys, guard }, (dependencies) =>
     ThreadHost.open({
       ...options,
       ...dependencies,
+      ...keys,
       directory,
       labels: options.execution.labels,
       seed: randomSeed(),
       turns: guard.turns,
     }),
   );
+}
+
+/** Loads the keys of an encrypted node. @throws {EncryptionKeyError} */
+export async function openKeys({
+  encryption,
+  dataDir,
+  logger,
+}: CheckedOptions): Promise<Required<Pick<NodeCoreOptions, "keys" | "keySource">>> {
+  if (encryption === null) return { keys: undefined, keySource: undefined };
+  const { KeySource } = await import("./host/key-source.ts");
+  const keySource = await KeySource.open({
+    encryption,
+    dataDir,
+    logger,
+    scheduler: systemScheduler,
+  });
+  return { keys: keySource.keys, keySource };
 }
 
 // openDiscoveries() creates the sources of `cluster.discovery`. They run in the main thread, where the user's objects are.

@@ -19,6 +19,11 @@ import {
   type NodeListenOptions,
 } from "./host/cluster-options.ts";
 import {
+  type CheckedEncryption,
+  checkEncryption,
+  type EncryptionOptions,
+} from "./host/encryption-options.ts";
+import {
   defaultLogger,
   guardedLogger,
   isTerminal,
@@ -52,6 +57,8 @@ export interface RuntimeOptions {
    * variable RAFTWORK_DATA_DIR
    */
   dataDir?: string | undefined;
+  /** Encrypts the values in the data directory, including existing ones. It cannot be turned off again. @defaultValue none */
+  encryption?: EncryptionOptions | undefined;
   /** Workflows that this node can run. More can be registered later. */
   workflows?: readonly AnyWorkflow[] | undefined;
   /** Receives the log lines of the node: an object with the methods of pino. @defaultValue lines to stderr, see `logFormat` */
@@ -170,6 +177,8 @@ export interface RuntimeOptions {
 export interface CheckedOptions extends HostChoice {
   readonly nodeId: string;
   readonly dataDir: string;
+  /** Null without encryption. */
+  readonly encryption: CheckedEncryption | null;
   readonly workflows: readonly AnyWorkflow[];
   readonly logger: Logger;
   /** Logger for workflows and steps. */
@@ -201,6 +210,7 @@ const KEYS = {
   known: [
     "nodeId",
     "dataDir",
+    "encryption",
     "workflows",
     "logger",
     "logLevel",
@@ -253,6 +263,7 @@ export function checkOptions(
   return {
     nodeId: given.nodeId ?? "node-1",
     dataDir,
+    encryption: checkEncryption(given.encryption),
     warnings,
     logFormat,
     workflows: checkArray("workflows", given.workflows),

@@ -152,6 +152,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
    * @throws {InvalidArgumentError} for an unknown option or a value out of range.
    * @throws {DataDirLockedError} if the directory is in use for longer than `lockTimeout`.
    * @throws {DataDirMismatchError} if the directory belongs to another node or version.
+   * @throws {EncryptionKeyError} if the keys cannot be loaded, or one that the directory needs is missing or wrong.
    * @throws {StorageCorruptedError} if acknowledged data is missing or changed.
    * @throws {ListenFailedError} if the address in `listen` is in use.
    * @throws {JoinRefusedError} if the cluster refuses this node.

@@ -243,6 +243,9 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
     }),
   ),
   brokenLinks: v.array(v.object({ from: v.string(), to: v.string() })),
+  encryption: v.optional(
+    v.object({ currentKey: v.string(), keysInUse: v.array(v.string()), hasPlaintext: v.boolean() }),
+  ),
   standing: v.string(),
 });
 

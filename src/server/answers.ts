@@ -509,6 +509,14 @@ export interface ClusterAnswer {
   readonly term: number;
   readonly members: readonly MemberAnswer[];
   readonly brokenLinks: readonly BrokenLinkAnswer[];
+  /** Names of the encryption keys of the node that responds; absent if its data directory is not encrypted. */
+  readonly encryption?:
+    | {
+        readonly currentKey: string;
+        readonly keysInUse: readonly string[];
+        readonly hasPlaintext: boolean;
+      }
+    | undefined;
   /** One-sentence status, such as "2 of 3 voters are reachable: the cluster is available and tolerates no more failures." */
   readonly standing: string;
 }

@@ -10,6 +10,7 @@ import { JournalDamage } from "./journal/journal-record.ts";
 import { type LoadedJournal, loadJournal } from "./journal/loader.ts";
 import {
   decodeNodeRecord,
+  isKnownFormat,
   isSameIdentity,
   type NodeIdentity,
   type NodeRecord,
@@ -62,7 +63,7 @@ export async function readNode(
   }
   const record = readRecord(value, damaged);
   const saveNumber = await readNewestSave(store, damaged);
-  const isReadable = record.identity.formatVersion === STORAGE_FORMAT_VERSION;
+  const isReadable = isKnownFormat(record);
   const journal = isReadable ? await readJournal(backend, damaged) : null;
   const found = { record, saveNumber, journal, watermarkNumber: watermark?.flushNumber ?? 0 };
   if (isReadable) checkConsistency(found, watermark ?? null, damaged);
@@ -89,7 +90,11 @@ function checkConsistency(
 ): void {
   const of = ({ clusterId, nodeId, incarnation }: NodeIdentity): string =>
     `node ${JSON.stringify(nodeId)}, incarnation ${incarnation}, of cluster ${JSON.stringify(clusterId)}`;
-  if (watermark !== null && !isSameIdentity(watermark.identity, record.identity)) {
+  // Encryption raises the format version in the node record first, so the files may still have the previous one.
+  const isOwn = (identity: NodeIdentity): boolean =>
+    isSameIdentity(identity, record.identity) ||
+    isSameIdentity(identity, { ...record.identity, formatVersion: STORAGE_FORMAT_VERSION });
+  if (watermark !== null && !isOwn(watermark.identity)) {
     throw damaged(`the file WITNESS belongs to ${of(watermark.identity)}, the database to another`);
   }
   const flushNumber = journal?.number ?? 0;
@@ -104,7 +109,7 @@ function checkConsistency(
     );
   }
   if (journal === null) return;
-  if (!isSameIdentity(journal.identity, record.identity)) {
+  if (!isOwn(journal.identity)) {
     throw damaged(`the journal belongs to ${of(journal.identity)}, the database to another`);
   }
   if (journal.saved > saveNumber) {

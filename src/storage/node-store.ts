@@ -11,6 +11,7 @@
  */
 import {
   DataDirMismatchError,
+  EncryptionKeyError,
   InvalidArgumentError,
   RuntimeClosedError,
   StorageFailedError,
@@ -19,6 +20,8 @@ import { type ConfState, EMPTY_CONF_STATE } from "../raft/types.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
 import { type Scheduler, systemScheduler } from "../util/scheduler.ts";
 import { groupMetaKey, NODE_KEY, saveKey } from "./base/keys.ts";
+import type { EncryptionSettings, NodeEncryption } from "./encryption/node-encryption.ts";
+import type { BackgroundWrites } from "./encryption/rewrite.ts";
 import type {
   BatchNumbers,
   BatchRows,
@@ -34,12 +37,20 @@ import {
   type JournalFlush,
   type JournalOptions,
 } from "./journal/journal.ts";
-import type { EntryPosition, GroupLogState, JournalPart } from "./journal/journal-record.ts";
+import type {
+  EntryCipher,
+  EntryPosition,
+  GroupLogState,
+  JournalPart,
+} from "./journal/journal-record.ts";
 import type { LoadedJournal } from "./journal/loader.ts";
 import {
+  ENCRYPTED_FORMAT_VERSION,
+  type EncryptionRecord,
   encodeGroupRecord,
   encodeNodeRecord,
   type GroupRecord,
+  isKnownFormat,
   type NodeIdentity,
   STORAGE_FORMAT_VERSION,
 } from "./journal/records.ts";
@@ -53,8 +64,16 @@ const LOG_ORIGIN = { index: 1, term: 1 } as const;
 /** Origin of the log of a replica that waits for its first snapshot. */
 const NO_LOG = { index: 0, term: 0 } as const;
 
+/** The code for encryption, which is loaded only if it is used, and its options. */
+interface Encrypted {
+  readonly NodeEncryption: typeof NodeEncryption;
+  readonly settings: EncryptionSettings;
+}
+
 /** The storage of one node. */
 export class NodeStore {
+  /** Null without encryption. The owner of an existing directory must call its `setKeys` before the first write. */
+  readonly encryption: NodeEncryption | null;
   readonly #backend: StorageBackend;
   readonly #store: KeyValueStore;
   readonly #settings: StorageSettings;
@@ -62,9 +81,26 @@ export class NodeStore {
   readonly #groups: Map<number, GroupStore> = new Map();
   #identity: NodeIdentity | null = null;
 
-  private constructor(backend: StorageBackend, settings: StorageSettings) {
+  private constructor(
+    backend: StorageBackend,
+    settings: StorageSettings,
+    encrypted: Encrypted | null,
+  ) {
     this.#backend = backend;
-    this.#store = new CheckedStore(backend.keyValue, backend.location);
+    this.encryption =
+      encrypted &&
+      new encrypted.NodeEncryption({
+        ...encrypted.settings,
+        backend,
+        scheduler: settings.scheduler,
+        writes: this.#backgroundWrites(),
+        rowsOf: (record) => this.#nodeRow(this.#encryptedIdentity(), this.groups, record),
+        onRecorded: () => {
+          this.#identity = this.#encryptedIdentity();
+          this.#writes.setIdentity(this.#identity);
+        },
+      });
+    this.#store = new CheckedStore(backend.keyValue, backend.location, this.encryption?.cipher);
     this.#settings = settings;
     this.#writes = new NodeWrites(backend, this.#store, settings);
   }
@@ -74,10 +110,16 @@ export class NodeStore {
    *
    * @throws {StorageCorruptedError} when acknowledged data is missing or changed.
    * @throws {DataDirMismatchError} when it has another format version.
+   * @throws {EncryptionKeyError} when it is encrypted, and a key is missing or wrong.
    */
   static async open(backend: StorageBackend, options: NodeStoreOptions = {}): Promise<NodeStore> {
     try {
-      const node = new NodeStore(backend, settingsOf(options));
+      let encrypted: Encrypted | null = null;
+      if (options.encryption !== undefined) {
+        const { NodeEncryption } = await import("./encryption/node-encryption.ts");
+        encrypted = { NodeEncryption, settings: options.encryption };
+      }
+      const node = new NodeStore(backend, settingsOf(options), encrypted);
       await node.#load();
       return node;
     } catch (error) {
@@ -128,11 +170,11 @@ export class NodeStore {
       identity.formatVersion === STORAGE_FORMAT_VERSION,
       `format version ${identity.formatVersion}, this version writes ${STORAGE_FORMAT_VERSION}`,
     );
-    const value = encodeNodeRecord({ identity, groups: [] });
+    const stored = this.encryption === null ? identity : this.#encryptedIdentity(identity);
     await this.#withoutOtherWrites(async () => {
-      await this.#writes.writeBatch({ keys: [NODE_KEY], values: [value] });
-      await this.#writes.createFiles(identity, this.#writes.saveNumber);
-      this.#identity = identity;
+      await this.#writes.writeBatch(this.#nodeRow(stored, []));
+      await this.#writes.createFiles(stored, this.#writes.saveNumber);
+      this.#identity = stored;
     });
   }
 
@@ -163,15 +205,17 @@ export class NodeStore {
         isInstalled: false,
       };
       const groups = [...this.groups, group].sort((one, other) => one - other);
+      const { keys, values } = this.#nodeRow(identity, groups);
       await this.#writes.writeBatch({
-        keys: [NODE_KEY, groupMetaKey(group)],
-        values: [encodeNodeRecord({ identity, groups }), encodeGroupRecord(record)],
+        keys: [...keys, groupMetaKey(group)],
+        values: [...values, encodeGroupRecord(record)],
       });
       const created = new GroupStore({
         store: this.#store,
         location: this.#backend.location,
         record,
         log: emptyLog(record),
+        cipher: this.encryption?.cipher,
         readEntry: this.#readEntry,
         limits: this.#settings,
         stale: [],
@@ -243,7 +287,8 @@ export class NodeStore {
 
   /** Waits for the flush and the save in progress, writes the watermark file and closes the backend. Idempotent. */
   close(): Promise<void> {
-    return this.#writes.close();
+    if (this.encryption === null) return this.#writes.close();
+    return this.encryption.stop().then(() => this.#writes.close());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -253,14 +298,20 @@ export class NodeStore {
   async #load(): Promise<void> {
     const found: FoundNode | null = await readNode(this.#backend, this.#store);
     if (found === null) return;
-    const { identity } = found.record;
-    if (identity.formatVersion !== STORAGE_FORMAT_VERSION) {
+    const { identity, encryption = null } = found.record;
+    if (!isKnownFormat(found.record)) {
       throw new DataDirMismatchError({
         field: "format version",
         expected: `${STORAGE_FORMAT_VERSION}`,
         found: `${identity.formatVersion}`,
       });
     }
+    if (encryption !== null && this.encryption === null) {
+      const names = encryption.keys.map(({ name }) => `"${name}"`).join(" and ");
+      const problem = `it is encrypted with ${names}, but the option encryption is not set`;
+      throw new EncryptionKeyError({ dataDir: this.#backend.location, problem });
+    }
+    this.encryption?.load(encryption);
     if (found.journal === null) await this.#writes.createFiles(identity, found.saveNumber);
     else await this.#resume(found, found.journal);
     this.#identity = identity;
@@ -268,7 +319,7 @@ export class NodeStore {
 
   async #resume(found: FoundNode, journal: LoadedJournal): Promise<void> {
     const { identity, groups } = found.record;
-    await this.#writes.resume(journal, found.saveNumber);
+    await this.#writes.resume({ ...journal, identity }, found.saveNumber);
     const unknown: JournalPart[] = [];
     for (const group of groups) {
       const { store, isJournaled } = await loadGroup({
@@ -278,6 +329,7 @@ export class NodeStore {
         log: journal.groups.get(group),
         saveNumber: found.saveNumber,
         flushNumber: journal.number,
+        cipher: this.encryption?.cipher,
         readEntry: this.#readEntry,
         limits: this.#settings,
       });
@@ -288,6 +340,42 @@ export class NodeStore {
     if (unknown.length > 0) await this.#append(unknown, () => standingsIn(journal));
     await this.#writes.witnessed(identity, found.watermarkNumber);
     this.#release();
+  }
+
+  #nodeRow(
+    identity: NodeIdentity,
+    groups: readonly number[],
+    encryption: EncryptionRecord | undefined = this.encryption?.record,
+  ): BatchRows {
+    return { keys: [NODE_KEY], values: [encodeNodeRecord({ identity, groups, encryption })] };
+  }
+
+  #encryptedIdentity(identity = this.#identity): NodeIdentity {
+    invariant(identity !== null, "keys are recorded in a node store without an identity");
+    return { ...identity, formatVersion: ENCRYPTED_FORMAT_VERSION };
+  }
+
+  #backgroundWrites(): BackgroundWrites {
+    return {
+      betweenSaves: (work) =>
+        this.#writes.between("save", () => work((rows) => this.#writes.writeBatch(rows))),
+      startJournalFile: async () => {
+        const { journal } = this.#writes;
+        await journal.prepareNextFile();
+        return this.#writes.between("flush", async () => {
+          journal.endFile();
+          await this.#append([]);
+          return journal.file;
+        });
+      },
+      trimJournalBefore: (file) =>
+        this.#writes.between("flush", async () => {
+          for (const [group, store] of this.#groups) {
+            store.trimThrough(this.#writes.journal.lastIndexBefore(file, group));
+          }
+          this.#release();
+        }),
+    };
   }
 
   /** Removes journal files that no group needs. */
@@ -328,7 +416,9 @@ export class NodeStore {
     standings = (): GroupLogState[] =>
       Array.from(this.#groups.values(), ({ logState }) => logState),
   ): Promise<readonly (readonly EntryPosition[])[]> {
-    return this.#writes.append({ parts, standings });
+    if (this.encryption === null) return this.#writes.append({ parts, standings });
+    const encrypted = encryptParts(parts, this.encryption.cipher);
+    return this.#writes.append({ parts: encrypted, standings, isEncrypted: true });
   }
 
   readonly #readEntry = (place: EntryPosition): Uint8Array => this.#writes.readEntry(place);
@@ -338,6 +428,13 @@ export class NodeStore {
     const share = Math.floor(this.#settings.entryCacheBytes / Math.max(1, this.#groups.size));
     for (const group of this.#groups.values()) group.setCacheBytes(share);
   }
+}
+
+function encryptParts(parts: readonly JournalPart[], cipher: EntryCipher): JournalPart[] {
+  return parts.map((part) => ({
+    ...part,
+    entries: part.entries.map((entry) => cipher.sealEntry(part.group, entry)),
+  }));
 }
 
 /** Returns the hard state and last entry of each group, as recorded in the journal. */
@@ -363,6 +460,8 @@ class NodeWrites {
   readonly #store: KeyValueStore;
   readonly #settings: StorageSettings;
   readonly #running: Record<WriteKind, Promise<void> | null> = { flush: null, save: null };
+  /** Background writes that wait or run. Never reject. */
+  readonly #background: Record<WriteKind, Promise<void> | null> = { flush: null, save: null };
   #journal: Journal | null = null;
   #saveNumber = 0;
   #keeper: WatermarkKeeper | null = null;
@@ -393,6 +492,17 @@ class NodeWrites {
   /** Numbers that the next batch stores. */
   get numbers(): BatchNumbers {
     return { saveNumber: this.#saveNumber + 1, flushNumber: this.flushNumber };
+  }
+
+  get journal(): Journal {
+    invariant(this.#journal !== null, "the node store has no journal before it has an identity");
+    return this.#journal;
+  }
+
+  /** Sets the identity for later journal files and writes of the watermark file. */
+  setIdentity(identity: NodeIdentity): void {
+    this.journal.identity = identity;
+    if (this.#keeper !== null) this.#keeper.identity = identity;
   }
 
   /** Creates the journal and the watermark file, after the first batch. */
@@ -429,8 +539,7 @@ class NodeWrites {
 
   /** Appends a flush. Must run inside {@link exclusively}. */
   async append(flush: Omit<JournalFlush, "saved">): Promise<readonly (readonly EntryPosition[])[]> {
-    const journal = this.#journal;
-    invariant(journal !== null, "a flush needs a node store with an identity");
+    const { journal } = this;
     const places = await this.#guarded("a flush", () =>
       journal.append({ ...flush, saved: this.#saveNumber }),
     );
@@ -445,8 +554,7 @@ class NodeWrites {
 
   /** Reads an entry's data without verifying its checksum. */
   readEntry(place: EntryPosition): Uint8Array {
-    invariant(this.#journal !== null, "entries are read, but there is no journal");
-    return this.#journal.read(place);
+    return this.journal.read(place);
   }
 
   /** Adds the save record to a batch and writes it. Must run inside {@link exclusively}. */
@@ -464,6 +572,7 @@ class NodeWrites {
 
   /** Runs a flush or a save, asserting that no other of its kind is in progress. */
   async exclusively<T>(kind: WriteKind, run: () => Promise<T>): Promise<T> {
+    while (this.#background[kind] !== null) await this.#background[kind];
     if (this.#failure !== null) throw this.#failure;
     invariant(
       this.#running[kind] === null,
@@ -479,6 +588,22 @@ class NodeWrites {
     } finally {
       this.#running[kind] = null;
     }
+  }
+
+  /** Runs background work after the flush or save in progress. The next one of that kind waits for it. */
+  async between<T>(kind: WriteKind, run: () => Promise<T>): Promise<T> {
+    while (this.#background[kind] !== null) await this.#background[kind];
+    const running = (async () => {
+      await this.#running[kind];
+      this.expectOpen();
+      if (this.#failure !== null) throw this.#failure;
+      return run();
+    })();
+    const end = (): void => {
+      this.#background[kind] = null;
+    };
+    this.#background[kind] = running.then(end, end);
+    return running;
   }
 
   /** Immediately updates the watermark file to the newest flush. */
@@ -499,6 +624,8 @@ class NodeWrites {
   }
 
   async #close(): Promise<void> {
+    // The flush or save that waited for background work starts first.
+    while (this.#background.save !== null) await this.#background.save;
     await Promise.all([this.#running.flush, this.#running.save]);
     try {
       // Without this, the loss of a closed journal's newest flushes would go undetected.
@@ -550,6 +677,8 @@ export interface NodeStoreOptions {
   readonly watermarkIntervalMs?: number | undefined;
   /** Clock and timers. @defaultValue the system scheduler */
   readonly scheduler?: Scheduler | undefined;
+  /** Keys for encryption at rest. @defaultValue none */
+  readonly encryption?: EncryptionSettings | undefined;
 }
 
 /** All options, with default values filled in. */

@@ -60,8 +60,9 @@ interface WatermarkKeeperOptions {
 
 /** Writes the watermark file in the background, at most once per `intervalMs`. */
 export class WatermarkKeeper {
+  /** Written with the next flush number. */
+  identity: NodeIdentity;
   readonly #file: WatermarkFile;
-  readonly #identity: NodeIdentity;
   readonly #intervalMs: number;
   readonly #scheduler: Scheduler;
   readonly #onFailure: (cause: unknown) => void;
@@ -74,7 +75,7 @@ export class WatermarkKeeper {
 
   constructor(options: WatermarkKeeperOptions) {
     this.#file = options.file;
-    this.#identity = options.identity;
+    this.identity = options.identity;
     this.#intervalMs = options.intervalMs;
     this.#scheduler = options.scheduler;
     this.#onFailure = options.onFailure;
@@ -131,7 +132,7 @@ export class WatermarkKeeper {
   #write(): Promise<void> {
     invariant(this.#writing === null, "two concurrent writes of the watermark file");
     const flushNumber = this.#durable;
-    const record = { identity: this.#identity, flushNumber };
+    const record = { identity: this.identity, flushNumber };
     this.#lastWriteMs = this.#scheduler.now();
     const writing = this.#file.write(seal(WATERMARK_KEY, encodeWatermark(record))).then(
       () => {

@@ -17,6 +17,7 @@ export interface OptionRow {
 const GROUPS: Readonly<Record<string, string>> = {
   NodeListenOptions: "src/runtime/host/cluster-options.ts",
   NodeClusterOptions: "src/runtime/host/cluster-options.ts",
+  EncryptionOptions: "src/runtime/host/encryption-options.ts",
   TlsOptions: "src/transport/tls.ts",
   RetryPolicy: "src/model/retry-policy.ts",
   RetentionOptions: "src/runtime/options.ts",

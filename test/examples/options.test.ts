@@ -38,8 +38,8 @@ test("passing a default is the same as omitting the option", () => {
   expect(compared.length).toBeGreaterThan(15);
   for (const { name, defaultValue } of compared) {
     const [group = "", option] = name.split(".");
-    // These need a cluster.
-    if (group === "listen" || group === "cluster") continue;
+    // These need a cluster, or keys.
+    if (["listen", "cluster", "encryption"].includes(group)) continue;
     const value = valueOf(defaultValue);
     const given = option === undefined ? { [group]: value } : { [group]: { [option]: value } };
     expect(checked(given), name).toEqual(checked({}));

@@ -27,6 +27,8 @@ export interface ProcessClusterOptions {
   readonly laterIds?: readonly string[];
   /** Options of all runtimes. */
   readonly options?: Readonly<Record<string, unknown>>;
+  /** Additional options by node id, read whenever the node starts. */
+  readonly nodeOptions?: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
   /** Entries that are kept for followers that are behind, with entries of a kilobyte at most. @defaultValue as users have it */
   readonly trailingEntries?: number;
   /** What each message between two nodes takes until the switchboard heals, in ms. @defaultValue 0 */
@@ -128,7 +130,7 @@ export class ProcessCluster implements AsyncDisposable {
           addresses: [...this.#addresses.values()],
           initialNodes: isLater ? null : nodes,
           join: isLater ? nodes.map(({ address }) => address) : [],
-          options: this.#options.options ?? {},
+          options: { ...this.#options.options, ...this.#options.nodeOptions?.[nodeId] },
           trailingEntries: this.#options.trailingEntries ?? null,
         },
         (news) => {

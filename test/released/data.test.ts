@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import * as raftwork from "raftwork";
 import { durable } from "raftwork/ai";
 import { expect, onTestFailed, test } from "vitest";
+import { ringOf } from "../support/encrypted-files.ts";
 import { RELEASES, recorded, scratchDirectory } from "./releases.ts";
 
 interface Scenario {
@@ -59,12 +60,24 @@ function reportUnfinished(runtime: raftwork.WorkflowRuntime): void {
   });
 }
 
-test.each(RELEASES)("runs in a data directory of %s end as they do under it", async (commit) => {
+const CASES = [
+  ...RELEASES.map((commit) => ({ commit, name: commit, encryption: undefined })),
+  { commit: "39a055e", name: "39a055e with encryption", encryption: { keys: () => ringOf("k") } },
+];
+
+test.each(CASES)("runs in a data directory of $name end as they do under it", async (given) => {
+  const { commit, encryption } = given;
   const expected = recorded(commit, "expected.json") as Expected;
   const scenario = await loadScenario(commit, { raftwork, durable });
   const { workflows } = scenario;
   const dataDir = await unpack(commit);
-  const options = { dataDir, nodeId: "recorded", workflows, logLevel: "silent" } as const;
+  const options = {
+    dataDir,
+    nodeId: "recorded",
+    workflows,
+    encryption,
+    logLevel: "silent",
+  } as const;
   {
     await using runtime = await raftwork.WorkflowRuntime.open(options);
     reportUnfinished(runtime);

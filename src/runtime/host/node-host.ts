@@ -19,6 +19,8 @@ import {
   type TimingOptions,
 } from "../../replica/options.ts";
 import type { Replica } from "../../replica/replica.ts";
+import type { Keys } from "../../storage/encryption/cipher.ts";
+import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
 import type { GroupStore } from "../../storage/group/store.ts";
 import { NodeStore } from "../../storage/node-store.ts";
 import type { StorageBackend } from "../../storage/table/key-value-store.ts";
@@ -28,7 +30,7 @@ import type { Random } from "../../util/random.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
-import type { HostDependencies, LeaderNotice, RaftHost } from "./raft-host.ts";
+import type { HostDependencies, HostEncryption, LeaderNotice, RaftHost } from "./raft-host.ts";
 
 export interface NodeHostOptions {
   /** The host takes ownership: it closes the backend when it ends or fails to open. */
@@ -45,6 +47,10 @@ export interface NodeHostOptions {
   readonly trailingEntries?: number | undefined;
   /** Maximum size of a journal file, in bytes. @defaultValue that of the storage */
   readonly journalFileBytes?: number | undefined;
+  /** Keys for encryption at rest. @defaultValue none */
+  readonly keys?: Keys | undefined;
+  /** Called when the keys in use have changed. @defaultValue none */
+  readonly onKeyUsage?: ((usage: KeyUsage) => void) | undefined;
   /** Transport and options of the cluster. @defaultValue none: the node is standalone */
   readonly cluster?:
     | {
@@ -110,8 +116,16 @@ export class NodeHost implements RaftHost {
     const { backend, scheduler, nodeId, releasing } = options;
     let store: NodeStore | null = null;
     try {
-      const { trailingEntries, journalFileBytes } = options;
-      store = await NodeStore.open(backend, { scheduler, trailingEntries, journalFileBytes });
+      const { trailingEntries, journalFileBytes, keys, logger } = options;
+      const encryption = keys && { keys, logger, onChanged: options.onKeyUsage };
+      store = await NodeStore.open(backend, {
+        scheduler,
+        trailingEntries,
+        journalFileBytes,
+        encryption,
+      });
+      // The directory of another node is refused below, and must not be encrypted first.
+      if (keys && store.identity?.nodeId === nodeId) await store.encryption?.setKeys(keys);
       // Warn, because a relative path in the wrong working directory also yields a new directory without the existing runs.
       if (store.identity === null) {
         options.logger.warn({ dataDir: backend.location }, "new data directory");
@@ -129,6 +143,10 @@ export class NodeHost implements RaftHost {
 
   get limits(): Limits {
     return this.#host.limits;
+  }
+
+  get encryption(): HostEncryption | null {
+    return this.#store.encryption;
   }
 
   get link(): LeaderLink | null {

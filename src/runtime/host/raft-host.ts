@@ -9,6 +9,8 @@ import type { Members } from "../../model/members.ts";
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
+import type { Keys } from "../../storage/encryption/cipher.ts";
+import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 
@@ -32,6 +34,13 @@ export interface LeaderNotice {
   readonly term: number;
 }
 
+/** The encryption of a host's storage. */
+export interface HostEncryption {
+  readonly usage: KeyUsage;
+  /** Adopts keys that include all those in use. Resolves when `usage` lists the current one. One call at a time. */
+  setKeys(keys: Keys): Promise<void>;
+}
+
 /** The Raft host of one node. Order: open, then the group on `log`, then `start`; `stop`, then `end`. */
 export interface RaftHost {
   /** The log of the node's group. */
@@ -45,6 +54,8 @@ export interface RaftHost {
   readonly remoteDefinitions: RemoteDefinitions | null;
   /** Cluster status and membership calls. */
   readonly admin: HostAdmin;
+  /** Null without encryption. */
+  readonly encryption: HostEncryption | null;
   /** Returns the node id of a replica; null for 0 or an unknown replica. */
   nodeIdOf(replicaId: number): string | null;
   /** Called when the group is open. Starts exchanging frames and accepting calls and joins from other nodes. */

@@ -3,6 +3,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { KnownCandidates } from "../../cluster/discovery/discoveries.ts";
 import { HostWatch } from "../../cluster/host-watch.ts";
 import { failureOf } from "../../model/failure.ts";
+import type { Keys } from "../../storage/encryption/cipher.ts";
 import { LevelBackend } from "../../storage/level-backend.ts";
 import { invariant } from "../../util/assert.ts";
 import { SeededRandom } from "../../util/random.ts";
@@ -34,7 +35,7 @@ function openServer(): ThreadServer {
   return server;
 }
 
-async function open(): Promise<OpenedHost> {
+async function open(keys: Keys | undefined): Promise<OpenedHost> {
   const { dataDir, nodeId, cluster, limits, seed, logLevel, busyPoll } = data;
   const logger = new ThreadLogger({
     level: logLevel,
@@ -67,10 +68,15 @@ async function open(): Promise<OpenedHost> {
     onFatal: (error) => {
       channel.post("fatal", failureOf(error));
     },
+    keys,
+    onKeyUsage: (usage) => {
+      channel.post("keyUsage", usage);
+    },
     releasing: () => Promise.resolve(),
     isGathered: true,
     onWorked: () => server?.refresh(),
   });
+  if (host.encryption !== null) channel.post("keyUsage", host.encryption.usage);
   const cells = new ThreadCells(processClock(), data.cells);
   const watch = new HostWatch({
     unresponsiveForMs: () => cells.unresponsiveForMs(),
@@ -144,6 +150,7 @@ const channel: ThreadChannel<ToMain, ToHost> = new ThreadChannel<ToMain, ToHost>
   },
   calls: {
     open,
+    setKeys: (body, signal) => openServer().calls.setKeys(body, signal),
     start: (body, signal) => openServer().calls.start(body, signal),
     readIndex: (body, signal) => openServer().calls.readIndex(body, signal),
     flushed: (body, signal) => openServer().calls.flushed(body, signal),

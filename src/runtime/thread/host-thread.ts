@@ -10,6 +10,7 @@ import { ReplicaMap } from "../../cluster/replica-map.ts";
 import { PackageIncompleteError, RuntimeClosedError } from "../../errors/index.ts";
 import { errorOf } from "../../model/failure.ts";
 import type { ReplicaLimits } from "../../replica/options.ts";
+import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
 import type { PollWatch } from "../../util/busy-poll.ts";
 import type { Logger } from "../../util/logger.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
@@ -87,6 +88,8 @@ export class HostThread {
   readonly map: ReplicaMap = new ReplicaMap();
   /** Receives the host's cluster views; null until the host is open. */
   cluster: ThreadCluster | null = null;
+  /** Receives the keys in use; null without encryption. */
+  encryption: { update(usage: KeyUsage): void } | null = null;
   /** Receives the log events; null until the host is open. */
   log: ThreadLog | null = null;
   /** Null until the group is open. */
@@ -172,6 +175,9 @@ export class HostThread {
       },
       events: (packed) => {
         this.log?.handleEvents(packed);
+      },
+      keyUsage: (usage) => {
+        this.encryption?.update(usage);
       },
       leaderNamed: ({ replicaId, nodeId }) => {
         this.map.seen(replicaId, nodeId);

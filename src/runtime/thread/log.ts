@@ -21,7 +21,7 @@ import type { StateReader } from "../../model/state-reader.ts";
 import { EARLY_COMMANDS_MIN, earlyCommands } from "../../replica/flush-batches.ts";
 import { OUTSIDE_SHARE } from "../../replica/options.ts";
 import { statePrefix } from "../../storage/base/keys.ts";
-import { CheckedStore } from "../../storage/table/checked-store.ts";
+import { CheckedStore, type RowCipher } from "../../storage/table/checked-store.ts";
 import type { KeyValueStore } from "../../storage/table/key-value-store.ts";
 import { PrefixReader } from "../../storage/table/prefix-reader.ts";
 import type { BusyPoll } from "../../util/busy-poll.ts";
@@ -47,6 +47,8 @@ export interface ThreadLogOptions {
   readonly cells: ThreadCells;
   /** The database, opened for reading. */
   readonly reader: KeyValueStore;
+  /** Decrypts its rows. @defaultValue none */
+  readonly cipher?: RowCipher | undefined;
   /** The data directory, for messages. */
   readonly location: string;
   readonly scheduler: Scheduler;
@@ -86,7 +88,7 @@ export class ThreadLog implements ReplicatedLog {
     this.#options = options;
     this.#outsideBytesMax = opened.limits.inFlightBytesMax * OUTSIDE_SHARE;
     const { generation } = opened.position;
-    this.#state = new PrefixReader(new CheckedStore(reader, location), {
+    this.#state = new PrefixReader(new CheckedStore(reader, location, options.cipher), {
       prefix: statePrefix({ group, generation }),
       location,
     });

@@ -27,6 +27,8 @@ import type {
 import type { StateChanges } from "../../model/state-reader.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
+import type { Keys } from "../../storage/encryption/cipher.ts";
+import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
 import type { Forwarded } from "../../workflow/calls/leader-link.ts";
 import type { StepLinkAnswer, StepMethod } from "../../workflow/dispatch/step-link.ts";
 
@@ -83,7 +85,9 @@ export interface ToHost {
     readonly fail: Failure;
   };
   readonly calls: {
-    readonly open: readonly [asked: null, answer: OpenedHost];
+    /** The keys are undefined without encryption. */
+    readonly open: readonly [asked: Keys | undefined, answer: OpenedHost];
+    readonly setKeys: readonly [asked: Keys, answer: null];
     readonly start: readonly [asked: GroupView, answer: ClusterView];
     readonly readIndex: readonly [asked: null, answer: number];
     readonly flushed: readonly [asked: null, answer: null];
@@ -135,6 +139,8 @@ export interface ToHost {
 export interface ToMain {
   readonly posts: {
     readonly events: PackedEvents;
+    /** The keys in use. An encrypted host sends them before it answers `open`, and when they change. */
+    readonly keyUsage: KeyUsage;
     /** Node id of the leader's replica, which the state may not have yet. Sent before the event that names the replica. */
     readonly leaderNamed: { readonly replicaId: number; readonly nodeId: string };
     /** The cluster view, sent when it changes. */

@@ -143,6 +143,10 @@ export class ThreadServer implements LogSink {
         watch?.start();
         return this.#mirror.start();
       },
+      setKeys: async (keys) => {
+        await host.encryption?.setKeys(keys);
+        return null;
+      },
       readIndex: () => log.readIndex(),
       flushed: async () => {
         await log.flushed();

@@ -17,6 +17,8 @@ import type { Members } from "../../model/members.ts";
 import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
 import type { DataDir } from "../../storage/base/data-dir.ts";
+import type { Keys } from "../../storage/encryption/cipher.ts";
+import type { DataCipher, KeyUsage } from "../../storage/encryption/node-encryption.ts";
 import { openShared } from "../../storage/level-backend.ts";
 import type { KeyValueStore } from "../../storage/table/key-value-store.ts";
 import { BusyPoll } from "../../util/busy-poll.ts";
@@ -24,7 +26,12 @@ import type { Logger } from "../../util/logger.ts";
 import { systemScheduler } from "../../util/scheduler.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
-import type { HostDependencies, LeaderNotice, RaftHost } from "../host/raft-host.ts";
+import type {
+  HostDependencies,
+  HostEncryption,
+  LeaderNotice,
+  RaftHost,
+} from "../host/raft-host.ts";
 import type { ThreadChannel } from "./channel.ts";
 import { ThreadCluster } from "./cluster.ts";
 import { GroupMirror, HostThread, type ThreadData } from "./host-thread.ts";
@@ -37,6 +44,8 @@ export interface ThreadHostOptions extends Omit<ThreadData, "cells" | "rings" | 
   /** How long to wait for another process to close the database, in ms. */
   readonly lockTimeoutMs: number;
   readonly logger: Logger;
+  /** Keys for encryption at rest. @defaultValue none */
+  readonly keys?: Keys | undefined;
   /** Discovery sources; started once the host's thread is listening. */
   readonly discoveries: Discoveries | undefined;
 }
@@ -51,6 +60,7 @@ interface OpenParts {
   /** Read-only here; the host's thread writes. */
   readonly database: KeyValueStore;
   readonly opened: OpenedHost;
+  readonly encryption: HostEncryption | null;
 }
 
 /** A Raft host in its own thread. */
@@ -107,20 +117,23 @@ export class ThreadHost implements RaftHost {
       // Start the thread first, so that it loads its modules while the database is checked and opened here.
       thread = new HostThread(options);
       database = await openShared(directory, options);
-      const opened = await thread.channel.call("open", null);
+      const { keys } = options;
+      const encryption = keys ? await ThreadEncryption.open(keys, directory, thread) : null;
+      const opened = await thread.channel.call("open", keys);
       const log = new ThreadLog({
         channel: thread.channel,
         cells: thread.cells,
         group: ONLY_GROUP,
         opened,
         reader: database,
+        cipher: encryption?.cipher,
         location: directory.path,
         scheduler: systemScheduler,
         poll: options.busyPoll ? BusyPoll.ofThread({ watch: thread.watch }) : undefined,
         onFatal: options.onFatal,
       });
       thread.log = log;
-      return new ThreadHost(options, { thread, log, database, opened });
+      return new ThreadHost(options, { thread, log, database, opened, encryption });
     } catch (error) {
       await thread?.end();
       await database?.close();
@@ -128,6 +141,10 @@ export class ThreadHost implements RaftHost {
       await directory.close();
       throw error;
     }
+  }
+
+  get encryption(): HostEncryption | null {
+    return this.#parts.encryption;
   }
 
   get remoteDefinitions(): RemoteDefinitions | null {
@@ -232,6 +249,36 @@ export class ThreadHost implements RaftHost {
     this.log.close();
     this.#mirror?.stop();
     clearInterval(this.#heartbeat);
+  }
+}
+
+/** The main thread's side of encryption. It reads the database too, so it has its own cipher. */
+class ThreadEncryption implements HostEncryption {
+  readonly cipher: DataCipher;
+  usage: KeyUsage = { currentKey: "", keysInUse: [], hasPlaintext: true };
+  readonly #channel: ThreadChannel<ToHost, ToMain>;
+
+  private constructor(cipher: DataCipher, channel: ThreadChannel<ToHost, ToMain>) {
+    this.cipher = cipher;
+    this.#channel = channel;
+  }
+
+  static async open(keys: Keys, { path }: DataDir, thread: HostThread): Promise<ThreadEncryption> {
+    const { DataCipher } = await import("../../storage/encryption/node-encryption.ts");
+    const encryption = new ThreadEncryption(new DataCipher(keys, path), thread.channel);
+    thread.encryption = encryption;
+    return encryption;
+  }
+
+  update(usage: KeyUsage): void {
+    this.usage = usage;
+    this.cipher.acceptsPlaintext = usage.hasPlaintext;
+  }
+
+  async setKeys(keys: Keys): Promise<void> {
+    // This thread must know a key before the host writes a row with it.
+    this.cipher.setKeys(keys);
+    await this.#channel.call("setKeys", keys);
   }
 }
 

@@ -8,17 +8,20 @@ import { Piece } from "../../util/slab.ts";
 /** Bytes that a checksum adds to a value. */
 export const CHECKSUM_BYTES = 4;
 
+/** Inverts the checksum of an encrypted row or entry, which distinguishes it from plaintext. */
+export const ENCRYPTED_MASK = -1;
+
 /** Returns a copy of `value` followed by its checksum. */
-export function seal(key: string, value: Uint8Array): Uint8Array {
+export function seal(key: string, value: Uint8Array, mask: number = 0): Uint8Array {
   const length = value.length;
   const piece = new Piece(length + CHECKSUM_BYTES);
   piece.bytes(value);
-  piece.uint32(checksumOf(key, value));
+  piece.uint32((checksumOf(key, value) ^ mask) >>> 0);
   return piece.finish();
 }
 
 /** Returns the value of sealed bytes, as a view; undefined when the checksum does not match. */
-export function unseal(key: string, sealed: Uint8Array): Uint8Array | undefined {
+export function unseal(key: string, sealed: Uint8Array, mask: number = 0): Uint8Array | undefined {
   const length = sealed.length - CHECKSUM_BYTES;
   if (length < 0) return undefined;
   const value = new Uint8Array(sealed.buffer, sealed.byteOffset, length);
@@ -27,7 +30,7 @@ export function unseal(key: string, sealed: Uint8Array): Uint8Array | undefined 
     ((sealed[length + 1] ?? 0) << 8) |
     ((sealed[length + 2] ?? 0) << 16) |
     ((sealed[length + 3] ?? 0) << 24);
-  return checksumOf(key, value) === found >>> 0 ? value : undefined;
+  return checksumOf(key, value) === (found ^ mask) >>> 0 ? value : undefined;
 }
 
 /**

@@ -20,6 +20,9 @@ export const NODE_KEY = "node";
 /** All rows of save records. */
 export const SAVE_RANGE: KeyRange = prefixRange("save/");
 
+/** All rows of all groups. */
+export const GROUPS_RANGE: KeyRange = prefixRange("g/");
+
 /** Key of the row that records the batch with this number. */
 export function saveKey(saveNumber: number): string {
   return `save/${encodeNumber(saveNumber)}`;

@@ -12,7 +12,7 @@ import { GroupStore, type GroupStoreParts } from "./store.ts";
 
 /** Inputs for loading a group. */
 export interface GroupSource
-  extends Pick<GroupStoreParts, "store" | "location" | "limits" | "readEntry"> {
+  extends Pick<GroupStoreParts, "store" | "location" | "limits" | "readEntry" | "cipher"> {
   readonly group: number;
   /** The group's log in the journal; undefined when it has none. */
   readonly log: LoadedLog | undefined;
@@ -30,7 +30,7 @@ export interface LoadedGroup {
 
 /** Loads and checks a group. @throws {StorageCorruptedError} when it is corrupt. */
 export async function loadGroup(source: GroupSource): Promise<LoadedGroup> {
-  const { store, location, group, limits, readEntry } = source;
+  const { store, location, group, limits, readEntry, cipher } = source;
   try {
     const value = store.get(groupMetaKey(group));
     if (value === undefined) throw new Damage("its record is missing");
@@ -41,7 +41,7 @@ export async function loadGroup(source: GroupSource): Promise<LoadedGroup> {
     // Rows of unfinished or replaced snapshots.
     const stale = await staleGenerations(store, { group, current: record.generation });
     if (stale === null) throw new Damage("a row of its state is in no range");
-    const parts = { store, location, record, log, readEntry, limits, stale };
+    const parts = { store, location, record, log, readEntry, cipher, limits, stale };
     return { store: new GroupStore(parts), isJournaled };
   } catch (cause) {
     if (!(cause instanceof MalformedBytesError || cause instanceof Damage)) throw cause;

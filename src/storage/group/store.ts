@@ -30,9 +30,10 @@ import {
 import { invariant } from "../../util/assert.ts";
 import { groupMetaKey, statePrefix } from "../base/keys.ts";
 import {
+  type EntryCipher,
   type EntryPosition,
+  formOf,
   type GroupLogState,
-  isWhole,
   type JournalPart,
 } from "../journal/journal-record.ts";
 import type { LoadedLog } from "../journal/loader.ts";
@@ -60,6 +61,8 @@ export interface GroupStoreParts {
   readonly log: LoadedLog;
   /** Reads the data of an entry from the journal. */
   readonly readEntry: (position: EntryPosition) => Uint8Array;
+  /** Decrypts entries. @defaultValue none: the directory is not encrypted */
+  readonly cipher?: EntryCipher | undefined;
   readonly limits: TrailingLimits;
   /** Old generations of the state that still have rows. */
   readonly stale: readonly number[];
@@ -80,6 +83,7 @@ export class GroupStore implements LogStorage {
   readonly #cache: EntryCache = new EntryCache(0);
   #positions: EntryPositions;
   readonly #readEntry: GroupStoreParts["readEntry"];
+  readonly #cipher: EntryCipher | undefined;
   readonly #metaKey: string;
   readonly #diskState: PrefixReader;
   #record: GroupRecord;
@@ -99,6 +103,7 @@ export class GroupStore implements LogStorage {
     this.#hardState = parts.log.hardState;
     this.#toldIndex = parts.log.toldIndex;
     this.#readEntry = parts.readEntry;
+    this.#cipher = parts.cipher;
     this.#record = parts.record;
     this.#metaKey = groupMetaKey(group);
     this.#diskState = new PrefixReader(parts.store, {
@@ -324,6 +329,13 @@ export class GroupStore implements LogStorage {
     this.#record = record;
   }
 
+  /** Trims through `index` regardless of the trailing limits, except entries that are unsaved or held. Called by NodeStore, between flushes. */
+  trimThrough(index: number): void {
+    const through = Math.min(index, this.#record.appliedIndex, this.#heldIndex ?? index);
+    this.#index.trimThrough(through);
+    this.#positions.trimThrough(through);
+  }
+
   /** Trims, in chunks, entries that the state *on disk* covers. The journal removes a file once all its entries are trimmed. */
   #trim(): void {
     const through = trimmedThrough(this.#index, {
@@ -359,8 +371,12 @@ export class GroupStore implements LogStorage {
     const position = this.#positions.get(index);
     const term = this.#index.term(index);
     const data = this.#readEntry(position);
-    if (isWhole(data, { group, index, term, position }))
-      return { index, term, type: position.type, data };
+    const form = formOf(data, { group, index, term, position });
+    const entry: Entry = { index, term, type: position.type, data };
+    if (form !== "corrupt" && this.#cipher !== undefined) {
+      return this.#cipher.openEntry(group, entry, form === "encrypted");
+    }
+    if (form === "plaintext") return entry;
     throw new StorageCorruptedError({
       dataDir: this.#location,
       found: `entry ${index} of group ${group} cannot be read: its checksum in file ${position.file} of the journal does not match`,

@@ -75,6 +75,7 @@ export class JournalOnDisk implements JournalFiles {
   #isCreating = false;
   #isDirectoryMade = false;
   #isSynced = false;
+  #isRecycling = true;
   #closing: Promise<void> | null = null;
 
   /** Does not touch the disk yet. */
@@ -146,6 +147,14 @@ export class JournalOnDisk implements JournalFiles {
 
   remove(file: number): Promise<void> {
     return this.#serialized("removing a file of the journal", () => this.#remove(file));
+  }
+
+  setRecycling(isOn: boolean): Promise<void> {
+    return this.#serialized("removing a file of the journal", async () => {
+      this.#isRecycling = isOn;
+      await rm(join(this.#directory, SPARE_NAME), { force: true });
+      await syncDirectory(this.#directory);
+    });
   }
 
   /** Waits for calls in progress, then closes the files. Idempotent. */
@@ -272,7 +281,8 @@ export class JournalOnDisk implements JournalFiles {
 
   async #remove(file: number): Promise<void> {
     invariant(this.#pending?.file !== file, () => `file ${file} is removed while it is written`);
-    await rename(this.#pathOf(file), join(this.#directory, SPARE_NAME));
+    if (this.#isRecycling) await rename(this.#pathOf(file), join(this.#directory, SPARE_NAME));
+    else await rm(this.#pathOf(file));
     // Close after the rename, because a read may open the file until then, and its number may be reused.
     const descriptor = this.#descriptors.get(file);
     if (descriptor === undefined) return;

@@ -19,6 +19,7 @@ import { raftwork } from "../../gen/raftwork.js";
 import { decodeWith, uint32, uint64 } from "../../model/wire.ts";
 import { ENTRY_TYPES, type Entry, type HardState } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
+import { ENCRYPTED_MASK } from "../base/checksum.ts";
 import { decodeIdentity, type NodeIdentity } from "./records.ts";
 
 /** Start or end of a log: an entry, or the position before the first one. */
@@ -61,6 +62,15 @@ export interface JournalAppend {
   readonly saved: number;
   readonly base: JournalBase | null;
   readonly parts: readonly JournalPart[];
+  /** True if the data of all entries is encrypted. @defaultValue false */
+  readonly isEncrypted?: boolean | undefined;
+}
+
+/** Encrypts the data of entries. */
+export interface EntryCipher {
+  sealEntry(group: number, entry: Entry): Entry;
+  /** @throws {StorageCorruptedError} if the entry is not authentic. */
+  openEntry(group: number, stored: Entry, isEncrypted: boolean): Entry;
 }
 
 /** Location and checksum of an entry's data. */
@@ -120,7 +130,8 @@ export interface PreparedFrame {
 export function prepareFrame(append: JournalAppend, file: number): PreparedFrame {
   const { number, saved, base, parts } = append;
   const checksums: number[] = [];
-  const groups = parts.map((part) => partRecord(part, checksums));
+  const mask = append.isEncrypted === true ? ENCRYPTED_MASK : 0;
+  const groups = parts.map((part) => partRecord(part, checksums, mask));
   const head = raftwork.JournalRecord.encode({
     number,
     saved,
@@ -194,7 +205,7 @@ export function readFrame(
     for (const entry of entries) {
       const { position } = entry;
       const data = view.subarray(position.at, position.at + position.length);
-      if (!isWhole(data, { group, ...entry })) return null;
+      if (formOf(data, { group, ...entry }) === "corrupt") return null;
     }
   }
   return {
@@ -229,10 +240,15 @@ export function hasLaterFrame(
   return false;
 }
 
-/** Returns true if an entry's data matches its checksum. */
-export function isWhole(data: Uint8Array, entry: FoundEntry & { readonly group: number }): boolean {
+/** Compares an entry's data with its checksum, which is inverted if the data is encrypted. */
+export function formOf(
+  data: Uint8Array,
+  entry: FoundEntry & { readonly group: number },
+): "plaintext" | "encrypted" | "corrupt" {
   const { group, index, term, position } = entry;
-  return entryChecksum(group, { index, term, type: position.type, data }) === position.checksum;
+  const mask = entryChecksum(group, { index, term, type: position.type, data }) ^ position.checksum;
+  if (mask === 0) return "plaintext";
+  return mask === ENCRYPTED_MASK ? "encrypted" : "corrupt";
 }
 
 function frameLengths(
@@ -260,7 +276,11 @@ function entryChecksum(group: number, { index, term, type, data }: Entry): numbe
   return data.length === 0 ? position : crc32(data, position);
 }
 
-function partRecord(part: JournalPart, checksums: number[]): raftwork.IJournalGroupRecord {
+function partRecord(
+  part: JournalPart,
+  checksums: number[],
+  mask: number,
+): raftwork.IJournalGroupRecord {
   const { group, hardState, toldIndex, origin, entries } = part;
   return {
     group,
@@ -271,7 +291,7 @@ function partRecord(part: JournalPart, checksums: number[]): raftwork.IJournalGr
     entries: entries.map((entry) => {
       const type = TYPE_NUMBERS.get(entry.type);
       invariant(type !== undefined, `entry ${entry.index} has the unknown type ${entry.type}`);
-      const checksum = entryChecksum(group, entry);
+      const checksum = (entryChecksum(group, entry) ^ mask) >>> 0;
       checksums.push(checksum);
       return { term: entry.term, type, length: entry.data.length, checksum };
     }),

@@ -42,6 +42,8 @@ export interface JournalFlush {
   readonly saved: number;
   /** Returns the hard state and last entry of every group before the append. */
   readonly standings: () => readonly GroupLogState[];
+  /** True if the data of all entries is encrypted. @defaultValue false */
+  readonly isEncrypted?: boolean | undefined;
 }
 
 /** The current file, and the position of the next frame in it. */
@@ -53,9 +55,10 @@ interface Position {
 
 /** The journal of one node. */
 export class Journal {
+  /** Written at the start of each file. */
+  identity: NodeIdentity;
   readonly #files: JournalFiles;
   readonly #fileBytes: number;
-  readonly #identity: NodeIdentity;
   readonly #pins: JournalPins;
   readonly #position: Position;
   #number: number;
@@ -88,7 +91,7 @@ export class Journal {
   ) {
     this.#files = options.files;
     this.#fileBytes = options.fileBytes;
-    this.#identity = parts.identity;
+    this.identity = parts.identity;
     this.#number = parts.number;
     this.#position = parts.position;
     this.#firstFile = parts.firstFile;
@@ -135,14 +138,14 @@ export class Journal {
   async append(flush: JournalFlush): Promise<readonly (readonly EntryPosition[])[]> {
     invariant(!this.#isAppending, "a second append started before the first was durable");
     this.#isAppending = true;
-    const { parts, saved } = flush;
+    const { parts, saved, isEncrypted } = flush;
     const position = this.#position;
     const number = this.#number + 1;
-    let frame = prepareFrame({ number, saved, base: null, parts }, position.file);
+    let frame = prepareFrame({ number, saved, base: null, parts, isEncrypted }, position.file);
     if (position.at + frame.bytes > position.size) {
       await this.#nextFile(frame.bytes);
-      const base: JournalBase = { identity: this.#identity, groups: flush.standings() };
-      frame = prepareFrame({ number, saved, base, parts }, position.file);
+      const base: JournalBase = { identity: this.identity, groups: flush.standings() };
+      frame = prepareFrame({ number, saved, base, parts, isEncrypted }, position.file);
     }
     const buffer = this.#bufferOf(frame.bytes);
     frame.write(buffer);
@@ -160,6 +163,26 @@ export class Journal {
     // Create the next file early, so that no flush waits for it.
     if (position.at > position.size / 2) void this.#createNext(0);
     return places;
+  }
+
+  /** Number of the file with the newest flush. */
+  get file(): number {
+    return this.#durableFile;
+  }
+
+  /** Creates the next file, so that the append that starts it need not wait. That append retries a failure. */
+  async prepareNextFile(): Promise<void> {
+    await this.#createNext(0).catch(() => {});
+  }
+
+  /** Makes the next append start a new file. No append may be in progress. */
+  endFile(): void {
+    this.#position.size = 0;
+  }
+
+  /** Returns the highest index of a group's entries in the files before this one; 0 if there are none. */
+  lastIndexBefore(file: number, group: number): number {
+    return this.#pins.lastIndexBefore(file, group);
   }
 
   /** Reads an entry's data without verifying its checksum. */
@@ -272,6 +295,15 @@ export class JournalPins {
       if (index > trimmedIndexOf(group)) return false;
     }
     return true;
+  }
+
+  /** Returns the highest index of a group's entries in the files before this one; 0 if there are none. */
+  lastIndexBefore(file: number, group: number): number {
+    let index = 0;
+    for (const [number, pins] of this.#files) {
+      if (number < file) index = Math.max(index, pins.get(group) ?? 0);
+    }
+    return index;
   }
 
   /** Forgets a removed file. */

@@ -6,11 +6,13 @@
  */
 import { MalformedBytesError } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
-import { decodeWith, text, uint32, uint64 } from "../../model/wire.ts";
+import { bytes, decodeWith, text, uint32, uint64 } from "../../model/wire.ts";
 import type { ConfState } from "../../raft/types.ts";
 
 /** Version of keys and records that this version writes and reads. */
 export const STORAGE_FORMAT_VERSION = 2;
+/** Version of an encrypted directory. Versions without encryption refuse it. */
+export const ENCRYPTED_FORMAT_VERSION = 3;
 
 /** Identity of the node to which a directory belongs. */
 export interface NodeIdentity {
@@ -27,6 +29,28 @@ export interface NodeRecord {
   readonly identity: NodeIdentity;
   /** Group numbers, ascending. */
   readonly groups: readonly number[];
+  /** Absent unless the directory is encrypted. */
+  readonly encryption?: EncryptionRecord | undefined;
+}
+
+/** The keys that an encrypted directory needs. */
+export interface EncryptionRecord {
+  readonly keys: readonly KeyRecord[];
+  /** True if data from before the encryption may still be in the files. */
+  readonly hasPlaintext: boolean;
+}
+
+/** One key in use. */
+export interface KeyRecord {
+  readonly name: string;
+  /** Derived from the key, to recognize a wrong one. */
+  readonly check: Uint8Array;
+}
+
+/** Returns true if this version can read the directory with this record. */
+export function isKnownFormat({ identity, encryption }: NodeRecord): boolean {
+  const known = encryption === undefined ? STORAGE_FORMAT_VERSION : ENCRYPTED_FORMAT_VERSION;
+  return identity.formatVersion === known;
 }
 
 /** Contents of the row `g/<group>/meta`. */
@@ -82,19 +106,26 @@ export function decodeGroupRecord(value: Uint8Array, group: number): GroupRecord
 
 /** Encodes the row `node`. */
 export function encodeNodeRecord(record: NodeRecord): Uint8Array {
+  const { identity, groups, encryption } = record;
   return raftwork.NodeRecord.encode({
-    identity: record.identity,
-    groups: [...record.groups],
+    identity,
+    groups: [...groups],
+    encryption: encryption === undefined ? null : { ...encryption, keys: [...encryption.keys] },
   }).finish();
 }
 
 /** Decodes the row `node`. @throws {MalformedBytesError} when the bytes are not such a row. */
 export function decodeNodeRecord(value: Uint8Array): NodeRecord {
   const record = decodeWith("node record", () => raftwork.NodeRecord.decode(value));
-  return {
-    identity: decodeIdentity(record.identity),
-    groups: uint64s(record.groups, "node.groups"),
-  };
+  const identity = decodeIdentity(record.identity);
+  const groups = uint64s(record.groups, "node.groups");
+  if (!record.encryption) return { identity, groups };
+  const keys = (record.encryption.keys ?? []).map(({ name, check }) => ({
+    name: text(name, "node.encryption.name"),
+    check: bytes(check, "node.encryption.check"),
+  }));
+  const hasPlaintext = record.encryption.hasPlaintext === true;
+  return { identity, groups, encryption: { keys, hasPlaintext } };
 }
 
 /** Encodes the file WITNESS, without its checksum. */

@@ -21,8 +21,17 @@ export interface KeyValueSnapshot {
   close(): Promise<void>;
 }
 
+/** The table files of LevelDB. They keep overwritten and deleted values until they are compacted. */
+export interface TableFiles {
+  readonly directory: string;
+  /** Writes the rows in memory to a table, then compacts the tables with keys from `first` through `last`. */
+  compact(first: string, last: string): Promise<void>;
+}
+
 /** An ordered store of keys and values. */
 export interface KeyValueStore {
+  /** Absent if the store keeps no old values. */
+  readonly tables?: TableFiles;
   /** Reads one value synchronously. A batch in progress becomes visible atomically, at an unspecified moment. */
   get(key: string): Uint8Array | undefined;
   scan(range: KeyRange, options?: ScanOptions): AsyncIterable<readonly StateRow[]>;
@@ -80,6 +89,8 @@ export interface JournalFiles {
   write(file: number, at: number, bytes: Uint8Array): Promise<void>;
   /** Removes a file that is not being written. It may reappear after a crash. */
   remove(file: number): Promise<void>;
+  /** Sets whether removed files are reused with their old contents. Deletes the one that waits for reuse, and makes all removals durable. */
+  setRecycling?(isOn: boolean): Promise<void>;
 }
 
 /** The store and files underlying a node's storage. */

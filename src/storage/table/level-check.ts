@@ -272,6 +272,8 @@ function readEdit(reader: ByteReader, draft: Draft): void {
 
 const FOOTER_BYTES = 48;
 const TRAILER_BYTES = 5;
+/** A key in a table ends with its sequence number and type. */
+const KEY_SUFFIX_BYTES = 8;
 const MAGIC_LOW = 0x8b80fb57;
 const MAGIC_HIGH = 0xdb477524;
 /** Bytes that are read at a time. */
@@ -299,6 +301,36 @@ export async function checkLevelTable(path: string, expectedBytes: number): Prom
     const blocks = handlesOf(await readBlock(file, footer.index, size));
     const all = [...blocks, ...filters, footer.filterIndex, footer.index];
     await checkBlocks(file, all, size - FOOTER_BYTES);
+  } finally {
+    await file.close();
+  }
+}
+
+/**
+ * Visits every version of every row in a table, in key order. Returns false if the table has no footer, because LevelDB is still writing
+ * it.
+ *
+ * @throws {LevelDamage} when a block is corrupt.
+ */
+export async function visitTableRows(
+  path: string,
+  visit: (key: string, value: Uint8Array) => void,
+): Promise<boolean> {
+  const file = await open(path, "r");
+  try {
+    const { size } = await file.stat();
+    if (size < FOOTER_BYTES) return false;
+    const footer = await readAt(file, size - FOOTER_BYTES, FOOTER_BYTES);
+    if (!isFooter(footer)) return false;
+    for (const handle of handlesOf(await readBlock(file, readFooter(footer).index, size))) {
+      const reader = entriesOf(await readBlock(file, handle, size));
+      for (let key = Buffer.alloc(0); !reader.isAtEnd; ) {
+        const [shared, added, valueBytes] = [reader.varint(), reader.varint(), reader.varint()];
+        key = Buffer.concat([key.subarray(0, shared), reader.take(added)]);
+        visit(key.toString("utf8", 0, key.length - KEY_SUFFIX_BYTES), reader.take(valueBytes));
+      }
+    }
+    return true;
   } finally {
     await file.close();
   }
@@ -361,11 +393,15 @@ async function readBlock(
   return block.subarray(0, handle.size);
 }
 
+function isFooter(bytes: Buffer): boolean {
+  return (
+    bytes.readUInt32LE(FOOTER_BYTES - 8) === MAGIC_LOW &&
+    bytes.readUInt32LE(FOOTER_BYTES - 4) === MAGIC_HIGH
+  );
+}
+
 function readFooter(footer: Buffer): { filterIndex: BlockHandle; index: BlockHandle } {
-  const isOurs =
-    footer.readUInt32LE(FOOTER_BYTES - 8) === MAGIC_LOW &&
-    footer.readUInt32LE(FOOTER_BYTES - 4) === MAGIC_HIGH;
-  if (!isOurs) throw new LevelDamage("its footer is not that of a table");
+  if (!isFooter(footer)) throw new LevelDamage("its footer is not that of a table");
   const reader = new ByteReader(footer);
   return { filterIndex: readHandle(reader), index: readHandle(reader) };
 }
@@ -375,14 +411,19 @@ function readHandle(reader: ByteReader): BlockHandle {
   return { offset, size: reader.varint() };
 }
 
-/** Returns the block handles in an index block, which are its values. The prefix-compressed keys are skipped. */
-function handlesOf(block: Uint8Array): BlockHandle[] {
+/** Returns a reader for the entries of a block, without the restart points after them. */
+function entriesOf(block: Uint8Array): ByteReader {
   const view = new DataView(block.buffer, block.byteOffset, block.byteLength);
   if (block.length < 4) throw new LevelDamage("an index is too short");
   const restarts = view.getUint32(block.length - 4, true);
   const entriesEnd = block.length - 4 - 4 * restarts;
   if (entriesEnd < 0) throw new LevelDamage("an index is too short");
-  const reader = new ByteReader(block.subarray(0, entriesEnd));
+  return new ByteReader(block.subarray(0, entriesEnd));
+}
+
+/** Returns the block handles in an index block, which are its values. The prefix-compressed keys are skipped. */
+function handlesOf(block: Uint8Array): BlockHandle[] {
+  const reader = entriesOf(block);
   const handles: BlockHandle[] = [];
   while (!reader.isAtEnd) {
     reader.varint();

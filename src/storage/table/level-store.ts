@@ -18,7 +18,7 @@ import {
 } from "../../errors/index.ts";
 import type { KeyRange, ScanOptions, StateRow } from "../../model/state-reader.ts";
 import { invariant } from "../../util/assert.ts";
-import type { KeyValueSnapshot, KeyValueStore, WriteBatch } from "./key-value-store.ts";
+import type { KeyValueSnapshot, KeyValueStore, TableFiles, WriteBatch } from "./key-value-store.ts";
 
 /** Options for opening LevelDB. */
 export interface LevelStoreOptions {
@@ -76,14 +76,16 @@ type ReadSnapshot = ReturnType<Database["snapshot"]>;
 
 /** The store on disk. Only one instance in one process may have a directory open. */
 export class LevelStore implements KeyValueStore {
+  readonly tables: TableFiles;
   readonly #database: Database;
   #writing: Promise<void> | null = null;
   #writtenBytes = 0;
   #failure: StorageFailedError | null = null;
   #closing: Promise<void> | null = null;
 
-  private constructor(database: Database) {
+  private constructor(database: Database, directory: string) {
     this.#database = database;
+    this.tables = { directory, compact: (first, last) => database.compactRange(first, last) };
   }
 
   /** Opens the database. Rejects with LevelDB's own errors; level-backend.ts translates them. */
@@ -102,7 +104,7 @@ export class LevelStore implements KeyValueStore {
     }) as Database;
     await database.open();
     database.getSync("k".repeat(FAST_KEY_BYTES));
-    return new LevelStore(database);
+    return new LevelStore(database, options.directory);
   }
 
   get(key: string): Uint8Array | undefined {

@@ -9,7 +9,7 @@ import {
   type FoundAppend,
   type FoundEntry,
   type FoundPart,
-  isWhole,
+  formOf,
   type LogPosition,
   readFrame,
 } from "../../../src/storage/journal/journal-record.ts";
@@ -78,7 +78,7 @@ export class JournalView {
     const file = this.#disk.journal.get(place.file);
     if (file === undefined) return null;
     const data = file.slice(place.at, place.at + place.length);
-    return isWhole(data, { group: GROUP, ...found })
+    return formOf(data, { group: GROUP, ...found }) === "plaintext"
       ? { index, term, type: place.type, data }
       : null;
   }

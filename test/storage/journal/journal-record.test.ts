@@ -1,7 +1,7 @@
 // Journal frames: a frame can be read back from its own file and position, and from nowhere else.
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { isWhole, prepareFrame, readFrame } from "../../../src/storage/journal/journal-record.ts";
+import { formOf, prepareFrame, readFrame } from "../../../src/storage/journal/journal-record.ts";
 import { journalAppend } from "../../fuzz/targets.ts";
 import { cases } from "../../support/suite.ts";
 import { frameOf } from "../journals.ts";
@@ -71,11 +71,11 @@ test("entry data is valid only for its own group, entry, term and type", () => {
   const [[position] = []] = frame.positions(0);
   if (position === undefined) throw new Error("no position");
   const found = { group: 1, index: 7, term: 2, position };
-  expect(isWhole(data, found)).toBe(true);
-  expect(isWhole(data, { ...found, group: 2 })).toBe(false);
-  expect(isWhole(data, { ...found, index: 8 })).toBe(false);
-  expect(isWhole(data, { ...found, term: 3 })).toBe(false);
-  expect(isWhole(data, { ...found, position: { ...position, type: "confChange" } })).toBe(false);
-  expect(isWhole(data.subarray(1), found)).toBe(false);
-  expect(isWhole(new Uint8Array(), found)).toBe(false);
+  expect(formOf(data, found)).toBe("plaintext");
+  expect(formOf(data, { ...found, group: 2 })).toBe("corrupt");
+  expect(formOf(data, { ...found, index: 8 })).toBe("corrupt");
+  expect(formOf(data, { ...found, term: 3 })).toBe("corrupt");
+  expect(formOf(data, { ...found, position: { ...position, type: "confChange" } })).toBe("corrupt");
+  expect(formOf(data.subarray(1), found)).toBe("corrupt");
+  expect(formOf(new Uint8Array(), found)).toBe("corrupt");
 });
