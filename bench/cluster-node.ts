@@ -10,7 +10,7 @@ import type { Figure } from "./figures.ts";
 import { BareEngine } from "./floor.ts";
 import { FloorPeers } from "./floor-peers.ts";
 import { graphs } from "./graphs.ts";
-import { SyncedPut } from "./node.ts";
+import { benchEncryption, SyncedPut } from "./node.ts";
 import { makePrograms } from "./programs.ts";
 import { workloads } from "./workflows.ts";
 
@@ -80,6 +80,7 @@ const runtime = await WorkflowRuntime.open({
   workflows: [...programs.all, ...graphs, failover],
   listen: { port: Number(address.slice(address.lastIndexOf(":") + 1)) },
   cluster: { initialNodes: nodes },
+  ...benchEncryption(),
 });
 runtime.events.on("fatal", ({ error }) => tell({ type: "wrong", text: `fatal: ${error.message}` }));
 runtime.events.on("runBlocked", ({ workflowId, error }) =>

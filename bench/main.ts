@@ -34,6 +34,7 @@ Options:
   --seconds 3                  duration of a workload
   --raft-host inline|thread    default: inline
   --busy-poll on|off           default: on
+  --encrypted                  with a workload other than L1: encrypt the data directories
   --beside FOLDER              with --nodes 3: also measure the built clone in FOLDER
   --turns 1                    number of repetitions
   --json                       print one JSON line for each figure, and nothing else
@@ -59,6 +60,7 @@ const { values } = parseArgs({
     "raft-host": { type: "string", default: "inline" },
     "busy-poll": { type: "string", default: "on" },
     "disturbed-by": { type: "string", default: "stops" },
+    encrypted: { type: "boolean", default: false },
     beside: { type: "string" },
     turns: { type: "string", default: "1" },
     json: { type: "boolean", default: false },
@@ -74,6 +76,7 @@ if (values.help) {
 // Set through the environment, because nodes are opened without these options, here and in child processes.
 process.env["RAFTWORK_RAFT_HOST"] = oneOf("raft-host", ["inline", "thread"]);
 process.env["RAFTWORK_BUSY_POLL"] = oneOf("busy-poll", ["on", "off"]);
+process.env["BENCH_ENCRYPTED"] = values.encrypted ? "1" : "";
 
 function oneOf(name: "raft-host" | "busy-poll", choices: readonly string[]): string {
   const given = values[name];
@@ -106,6 +109,9 @@ function chosen(): Benchmark {
   const given = options.filter((option) => values[option] !== undefined);
   if (given.length > 1) {
     throw new Error(`Expected one of --${options.join(", --")}, got --${given.join(" and --")}`);
+  }
+  if (values.encrypted && (workload ?? "L1") === "L1") {
+    throw new Error("Expected a --workload other than L1 with --encrypted");
   }
   for (const { option, min, measure } of SIZED) {
     const text = values[option];

@@ -25,6 +25,13 @@ export function makeDirectory(): string {
   return mkdtempSync(join(process.env["BENCH_DIR"] ?? tmpdir(), "raftwork-bench-"));
 }
 
+/** The option `encryption` of a node that is measured: set with `--encrypted`. */
+export function benchEncryption(): Pick<RuntimeOptions, "encryption"> {
+  if (!process.env["BENCH_ENCRYPTED"]) return {};
+  const ring = { current: "bench", keys: { bench: new Uint8Array(32) } };
+  return { encryption: { keys: () => ring } };
+}
+
 /** Runs `measure` on a fresh standalone node, and removes everything afterwards. */
 export async function withNode<T>(
   measure: (node: BenchNode) => Promise<T>,
@@ -36,6 +43,7 @@ export async function withNode<T>(
     const dataDir = join(directory, "node");
     const runtime = await WorkflowRuntime.open({
       ...options,
+      ...benchEncryption(),
       dataDir,
       workflows: [...programs.all, ...graphs],
     });
