@@ -57,7 +57,7 @@ export async function checkConfig(given: ConfigFlags): Promise<void> {
     };
     await Tokens.open(tokensFile, logger);
   }
-  if (checked.cluster?.tls !== undefined) await readTls(checked.cluster.tls);
+  if (checked.cluster?.tls !== undefined) await readTls(checked.cluster.tls, checked.nodeId);
   await openKeys(checked);
   checkDirectory(checked);
   process.stdout.write(`The configuration is valid. Options set: ${found.size}.\n`);

@@ -20,8 +20,8 @@ import { FIRST_REPLICA_ID, formAlone, ONLY_GROUP } from "./form.ts";
 import { type AddressBook, reasonOf } from "./gossip.ts";
 import {
   type BootstrapRequest,
+  callHello,
   decodeJoinAnswer,
-  HELLO_ANSWER_CODEC,
   HELLO_CODEC,
   type HelloAnswer,
   JOIN_CODEC,
@@ -151,9 +151,7 @@ class Bootstrap {
     try {
       const payload = HELLO_CODEC.encode({ self, incarnation: 0, founding });
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
-      const answer = HELLO_ANSWER_CODEC.decode(
-        await transport.call({ address }, METHODS.hello, call),
-      );
+      const answer = await callHello(transport, address, call);
       book.record(answer.self);
       this.answers.set(address, this.#describeAnswer(address, answer));
       return answer;

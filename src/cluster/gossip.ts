@@ -13,7 +13,7 @@ import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import type { LinkWatch } from "./link-watch.ts";
-import { HELLO_ANSWER_CODEC, HELLO_CODEC, type KnownNode, METHODS } from "./messages.ts";
+import { callHello, HELLO_CODEC, type KnownNode } from "./messages.ts";
 
 /** This node's advertised address. `saidAt` is raised when other nodes still use an earlier advertisement. */
 export interface SelfStatement extends KnownNode {
@@ -158,9 +158,7 @@ export class Gossip {
         links: links.report(),
       });
       const call = { payload, timeoutMs: ROUND_MS, abortSignal: this.#stopping.signal };
-      const answer = HELLO_ANSWER_CODEC.decode(
-        await transport.call({ address }, METHODS.hello, call),
-      );
+      const answer = await callHello(transport, address, call);
       this.#missing.answered(address);
       // Another cluster has that address now. Its node ids may collide with those of this one.
       if (answer.clusterId !== "" && answer.clusterId !== clusterId) return;

@@ -7,6 +7,7 @@ import { LABELS } from "../model/members.ts";
 import { list, type MessageCodec, messageCodec, nullable, oneOf } from "../model/message-codec.ts";
 import { PUBLISHED_WORKFLOWS, type PublishedWorkflow } from "../model/published.ts";
 import { bytes, choice, decodeWith, flag, name, text, uint32, uint64 } from "../model/wire.ts";
+import type { CallOptions, Transport } from "../transport/transport.ts";
 import type { Forwarded } from "../workflow/calls/leader-link.ts";
 
 /** Names of the calls between nodes. */
@@ -173,6 +174,19 @@ export const HELLO_CODEC: MessageCodec<Hello> = messageCodec(
     links: nullable(LINK_REPORT),
   },
 );
+
+/** Sends a hello to an address and returns the response. */
+export async function callHello(
+  transport: Pick<Transport, "call">,
+  address: string,
+  options: CallOptions,
+): Promise<HelloAnswer> {
+  const nodeIdIn = (response: Uint8Array): string =>
+    HELLO_ANSWER_CODEC.decode(response).self.nodeId;
+  return HELLO_ANSWER_CODEC.decode(
+    await transport.call({ address }, METHODS.hello, { ...options, nodeIdIn }),
+  );
+}
 
 /** Encoding of the answer to a hello. */
 export const HELLO_ANSWER_CODEC: MessageCodec<HelloAnswer> = messageCodec(

@@ -18,9 +18,9 @@ import { ONLY_GROUP } from "./form.ts";
 import { isUndelivered } from "./leader-calls.ts";
 import type { MemberGroup } from "./membership.ts";
 import {
+  callHello,
   decodeLeaveAnswer,
   encodeLeave,
-  HELLO_ANSWER_CODEC,
   HELLO_CODEC,
   type Hello,
   type KnownNode,
@@ -198,7 +198,7 @@ export async function refuseRemoved(node: StartingNode): Promise<void> {
   const answers = await Promise.allSettled(
     asked.map(async (address) => {
       const call = { payload, timeoutMs: HELLO_TIMEOUT_MS, abortSignal };
-      return HELLO_ANSWER_CODEC.decode(await transport.call({ address }, METHODS.hello, call));
+      return callHello(transport, address, call);
     }),
   );
   const isRemoved = answers.some(

@@ -7,6 +7,7 @@ import { levelOfAll, type Member, type Members } from "../model/members.ts";
 import type { ConfState } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { NodeStore } from "../storage/node-store.ts";
+import { assertCallerIs } from "../transport/identity.ts";
 import type { Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
@@ -76,8 +77,10 @@ export class RequestHandlers {
   /** Starts answering hellos, the only request that a bootstrapping node can handle. */
   answerHellos(): void {
     const { transport, store, book, links, self, members, configuration, onNews } = this.#options;
-    transport.handle(METHODS.hello, (payload, { from }) => {
+    transport.handle(METHODS.hello, (payload, call) => {
+      const { from } = call;
       const caller = HELLO_CODEC.decode(payload);
+      assertCallerIs(caller.self.nodeId, call);
       const own = store.identity?.clusterId;
       // A node of another cluster may have the same id as a member of this one.
       const isForeign = own !== undefined && from.clusterId !== "" && from.clusterId !== own;
@@ -105,7 +108,11 @@ export class RequestHandlers {
   open(group: ClusterGroup, replica: Pick<Replica, "readIndex" | "status" | "steer">): void {
     const { transport, catalog, scheduler, self } = this.#options;
     transport.handle(METHODS.prepare, (payload) => catalog.prepare(payload));
-    transport.handle(METHODS.join, async (payload) => this.#join(payload, group));
+    transport.handle(METHODS.join, async (payload, call) => {
+      const request = JOIN_CODEC.decode(payload);
+      assertCallerIs(request.nodeId, call);
+      return this.#join(request, group);
+    });
     transport.handle(METHODS.leave, async (payload) => {
       const isHeard = (): Promise<boolean> => reachesQuorum(replica);
       return encodeLeaveAnswer(await handleLeave(decodeLeave(payload), { group, isHeard }));
@@ -134,10 +141,9 @@ export class RequestHandlers {
     return identity;
   }
 
-  async #join(payload: Uint8Array, group: ClusterGroup): Promise<Uint8Array> {
+  async #join(request: JoinRequest, group: ClusterGroup): Promise<Uint8Array> {
     const { policy, listed, logger, book, self, leaderAddress, duplicateIdCheck } = this.#options;
     const { clusterId } = this.#identity();
-    const request = JOIN_CODEC.decode(payload);
     const answer = await handleJoin(request, {
       group,
       policy,

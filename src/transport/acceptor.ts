@@ -10,8 +10,9 @@
  */
 import type { TimerHandle } from "../util/scheduler.ts";
 import type { CallServer } from "./calls.ts";
+import { type AcceptedStream, certificateRefusal, REFUSED_METHOD } from "./certified-ids.ts";
 import { A_PEER, type TransportCommon } from "./common.ts";
-import { type NameDifference, nameDifference } from "./identity.ts";
+import { type NameDifference, nameDifference, type RefusalFields } from "./identity.ts";
 import {
   type Answer,
   decodeOpening,
@@ -101,20 +102,21 @@ export class Acceptor {
     };
   }
 
-  #open(method: WireMethod, stream: WireStream, message: Uint8Array): Rest {
+  #open(method: WireMethod, stream: AcceptedStream, message: Uint8Array): Rest {
     const { common } = this.#parts;
     let opening: Opening;
     let want: SnapshotWant | null = null;
     try {
       opening = decodeOpening(message);
-      if (method === "Snapshot") want = decodeWant(opening.payload);
+      if (method === "Snapshot" && opening.method !== REFUSED_METHOD)
+        want = decodeWant(opening.payload);
     } catch (error) {
       common.malformed("?", error);
       const found = error instanceof Error ? error.message : String(error);
       return this.#refuse(stream, { status: "malformed", found });
     }
     const { identity } = common;
-    const difference = identity.differenceFrom(opening.to);
+    const difference = this.#differenceIn(opening, stream);
     if (difference !== null) return this.#refuseIdentity(stream, opening, difference);
     if (identity.isTooEarlyFor(opening.to)) return this.#refuse(stream, NOT_READY);
     if (method === "Call") {
@@ -130,6 +132,20 @@ export class Acceptor {
     return { onMessage: () => {}, onClose: onGone };
   }
 
+  /** Returns why the caller or this node is not who it should be, or null if both are. */
+  #differenceIn(
+    { from, to, method, payload }: Opening,
+    { certifiedId }: AcceptedStream,
+  ): RefusalFields | null {
+    if (certifiedId !== undefined && (certifiedId !== from.nodeId || certifiedId === "")) {
+      return certificateRefusal(from.nodeId, certifiedId);
+    }
+    const { identity } = this.#parts.common;
+    const difference = identity.differenceFrom(to);
+    if (difference !== null || method !== REFUSED_METHOD) return difference;
+    return certificateRefusal(identity.name.nodeId, Buffer.from(payload).toString("utf8", 0, 256));
+  }
+
   /** Returns why the sender of an Opening is not a peer of this node, or null if it is one. */
   unknownPeerIn({ from }: Pick<Opening, "from">): NameDifference | null {
     const peer = this.#parts.peerOf(from.nodeId);
@@ -140,7 +156,7 @@ export class Acceptor {
     return { field: "nodeId", expected: A_PEER, found: JSON.stringify(from.nodeId) };
   }
 
-  #refuseIdentity(stream: WireStream, { from }: Opening, difference: NameDifference): Rest {
+  #refuseIdentity(stream: WireStream, { from }: Opening, difference: RefusalFields): Rest {
     const { field, expected, found } = difference;
     this.#parts.common.refused(from.nodeId, difference);
     return this.#refuse(stream, { status: "identityRefused", field, expected, found });

@@ -18,16 +18,10 @@ import { unreachable } from "../util/assert.ts";
 import { ChurnSet } from "../util/churn-map.ts";
 import type { TimerHandle } from "../util/scheduler.ts";
 import { TaskGroup } from "../util/task-group.ts";
+import { type AcceptedStream, CERTIFICATE_FIELD } from "./certified-ids.ts";
 import type { TransportCommon } from "./common.ts";
 import { answererDifference, CallerMismatchError, type ExpectedName } from "./identity.ts";
-import {
-  type Answer,
-  decodeAnswer,
-  encodeAnswer,
-  encodeOpening,
-  NO_NAME,
-  type Opening,
-} from "./records.ts";
+import { type Answer, decodeAnswer, encodeAnswer, NO_NAME, type Opening } from "./records.ts";
 import type { CallHandler, CallOptions, NodeName } from "./transport.ts";
 import { NeverConnectedError, type WireConnection, type WireStream } from "./wire.ts";
 
@@ -147,13 +141,14 @@ export class CallClient {
         timeoutMs,
       );
     }
-    stream = shared.connection.open("Call", {
-      onMessage: (message) => this.#onAnswer(pending, message),
-      onClose: (error) => this.#onStreamClosed(pending, error),
-    });
     const to: NodeName = { ...NO_NAME, ...definedFields(destination.expect) };
     // The stream stays open until the call settles. Ending it then notifies the other side without a stream reset.
-    stream.write(encodeOpening({ from: identity.name, to, method, payload }));
+    const opening = { from: identity.name, to, method, payload };
+    stream = this.#common.open(shared.connection, "Call", opening, {
+      onMessage: (message) => this.#onAnswer(pending, message),
+      onClose: (error) => this.#onStreamClosed(pending, error),
+      nodeIdIn: options.nodeIdIn,
+    });
   }
 
   #onAnswer(pending: PendingCall, message: Uint8Array): void {
@@ -172,6 +167,11 @@ export class CallClient {
         ),
       );
       return;
+    }
+    if (answer.field === CERTIFICATE_FIELD) {
+      this.#common.refused(answer.name.nodeId, answer);
+      // A connection keeps its certificate, so only a new one presents a reloaded certificate.
+      this.#retire(pending);
     }
     const failure = this.#failureOf(pending, answer);
     pending.settle(() => {
@@ -219,9 +219,8 @@ export class CallClient {
 
   #onStreamClosed(pending: PendingCall, error: Error | null): void {
     if (!this.#pending.has(pending)) return;
-    pending.shared.isRetired = true;
-    const { address, peer } = pending.destination;
-    if (this.#connections.get(address) === pending.shared) this.#connections.delete(address);
+    this.#retire(pending);
+    const { peer } = pending.destination;
     const reason = error?.message ?? "the stream ended without a response";
     const maybeDelivered = !(error instanceof NeverConnectedError);
     pending.settle(() =>
@@ -232,6 +231,11 @@ export class CallClient {
         ),
       ),
     );
+  }
+
+  #retire({ shared, destination: { address } }: PendingCall): void {
+    shared.isRetired = true;
+    if (this.#connections.get(address) === shared) this.#connections.delete(address);
   }
 
   #acquireConnection({ address, isPersistent }: CallDestination): SharedConnection {
@@ -336,7 +340,7 @@ export class CallServer {
   async #run(call: {
     handler: CallHandler;
     opening: Opening;
-    stream: WireStream;
+    stream: AcceptedStream;
     controller: AbortController;
   }): Promise<void> {
     const { handler, opening, stream, controller } = call;
@@ -346,6 +350,7 @@ export class CallServer {
     try {
       payload = await handler(opening.payload, {
         from: opening.from,
+        isVerified: stream.certifiedId !== undefined,
         abortSignal: controller.signal,
       });
     } catch (error) {

@@ -2,10 +2,17 @@
 import type { Logger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import {
+  CERTIFICATE_FIELD,
+  type DialledConnection,
+  type OpenerHandler,
+  openCertified,
+} from "./certified-ids.ts";
 import type { LocalIdentity, NameDifference, RefusalFields } from "./identity.ts";
 import type { TransportSettings } from "./options.ts";
+import { encodeOpening, type OutgoingOpening } from "./records.ts";
 import type { TransportListener, TransportStats } from "./transport.ts";
-import type { Wire } from "./wire.ts";
+import type { Wire, WireMethod, WireStream } from "./wire.ts";
 
 /** The cluster id of a node without a cluster, as it appears in a refusal. */
 const NO_CLUSTER_ID = JSON.stringify("");
@@ -45,6 +52,21 @@ export class TransportCommon {
     this.logger = parts.logger;
   }
 
+  /** Opens a stream to another node and sends its Opening. */
+  open(
+    connection: DialledConnection,
+    method: WireMethod,
+    opening: OutgoingOpening,
+    handler: OpenerHandler,
+  ): WireStream {
+    const { certifiedId } = connection;
+    if (certifiedId !== undefined)
+      return openCertified(this, { connection, certifiedId, method, opening, handler });
+    const stream = connection.open(method, handler);
+    stream.write(encodeOpening(opening));
+    return stream;
+  }
+
   /**
    * Counts a refusal, and logs the first one of its kind. A node without an id is logged as "?".
    */
@@ -56,7 +78,8 @@ export class TransportCommon {
     this.#logged.add(key);
     const text = "node refused: unexpected identity";
     // During bootstrap, nodes learn of the cluster at different times, so these refusals are expected.
-    const isBootstrapping = found === NO_CLUSTER_ID || expected === A_PEER;
+    const isBootstrapping =
+      (found === NO_CLUSTER_ID && field !== CERTIFICATE_FIELD) || expected === A_PEER;
     if (isBootstrapping) this.logger.info({ peer, field, expected, found }, text);
     else this.logger.warn({ peer, field, expected, found }, text);
   }

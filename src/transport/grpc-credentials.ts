@@ -6,7 +6,14 @@ import { invariant } from "../util/assert.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 import { parseAddress } from "./address.ts";
-import { checkTlsOptions, readTls, type TlsMaterial, type TlsOptions, tlsVersion } from "./tls.ts";
+import {
+  certifiedIdOf,
+  checkTlsOptions,
+  readTls,
+  type TlsMaterial,
+  type TlsOptions,
+  tlsVersion,
+} from "./tls.ts";
 
 const WATCH_INTERVAL_MS = 10_000;
 /** TLS server name (SNI) sent to IP addresses. RFC 6066 does not allow an IP address there, and Node warns about one. */
@@ -16,9 +23,12 @@ const IP_SERVER_NAME = "node.raftwork.invalid";
 interface ChannelParts {
   readonly credentials: ChannelCredentials;
   readonly options: ChannelOptions;
+  /** See DialledConnection.certifiedId. */
+  readonly certifiedId?: Promise<string> | undefined;
 }
 
 interface GrpcCredentialsOptions {
+  readonly nodeId: string;
   /** TLS options; null for plaintext. */
   readonly tls: TlsOptions | null;
   readonly scheduler: Scheduler;
@@ -44,7 +54,7 @@ export class GrpcCredentials {
     const { tls } = options;
     if (tls === null) return new GrpcCredentials(options, null);
     checkTlsOptions(tls);
-    return new GrpcCredentials(options, await readTlsAndWarn(tls, options.logger));
+    return new GrpcCredentials(options, await readTlsAndWarn(tls, options));
   }
 
   /** Returns the server credentials. They are updated when the files are reloaded. */
@@ -64,22 +74,23 @@ export class GrpcCredentials {
     const { host } = parseAddress(address, "address");
     const { serverName } = tls;
     const isMutual = tls.mutual ?? true;
-    const { ca, cert, key, minVersion } = this.#material.context;
-    const context = createSecureContext(
-      isMutual ? { ca, cert, key, minVersion } : { ca, minVersion },
-    );
+    const { cert, key, ...anonymous } = this.#material.context;
+    const context = createSecureContext(isMutual ? { ...anonymous, cert, key } : anonymous);
+    const server = tls.verifyNodeId === true ? new CertifiedServer() : null;
     const credentials = ChannelCredentials.createFromSecureContext(context, {
-      checkServerIdentity: (_sent, found) => checkServerIdentity(serverName ?? host, found),
+      checkServerIdentity: (_sent, found) =>
+        checkServerIdentity(serverName ?? host, found) ?? server?.check(certifiedIdOf(found)),
     });
     const sent = serverName ?? (isIP(host) === 0 ? host : IP_SERVER_NAME);
-    return { credentials, options: { "grpc.ssl_target_name_override": sent } };
+    const options = { "grpc.ssl_target_name_override": sent };
+    return { credentials, options, certifiedId: server?.id };
   }
 
   /** Reloads the files. @throws {InvalidArgumentError} when they are invalid; the previous ones stay in use. */
   async reload(): Promise<void> {
     const { tls, logger } = this.#options;
     if (tls === null) return;
-    const material = await readTlsAndWarn(tls, logger);
+    const material = await readTlsAndWarn(tls, this.#options);
     if (this.#isClosed) return;
     this.#material = material;
     this.#server?.update(material.context);
@@ -114,12 +125,32 @@ export class GrpcCredentials {
   }
 }
 
-async function readTlsAndWarn(tls: TlsOptions, logger: Logger): Promise<TlsMaterial> {
-  const material = await readTls(tls);
+async function readTlsAndWarn(
+  tls: TlsOptions,
+  { nodeId, logger }: GrpcCredentialsOptions,
+): Promise<TlsMaterial> {
+  const material = await readTls(tls, nodeId);
   for (const certificate of material.expired) {
     logger.warn(certificate, "one of the certificates in a TLS file has expired");
   }
   return material;
+}
+
+/** The node id in the certificate of a channel's server. A channel reconnects by itself, so later handshakes must have the first one's id. */
+class CertifiedServer {
+  #first: string | null = null;
+  #resolve: (id: string) => void = () => {};
+  readonly id = new Promise<string>((resolve) => {
+    this.#resolve = resolve;
+  });
+
+  check(id: string): Error | undefined {
+    this.#first ??= id;
+    this.#resolve(this.#first);
+    return id === this.#first
+      ? undefined
+      : new Error("the certificate at this address has another node id now");
+  }
 }
 
 /** Credentials of a server whose certificates can change while it listens. */

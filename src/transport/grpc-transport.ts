@@ -14,9 +14,12 @@ import { type Logger, silentLogger } from "../util/logger.ts";
 import type { Random } from "../util/random.ts";
 import { type Scheduler, systemScheduler, type TimerHandle } from "../util/scheduler.ts";
 import { formatAddress } from "./address.ts";
+import type { AcceptedStream, DialledConnection } from "./certified-ids.ts";
+import { GZIP_CLIENT_OPTIONS, GZIP_SERVER_OPTIONS } from "./grpc-compression.ts";
 import { ClosableCredentials, GrpcCredentials } from "./grpc-credentials.ts";
 import { targetOf } from "./grpc-resolver.ts";
 import {
+  type Compression,
   checkSettings,
   LONE_FRAME_BYTES_MAX,
   type TransportLimits,
@@ -24,7 +27,7 @@ import {
   type TransportTiming,
 } from "./options.ts";
 import { OPENING_OVERHEAD_BYTES } from "./records.ts";
-import type { TlsOptions } from "./tls.ts";
+import { certifiedIdOf, type TlsOptions } from "./tls.ts";
 import type { Transport } from "./transport.ts";
 import {
   NeverConnectedError,
@@ -43,6 +46,8 @@ interface GrpcTransportOptions {
   readonly nodeId: string;
   /** TLS options. @defaultValue plaintext, which is safe only on loopback and private networks */
   readonly tls?: TlsOptions | undefined;
+  /** @defaultValue "none" */
+  readonly compression?: Compression | undefined;
   readonly settings?: (TransportLimits & TransportTiming) | undefined;
   readonly logger?: Logger | undefined;
   /** @defaultValue the system scheduler */
@@ -61,9 +66,16 @@ interface GrpcTransportOptions {
  * = await transport.listen({ host: "0.0.0.0", port: 7400 });
  */
 export async function openGrpcTransport(options: GrpcTransportOptions): Promise<Transport> {
-  const { tls, logger = silentLogger, scheduler = systemScheduler } = options;
+  const { nodeId, tls, compression, logger = silentLogger, scheduler = systemScheduler } = options;
   const settings = checkSettings(options.settings);
-  const wire = await GrpcWire.open({ settings, scheduler, logger, tls: tls ?? null });
+  const wire = await GrpcWire.open({
+    nodeId,
+    settings,
+    scheduler,
+    logger,
+    tls: tls ?? null,
+    compression,
+  });
   // Imported dynamically to get a separate file in the bundle: a custom network needs it without gRPC.
   const { openWireTransport } = await import("./node-transport.ts");
   return openWireTransport({ ...options, wire });
@@ -86,6 +98,9 @@ interface GrpcWireOptions {
   readonly logger: Logger;
   /** TLS options; null for plaintext. */
   readonly tls: TlsOptions | null;
+  /** Id of this node; needed only for `tls.verifyNodeId`. */
+  readonly nodeId?: string | undefined;
+  readonly compression?: Compression | undefined;
 }
 
 const SERVICE = "raftwork.Transport";
@@ -115,20 +130,25 @@ export class GrpcWire implements Wire {
 
   /** @throws {InvalidArgumentError} when the TLS options or files are invalid. */
   static async open(options: GrpcWireOptions): Promise<GrpcWire> {
-    const { tls, scheduler, logger } = options;
-    return new GrpcWire(options, await GrpcCredentials.open({ tls, scheduler, logger }));
+    const { nodeId = "", tls, scheduler, logger } = options;
+    return new GrpcWire(options, await GrpcCredentials.open({ nodeId, tls, scheduler, logger }));
   }
 
   async listen({ host, port }: WireListenOptions, accept: WireAcceptor): Promise<string> {
-    const { settings } = this.#options;
+    const { settings, tls, compression } = this.#options;
     const server = new Server({
+      ...(compression === "gzip" ? GZIP_SERVER_OPTIONS : undefined),
       ...this.#commonOptions(),
       "grpc.max_concurrent_streams": settings.callsMax + 1024,
     });
     const handlers: Record<string, (call: ServerDuplexStream<Buffer, Buffer>) => void> = {};
     for (const method of WIRE_METHODS) {
       handlers[method] = (call) => {
-        serve(call, (stream) => {
+        const certifiedId =
+          tls?.verifyNodeId === true
+            ? certifiedIdOf(call.getAuthContext().sslPeerCertificate)
+            : undefined;
+        serve(call, certifiedId, (stream) => {
           this.#served.add(stream);
           call.once("close", () => this.#served.delete(stream));
           return accept(method, stream);
@@ -149,11 +169,12 @@ export class GrpcWire implements Wire {
   }
 
   connect(address: string): WireConnection {
-    const { scheduler, settings } = this.#options;
-    const { credentials, options } = this.#credentials.channel(address);
+    const { scheduler, settings, compression } = this.#options;
+    const { credentials, options, certifiedId } = this.#credentials.channel(address);
     const client = new Client(targetOf(address), new ClosableCredentials(credentials), {
       ...this.#commonOptions(),
       ...options,
+      ...(compression === "gzip" ? GZIP_CLIENT_OPTIONS : undefined),
       "grpc.use_local_subchannel_pool": 1,
       "grpc-node.flow_control_window": WINDOW_BYTES,
       "grpc.enable_retries": 0,
@@ -164,6 +185,7 @@ export class GrpcWire implements Wire {
     });
     const connection = new GrpcConnection({
       client,
+      certifiedId,
       scheduler,
       dialTimeoutMs: settings.dialTimeoutMs,
       onClose: () => this.#connections.delete(connection),
@@ -209,18 +231,21 @@ export class GrpcWire implements Wire {
 
 interface ConnectionParts {
   readonly client: Client;
+  readonly certifiedId: Promise<string> | undefined;
   readonly scheduler: Scheduler;
   readonly dialTimeoutMs: number;
   readonly onClose: () => void;
 }
 
 /** A connection with its own gRPC channel. */
-class GrpcConnection implements WireConnection {
+class GrpcConnection implements DialledConnection {
+  readonly certifiedId: Promise<string> | undefined;
   readonly #parts: ConnectionParts;
   readonly #streams = new Set<ClientStream>();
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
+    this.certifiedId = parts.certifiedId;
   }
 
   open(method: WireMethod, handler: WireHandler): WireStream {
@@ -326,12 +351,14 @@ class ClientStream implements WireStream {
 /** Serves the accepting side of a stream. */
 function serve(
   call: ServerDuplexStream<Buffer, Buffer>,
+  certifiedId: string | undefined,
   accept: (stream: WireStream) => WireHandler,
 ): void {
   let isOver = false;
   /** True once the handler must not be called again: it has cancelled the stream, or `onClose` was called. */
   let isDetached = false;
-  const stream: WireStream = {
+  const stream: AcceptedStream = {
+    certifiedId,
     write: (message, sent) => {
       if (isOver) return;
       call.write(bufferOf(message), (error?: Error | null) => {

@@ -5,7 +5,7 @@
 import { InvalidArgumentError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { type Answer, NO_NAME } from "./records.ts";
-import type { NodeName } from "./transport.ts";
+import type { IncomingCall, NodeName } from "./transport.ts";
 
 /** The expected fields of a node's name. Fields that are missing, "" or 0 are not compared. */
 export type ExpectedName = { readonly [K in keyof NodeName]?: NodeName[K] | undefined };
@@ -61,6 +61,12 @@ export class CallerMismatchError extends Error {
     super(`Expected the caller's ${field} to be ${expected}, found ${found}`);
     this.words = { field: `from.${field}`, expected, found };
   }
+}
+
+/** Checks the id that a verified caller claims in its request. @throws {CallerMismatchError} when it is another node's. */
+export function assertCallerIs(nodeId: string, { from, isVerified }: IncomingCall): void {
+  const difference = isVerified ? nameDifference({ nodeId }, from) : null;
+  if (difference !== null) throw new CallerMismatchError(difference);
 }
 
 /** Identity of this node: its id from the start, the rest once it belongs to a cluster. */

@@ -1,6 +1,9 @@
 /** Limits and timeouts of a transport, with their default values and validation. */
 import { InvalidArgumentError } from "../errors/index.ts";
 
+/** Compression of the messages that a node sends. */
+export type Compression = "none" | "gzip";
+
 /** Limits on the sizes and queues of one transport. */
 export interface TransportLimits {
   /** Maximum size of a frame with several messages, a call's payload or response, or a snapshot's header, in bytes. @defaultValue 4 MiB */

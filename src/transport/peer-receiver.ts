@@ -12,7 +12,7 @@ import { isOtherBootId, UNKNOWN_BOOT_ID } from "./boot-id.ts";
 import type { TransportCommon } from "./common.ts";
 import { decodeFrame, decodeRoute, encodeRoute, hasRoute } from "./frame-codec.ts";
 import { answererDifference, nameDifference } from "./identity.ts";
-import { decodeAnswer, encodeOpening, NO_NAME } from "./records.ts";
+import { decodeAnswer, NO_NAME } from "./records.ts";
 import type { GroupMessage, NodeName, Peer } from "./transport.ts";
 import type { WireConnection } from "./wire.ts";
 
@@ -100,7 +100,9 @@ export class PeerReceiver {
   #open(): void {
     const { wire, scheduler, settings, identity } = this.#common;
     const connection = wire.connect(this.#peer.address);
-    const stream = connection.open("Frames", {
+    const { name: from, bootId: life } = identity;
+    const opening = { from, to: this.#expected(), method: "", payload: new Uint8Array(0), life };
+    this.#common.open(connection, "Frames", opening, {
       onMessage: (message) => this.#onMessage(dial, message),
       onClose: (error) => this.#lost(dial, error?.message ?? "the peer ended the stream"),
     });
@@ -110,15 +112,6 @@ export class PeerReceiver {
     const unknown = { route: null, openedAt: 0, name: NO_NAME, bootId: UNKNOWN_BOOT_ID };
     const dial: Dial = { connection, answerTimer, ...unknown };
     this.#dial = dial;
-    stream.write(
-      encodeOpening({
-        from: identity.name,
-        to: this.#expected(),
-        method: "",
-        payload: new Uint8Array(0),
-        life: identity.bootId,
-      }),
-    );
   }
 
   #expected(): NodeName {

@@ -105,10 +105,11 @@ export const NO_NAME: NodeName = Object.freeze({ clusterId: "", nodeId: "", inca
 /** Maximum bytes of an Opening or Answer without its payload. */
 export const OPENING_OVERHEAD_BYTES = 8192;
 
-/** Encodes the first message of a stream. If `life` is omitted, the boot id is unknown. */
-export function encodeOpening(
-  opening: Omit<Opening, "life"> & Partial<Pick<Opening, "life">>,
-): Uint8Array {
+/** An Opening to send. If `life` is omitted, the boot id is unknown. */
+export type OutgoingOpening = Omit<Opening, "life"> & Partial<Pick<Opening, "life">>;
+
+/** Encodes the first message of a stream. */
+export function encodeOpening(opening: OutgoingOpening): Uint8Array {
   const bootId = bootIdToWire(opening.life ?? UNKNOWN_BOOT_ID);
   return raftwork.Opening.encode({ ...opening, life: bootId }).finish();
 }

@@ -14,7 +14,6 @@ import {
   decodeAnswer,
   decodeOffer,
   decodePart,
-  encodeOpening,
   encodeProgress,
   encodeWant,
   type SnapshotOffer,
@@ -254,17 +253,17 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
       return;
     }
     const connection = common.wire.connect(address);
-    const stream = connection.open("Snapshot", {
+    // The sender treats all received parts as consumed, so parts that are still buffered reduce the window of the new stream.
+    const windowBytes = Math.max(1, snapshotWindowBytes - this.#bufferedBytes);
+    const payload = encodeWant({ transferId, have: this.#received, windowBytes });
+    const { name, bootId } = common.identity;
+    const opening = { from: name, to: from, method: "", payload, life: bootId };
+    const stream = common.open(connection, "Snapshot", opening, {
       onMessage: (message) => this.#onMessage(attempt, message),
       onClose: () => this.#onStreamLost(attempt),
     });
     const attempt: Attempt = { connection, stream, isAnswered: false };
     this.#attempt = attempt;
-    // The sender treats all received parts as consumed, so parts that are still buffered reduce the window of the new stream.
-    const windowBytes = Math.max(1, snapshotWindowBytes - this.#bufferedBytes);
-    const payload = encodeWant({ transferId, have: this.#received, windowBytes });
-    const { name, bootId } = common.identity;
-    stream.write(encodeOpening({ from: name, to: from, method: "", payload, life: bootId }));
   }
 
   #onMessage(attempt: Attempt, message: Uint8Array): void {
@@ -282,9 +281,10 @@ class SnapshotIntake implements AsyncIterator<Uint8Array> {
   }
 
   #onAnswer(attempt: Attempt, message: Uint8Array): void {
-    const { from } = this.#options;
+    const { common, from } = this.#options;
     const answer = decodeAnswer(message);
     const isOther = answererDifference(from, answer) !== null;
+    if (answer.status === "identityRefused") common.refused(from.nodeId, answer);
     if (isOther || answer.status !== "done") {
       this.close(
         new Error(

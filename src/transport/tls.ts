@@ -6,7 +6,12 @@
  */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { readFile, stat } from "node:fs/promises";
-import { createSecureContext, type SecureContextOptions } from "node:tls";
+import {
+  createSecureContext,
+  getCiphers,
+  type PeerCertificate,
+  type SecureContextOptions,
+} from "node:tls";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { fileText } from "../util/file-text.ts";
 
@@ -22,6 +27,15 @@ export interface TlsOptions {
   readonly mutual?: boolean | undefined;
   /** Name expected in the certificates of all nodes. @defaultValue the host of each address */
   readonly serverName?: string | undefined;
+  /** Whether to refuse a node whose id is not the common name (CN) of its certificate. Requires `mutual`. @defaultValue false */
+  readonly verifyNodeId?: boolean | undefined;
+  /**
+   * Allowed cipher suites by their OpenSSL names, in order of preference. A TLS version without a listed suite is disabled.
+   * @defaultValue those of Node.js
+   */
+  readonly ciphers?: readonly string[] | undefined;
+  /** Oldest TLS version that is allowed. @defaultValue "TLSv1.2" */
+  readonly minVersion?: "TLSv1.2" | "TLSv1.3" | undefined;
   /** Interval between checks for changed files, in ms; 0 disables them. @defaultValue 10,000 */
   readonly watchMs?: number | undefined;
 }
@@ -44,7 +58,15 @@ export interface TlsMaterial {
 
 const FILES = ["ca", "cert", "key"] as const;
 const CERTIFICATES = /-----BEGIN ((?:X509 |TRUSTED )?CERTIFICATE)-----[^-]*-----END \1-----/g;
-const KNOWN_OPTIONS: ReadonlySet<string> = new Set([...FILES, "mutual", "serverName", "watchMs"]);
+const KNOWN_OPTIONS: ReadonlySet<string> = new Set([
+  ...FILES,
+  "mutual",
+  "serverName",
+  "verifyNodeId",
+  "ciphers",
+  "minVersion",
+  "watchMs",
+]);
 
 /**
  * Checks the options, but not the files. @throws {InvalidArgumentError} naming the field and its
@@ -64,7 +86,11 @@ export function checkTlsOptions(options: TlsOptions): void {
   for (const [name, value] of entries) {
     if (!KNOWN_OPTIONS.has(name))
       refuse(name, `one of ${[...KNOWN_OPTIONS].join(", ")}`, "an unknown option");
-    if (name === "mutual" && value !== undefined && typeof value !== "boolean") {
+    if (
+      (name === "mutual" || name === "verifyNodeId") &&
+      value !== undefined &&
+      typeof value !== "boolean"
+    ) {
       refuse(name, "true or false", formatValue(value));
     }
   }
@@ -81,6 +107,44 @@ export function checkTlsOptions(options: TlsOptions): void {
   if (!Number.isSafeInteger(watchMs) || watchMs < 0) {
     refuse("watchMs", "a whole number of at least 0", formatValue(watchMs));
   }
+  if (options.verifyNodeId === true && options.mutual === false) {
+    refuse("mutual", "true when verifyNodeId is set", "false");
+  }
+  protocolOptions(options);
+}
+
+/** Returns the versions and cipher suites in the form of node:tls. @throws {InvalidArgumentError} for an unknown one. */
+function protocolOptions(options: TlsOptions): SecureContextOptions {
+  const { ciphers, minVersion = "TLSv1.2" } = options;
+  if (!["TLSv1.2", "TLSv1.3"].includes(minVersion)) {
+    refuse("minVersion", '"TLSv1.2" or "TLSv1.3"', formatValue(minVersion));
+  }
+  if (ciphers === undefined) return { minVersion };
+  if (!Array.isArray(ciphers) || ciphers.length === 0) {
+    refuse("ciphers", "a list of at least one cipher suite", formatValue(ciphers));
+  }
+  // OpenSSL skips unknown names silently.
+  const known = getCiphers();
+  const names = Array.from(ciphers, (name: unknown, at) => {
+    if (typeof name === "string" && known.includes(name.toLowerCase())) return name.toUpperCase();
+    return refuse(
+      `ciphers[${at}]`,
+      "a cipher suite that tls.getCiphers() lists",
+      formatValue(name),
+    );
+  });
+  const hasTls13 = names.some((name) => name.startsWith("TLS_"));
+  if (!hasTls13 && minVersion === "TLSv1.3") {
+    refuse("ciphers", 'a TLS 1.3 suite when minVersion is "TLSv1.3"', names.join(", "));
+  }
+  // Without a listed TLS 1.3 suite, Node.js would negotiate TLS 1.3 with its default suites.
+  return { ciphers: names.join(":"), minVersion, maxVersion: hasTls13 ? "TLSv1.3" : "TLSv1.2" };
+}
+
+/** Returns the node id in a certificate: the common name of its subject. Returns "" if it has none, or several. */
+export function certifiedIdOf(certificate: Partial<PeerCertificate> | undefined): string {
+  const name: unknown = certificate?.subject?.CN;
+  return typeof name === "string" ? name : "";
 }
 
 /**
@@ -89,7 +153,7 @@ export function checkTlsOptions(options: TlsOptions): void {
  * @throws {InvalidArgumentError} naming `tls.ca`, `tls.cert` or `tls.key`, the path and what is
  * wrong with the file.
  */
-export async function readTls(options: TlsOptions): Promise<TlsMaterial> {
+export async function readTls(options: TlsOptions, nodeId: string): Promise<TlsMaterial> {
   const version = await tlsVersion(options);
   const ca = await readPem(options, "ca");
   const cert = await readPem(options, "cert");
@@ -112,11 +176,16 @@ export async function readTls(options: TlsOptions): Promise<TlsMaterial> {
       `${options.key}: the key of another certificate`,
     );
   }
+  const certifiedId = certifiedIdOf(own.toLegacyObject());
+  if (options.verifyNodeId === true && certifiedId !== nodeId) {
+    const expected = `a certificate with the common name ${JSON.stringify(nodeId)}, the id of this node`;
+    refuse("cert", expected, `${options.cert}: ${JSON.stringify(certifiedId)}`);
+  }
   const context: SecureContextOptions = {
     ca: trusted.map((one) => one.toString()),
     cert,
     key,
-    minVersion: "TLSv1.2",
+    ...protocolOptions(options),
   };
   try {
     createSecureContext(context);

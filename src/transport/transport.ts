@@ -67,6 +67,8 @@ export interface CallOptions {
   readonly payload: Uint8Array;
   /** Timeout of the call in ms, at least 1; Infinity for none. @defaultValue 10,000 */
   readonly timeoutMs?: number | undefined;
+  /** Returns the id that a response claims for its sender. With `tls.verifyNodeId`, the call fails if the certificate has another id. */
+  readonly nodeIdIn?: ((response: Uint8Array) => string) | undefined;
   /** Aborts the call: it rejects with the signal's reason, and the handler's signal is aborted. */
   readonly abortSignal?: AbortSignal | undefined;
 }
@@ -75,6 +77,8 @@ export interface CallOptions {
 export interface IncomingCall {
   /** Name that the caller claims. With mutual TLS, only holders of the cluster's certificates can call. */
   readonly from: CallerName;
+  /** True if the caller's node id was checked against its certificate. */
+  readonly isVerified: boolean;
   /** Aborted when the caller gives up, its connection breaks, or this transport closes. */
   readonly abortSignal: AbortSignal;
 }
@@ -132,7 +136,7 @@ export interface TransportStats {
   readonly bytesReceived: number;
   /** Messages passed to `send` that never reached a stream. */
   readonly messagesDropped: number;
-  /** Streams, frames and calls refused because of a wrong cluster, node or incarnation. */
+  /** Streams, frames and calls refused because of a wrong cluster, node, incarnation or certificate. */
   readonly identityRefused: number;
   /** Frames and requests that could not be decoded, or failed their checksum. */
   readonly malformed: number;

@@ -16,8 +16,8 @@ import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { LONG_TIMEOUTS } from "../support/waiting.ts";
 import { CLUSTER, introduce, messageOf, Proxy, Recorder, type TestNode } from "./nets.ts";
+import { TLS_FILES as files, tlsOf } from "./secured-nodes.ts";
 
-const files = fileURLToPath(new URL("testdata/tls/", import.meta.url));
 const MARK = "a text that nobody else shall read";
 const settings = { ...LONG_TIMEOUTS, redialMinMs: 5, redialMaxMs: 20 };
 const cleanups: (() => void | Promise<void>)[] = [];
@@ -25,10 +25,6 @@ const cleanups: (() => void | Promise<void>)[] = [];
 afterEach(async () => {
   for (const clean of cleanups.splice(0).reverse()) await clean();
 });
-
-function tlsOf(name: string, more: Partial<TlsOptions> = {}): TlsOptions {
-  return { ca: `${files}ca.pem`, cert: `${files}${name}.pem`, key: `${files}${name}.key`, ...more };
-}
 
 async function open(nodeId: string, tls?: TlsOptions, logger?: Logger): Promise<Transport> {
   const transport = await openGrpcTransport({ nodeId, tls, settings, logger });

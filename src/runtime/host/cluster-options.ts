@@ -15,6 +15,7 @@ import {
   parseAddress,
 } from "../../transport/address.ts";
 
+import type { Compression } from "../../transport/options.ts";
 import { checkTlsOptions, type TlsOptions } from "../../transport/tls.ts";
 import type { Wire } from "../../transport/wire.ts";
 
@@ -70,6 +71,8 @@ export interface NodeClusterOptions {
   policy?: "open" | "restricted" | "strict" | undefined;
   /** Files for TLS between the nodes; mutual TLS by default. @defaultValue plain text */
   tls?: TlsOptions | undefined;
+  /** Compression of what this node sends to other nodes. Nodes need not agree on it. @defaultValue "none" */
+  compression?: "none" | "gzip" | undefined;
   /**
    * Opens a custom transport between the nodes instead of gRPC. It runs in the main thread, and so do the log and storage (`raftHost:
    * "inline"`).
@@ -85,6 +88,7 @@ export type OpenWire = (node: { readonly nodeId: string }) => Wire | Promise<Wir
 export interface CheckedCluster {
   readonly options: ClusterOptions;
   readonly tls: TlsOptions | undefined;
+  readonly compression: Compression;
   /** Undefined for gRPC. */
   readonly openWire: OpenWire | undefined;
 }
@@ -132,17 +136,20 @@ export function checkCluster(given: {
       ...(followsInterface ? { followsInterface } : {}),
     },
     tls,
+    compression: oneOf("cluster.compression", given.cluster?.compression, ["none", "gzip"]),
     openWire,
   };
 }
 
 function checkOpenWire(cluster: NodeClusterOptions | undefined): OpenWire | undefined {
-  const { transport, tls } = cluster ?? {};
+  const { transport, tls, compression = "none" } = cluster ?? {};
   if (transport === undefined) return undefined;
   if (typeof transport !== "function") {
     refuse("cluster.transport", "a function that creates the node's transport", transport);
   }
   if (tls !== undefined) refuse("cluster.tls", "omitted when a custom transport is set", tls);
+  if (compression !== "none")
+    refuse("cluster.compression", "omitted when a custom transport is set", compression);
   return transport;
 }
 
@@ -188,6 +195,7 @@ function checkMembers(
       "bootstrapExpect",
       "policy",
       "tls",
+      "compression",
       "transport",
     ],
   });

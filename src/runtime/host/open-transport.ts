@@ -21,7 +21,7 @@ export async function openTransport({
 }: TransportParts): Promise<NodeHostOptions["cluster"]> {
   if (cluster === null) return undefined;
   const { frameBytesMax } = checkLimits(limits);
-  const { tls, openWire } = cluster;
+  const { tls, compression, openWire } = cluster;
   if (openWire !== undefined) {
     const { openWireTransport } = await import("../../transport/node-transport.ts");
     const wire = await openWire({ nodeId });
@@ -30,6 +30,12 @@ export async function openTransport({
   }
   // Load gRPC and TLS lazily, because a standalone node needs neither.
   const { openGrpcTransport } = await import("../../transport/grpc-transport.ts");
-  const transport = await openGrpcTransport({ nodeId, logger, tls, settings: { frameBytesMax } });
+  const transport = await openGrpcTransport({
+    nodeId,
+    logger,
+    tls,
+    compression,
+    settings: { frameBytesMax },
+  });
   return { transport, options: cluster.options };
 }
