@@ -15,7 +15,7 @@ import type { ActiveRun, CallOutcome } from "./effects.ts";
 import { moveDeadline } from "./operations.ts";
 import { appendEvent, type Entry, entryOf, later, putRunRecord } from "./run-events.ts";
 
-/** Pauses a run after this event. */
+/** Appends the Pause and marks the run as paused. Does nothing if it is already paused. */
 export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChanges): CallOutcome {
   if (run.pauseSeq !== null) return "repeated";
   appendEvent(run, entry, changes);

@@ -71,7 +71,7 @@ export interface NodeCoreOptions extends Omit<NodeHostOptions, "labels"> {
   readonly commands?: CommandHandlers | undefined;
   readonly execution: ExecutionOptions;
   readonly retention: Retention;
-  /** The node takes ownership of it, as of the backend. @defaultValue none */
+  /** The node closes it on shutdown. @defaultValue none */
   readonly guard?: CloseableGuard | undefined;
   /** Refreshes the keys of an encrypted node while it is open. @defaultValue none */
   readonly keySource?: KeySource | undefined;
