@@ -22,13 +22,15 @@ async function openServer(nodeId: string, others: readonly string[]) {
     dataDir: join(folder, nodeId),
     listen: { host: "127.0.0.1", port: 0 },
     cluster: others.length === 0 ? {} : { join: others },
+    labels: [`shop=${nodeId}.example`],
     logLevel: "error",
   });
   const read = async (): Promise<Record<string, number>> =>
     JSON.parse(await readFile(priceList, "utf8"));
   let prices = await read();
-  runtime.registerCommandHandler("reload-prices", async () => {
+  runtime.registerCommandHandler("reload-prices", async (_params, { senderNodeId }) => {
     if (nodeId === "cedar") throw new Error("the disk is full");
+    if (nodeId !== senderNodeId) console.log(`${nodeId} reloads for ${senderNodeId}`);
     prices = await read();
     return Object.keys(prices).length;
   });
@@ -50,5 +52,11 @@ for (const { nodeId, result, error } of outcomes) {
 }
 console.log(`tea costs ${amber.priceOf("tea")} at amber, ${cedar.priceOf("tea")} at cedar`);
 
-for (const { runtime } of [cedar, birch, amber]) await runtime.close();
+// A server that stops is still a member, and the others report it.
+const lost = amber.runtime.events.once("nodeUnreachable");
+await cedar.runtime.close();
+const { nodeId, labels } = await lost;
+console.log(`${nodeId} (${labels.join()}) is unreachable`);
+
+for (const { runtime } of [birch, amber]) await runtime.close();
 await rm(folder, { recursive: true });

@@ -126,6 +126,16 @@ describe("reachability", () => {
     expect(take("n4", /eachable/)).toEqual([]);
   });
 
+  test.each(["n1", "n3"])("%s is not unreachable when it is removed while it runs", async (id) => {
+    await open();
+    seen = [];
+    await at.wait(at.node("n2").cluster.remove(id));
+    await at.advance(12_000);
+    at.forget(id);
+    expect(take("n2", MEMBER_EVENTS)).toEqual([`nodeLeft ${id}`]);
+    expect(take(id, /eachable/)).toEqual([]);
+  });
+
   test("after a restart, members get 10 s to start before they are reported", async () => {
     await open();
     for (const id of NODES) at.kill(id);

@@ -167,10 +167,12 @@ test("16: orders are searched and counted by their attributes", async () => {
 test("19: all servers reload the prices; the one that fails reports why", async () => {
   const output = await example("19-reload.ts");
   expect(output.trim().split("\n")).toEqual([
+    "amber reloads for birch",
     "amber: 2 prices",
     "birch: 2 prices",
     "cedar: the disk is full",
     "tea costs 350 at amber, 320 at cedar",
+    "cedar (shop=cedar.example) is unreachable",
   ]);
 });
 

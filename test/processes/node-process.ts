@@ -123,8 +123,8 @@ export class NodeProcess {
   async close(): Promise<void> {
     this.#isExpectedToEnd = true;
     await this.ask("close");
-    this.#child.disconnect();
-    await this.#exit;
+    // Not `disconnect`: Node.js emits no "close" for a child after its parent has called that.
+    await this.kill();
   }
 
   #gone(): Error {

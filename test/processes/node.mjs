@@ -78,6 +78,25 @@ const leads = (
 events.on("leaderChanged", leads);
 leads(cluster.info());
 
+/** The events of members, and of runs whose id begins with "watched", since the last call of `takeEvents`. @type {string[]} */
+const emitted = [];
+for (const name of /** @type {const} */ ([
+  "nodeJoined",
+  "nodeLeft",
+  "nodeUnreachable",
+  "nodeReachable",
+])) {
+  events.on(name, (member) => emitted.push(`${name} ${member.nodeId} ${member.labels.join()}`));
+}
+events.on("eventsMissed", () => emitted.push("eventsMissed"));
+events.on("checkpointSet", (event) => {
+  if (event.workflowId.startsWith("watched")) emitted.push(`value ${String(event.value).trim()}`);
+});
+events.on("workflowCompleted", (event) => {
+  if (event.workflowId.startsWith("watched")) emitted.push(`result ${String(event.result)}`);
+});
+runtime.registerCommandHandler("sender", (_params, { senderNodeId }) => senderNodeId);
+
 /** @param {string} workflowId */
 async function retry(workflowId) {
   tell({ type: "mark", workflowId, name: "blocked" });
@@ -206,6 +225,10 @@ const calls = {
     return all;
   },
   appliedIndex,
+  takeEvents: () => emitted.splice(0),
+  senders: async () =>
+    (await runtime.broadcastCommand({ command: "sender" })).map(({ result }) => result),
+  leave: () => cluster.leave(),
   remove: (other) => cluster.remove(other),
   usage() {
     const { user, system } = process.cpuUsage();

@@ -105,6 +105,11 @@ export interface NodeCalls {
   unended(): Promise<unknown[]>;
   /** Of a node with `trailingEntries`: through which entry its state is. */
   appliedIndex(): number;
+  /** Returns the events since the last call: those of members, and those of runs whose id begins with "watched". */
+  takeEvents(): string[];
+  /** Broadcasts a command, and returns the sender that each node's handler got. */
+  senders(): Promise<unknown[]>;
+  leave(): Promise<void>;
   remove(nodeId: string): Promise<void>;
   usage(): NodeUsage;
   close(): Promise<void>;

@@ -158,6 +158,7 @@ export class MixedCluster {
       dataDir: join(this.#directory, nodeId),
       listen: { host: "127.0.0.1", port: this.#ports[NODE_IDS.indexOf(nodeId)] },
       cluster: { initialNodes },
+      ...(build === "current" && { labels: [`rack-${nodeId}`] }),
     };
     const args = [
       build === "current" ? root : this.#release,

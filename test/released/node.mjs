@@ -63,7 +63,13 @@ process.on("SIGTERM", () => {
   void opened.then((runtime) => runtime.close()).then(() => process.exit());
 });
 
+// The oldest release has no commands, and the handlers of the next one get no sender.
+void opened.then((runtime) =>
+  runtime.registerCommandHandler?.("sender", (_params, step) => step.senderNodeId),
+);
+
 const CALLS = {
+  broadcast: (runtime) => runtime.broadcastCommand({ command: "sender", timeout: "5m" }),
   info: (runtime) => runtime.cluster.info(),
   start: async (runtime, name, workflowId, input) => {
     await runtime.startWorkflow(name, input, { workflowId });

@@ -3,7 +3,7 @@
  * keeps its rules until the last node is upgraded, and then follows the new ones. Method: three real processes; see
  * `MixedCluster.upgrade` for the order. The test advances by completed transfers, not by time.
  */
-import type { RunDescription, ScheduleDescription } from "raftwork";
+import type { ClusterInfo, CommandOutcome, RunDescription, ScheduleDescription } from "raftwork";
 import { expect, test } from "vitest";
 import { IS_FULL } from "../support/suite.ts";
 import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
@@ -16,6 +16,7 @@ const TIMEOUT_MS = 600_000;
 /** Releases that do not know the command for pausing a run, nor children. */
 const WITHOUT_PAUSE = ["2742880"];
 const WITHOUT_SCHEDULES = ["2742880"];
+const WITHOUT_COMMANDS = ["2742880"];
 const POLL = { interval: 20, timeout: TIMEOUT_MS };
 
 function describeSchedule(cluster: MixedCluster, nodeId: string): Promise<ScheduleDescription> {
@@ -63,6 +64,29 @@ async function childStarted(cluster: MixedCluster, runNumber: number): Promise<v
   await expect.poll(child, POLL).toMatchObject({ runNumber, status: "running" });
 }
 
+/** Every node runs the commands of every other. Only upgraded nodes send and read the sender. */
+async function checkSenders(cluster: MixedCluster): Promise<void> {
+  const upgraded = cluster.nodesOf("current");
+  for (const sender of NODE_IDS) {
+    const outcomes = await cluster.call<CommandOutcome[]>(sender, "broadcast");
+    const sent = upgraded.includes(sender) ? sender : null;
+    expect(outcomes.toSorted((one, other) => one.nodeId.localeCompare(other.nodeId))).toEqual(
+      NODE_IDS.map((nodeId) => ({ nodeId, result: upgraded.includes(nodeId) ? sent : undefined })),
+    );
+  }
+}
+
+/** Labels are replicated once the last node is upgraded. */
+async function checkLabels(cluster: MixedCluster, isMixed: boolean): Promise<void> {
+  for (const nodeId of cluster.nodesOf("current")) {
+    const labels = async (): Promise<string[]> => {
+      const { members } = await cluster.call<ClusterInfo>(nodeId, "info");
+      return members.flatMap((member) => member.labels).toSorted();
+    };
+    await expect.poll(labels, POLL).toEqual(isMixed ? [] : NODE_IDS.map((id) => `rack-${id}`));
+  }
+}
+
 test.each(RELEASES)(
   "a cluster of %s upgrades node by node, with a kill and a rollback",
   async (commit) => {
@@ -83,6 +107,8 @@ test.each(RELEASES)(
 
     await cluster.upgrade(async ({ isMixed }) => {
       await transfers.progress(TRANSFERS);
+      if (!WITHOUT_COMMANDS.includes(commit)) await checkSenders(cluster);
+      await checkLabels(cluster, isMixed);
       if (isMixed && scheduled !== null) {
         scheduled = await nextScheduledRun(cluster, scheduled);
         await checkOldRules(cluster, scheduled);
