@@ -71,6 +71,7 @@ async function openNode(dataDir: string): Promise<Node> {
       ids: secureIds,
       callTimeoutMs: 60_000,
       payloadBytesMax,
+      nodeId: core.nodeId,
       nodeIds: () => core.memberIds(),
     }),
   };

@@ -127,11 +127,10 @@ function replicaIdFor({ replicaId }: MemberJoin, known: Members): number {
   return Math.max(known.lastReplicaId, FOUNDER_REPLICA_ID) + 1;
 }
 
-function remembered(
-  removed: readonly Member[],
-  { labels: _, ...member }: Member,
-): readonly Member[] {
-  return [...removed, member].slice(-REMOVED_MAX);
+/** Labels are dropped: nothing reads those of a removed member. */
+function remembered(removed: readonly Member[], member: Member): readonly Member[] {
+  const { labels: _labels, ...rest } = member;
+  return [...removed, rest].slice(-REMOVED_MAX);
 }
 
 function put(members: Members, changes: BatchChanges): void {

@@ -73,7 +73,8 @@ function member(nodeId: string, labels = [`rack-${nodeId}`]): object {
 
 describe("reachability", () => {
   const restart = (id: string) => at.wait(at.start(id));
-  const faults = [
+  type Action = (nodeId: string) => Promise<unknown> | void;
+  const faults: { fault: string; withinMs: number; begin: Action; end: Action }[] = [
     { fault: "killed", withinMs: 2000, begin: (id: string) => at.kill(id), end: restart },
     { fault: "closed", withinMs: 2000, begin: (id: string) => at.stop(id), end: restart },
     {
