@@ -29,7 +29,7 @@ function members(...all: readonly Member[]): Members {
 function seen(of: Member, more: Partial<SeenMember> = {}): SeenMember {
   const { nodeId, replicaId, address } = of;
   const stated = { replicaId, statedAddress: address };
-  return { nodeId, address, role: "voter", isConnected: true, ...stated, ...more };
+  return { nodeId, address, labels: [], role: "voter", isConnected: true, ...stated, ...more };
 }
 
 function view(more: Partial<ClusterView> = {}): ClusterView {
@@ -53,8 +53,22 @@ describe("members", () => {
     copy.membersChanged(members(member(1), member(2)));
     copy.update(view({ members: [seen(member(1)), seen(member(2)), seen(member(3))] }));
     expect(copy.info().members).toEqual([
-      { nodeId: "n1", address: "host-1:1", role: "voter", isLeader: false, isConnected: true },
-      { nodeId: "n2", address: "host-2:1", role: "voter", isLeader: false, isConnected: true },
+      {
+        nodeId: "n1",
+        address: "host-1:1",
+        labels: [],
+        role: "voter",
+        isLeader: false,
+        isConnected: true,
+      },
+      {
+        nodeId: "n2",
+        address: "host-2:1",
+        labels: [],
+        role: "voter",
+        isLeader: false,
+        isConnected: true,
+      },
     ]);
   });
 
@@ -92,7 +106,9 @@ describe("members", () => {
       nodeId: "n1",
       leaderNodeId: "n1",
       term: 4,
-      members: [{ nodeId: "n1", address: "", role: "voter", isLeader: true, isConnected: true }],
+      members: [
+        { nodeId: "n1", address: "", labels: [], role: "voter", isLeader: true, isConnected: true },
+      ],
       brokenLinks: [],
     });
   });
