@@ -185,6 +185,19 @@ test("21: a letter is read while another server writes it, also when the writer 
   ]);
 });
 
+test("22: the trace of an order has both attempts of its step, and its child", async () => {
+  const output = await example("22-traces.ts");
+  expect(output.trim().split("\n")).toEqual([
+    "GET /buy",
+    "  start process_order",
+    "    step charge (the bank is busy)",
+    "    step charge",
+    "      POST /payments",
+    "    start ship_order",
+    "      step pack",
+  ]);
+});
+
 test("17: each shop sends letters up to its limit, and none waits for another", async () => {
   const output = (await example("17-mail-queue.ts")).trim().split("\n");
   expect(output[0]).toBe("6 letters from 2 shops are waiting");

@@ -1,0 +1,49 @@
+/** An OpenTelemetry SDK for one test, which records spans in memory. */
+import { context, propagation, trace } from "@opentelemetry/api";
+import {
+  InMemorySpanExporter,
+  type NodeTracerConfig,
+  NodeTracerProvider,
+  type ReadableSpan,
+  SimpleSpanProcessor,
+} from "@opentelemetry/sdk-trace-node";
+import { onTestFinished } from "vitest";
+
+/** Removes the SDK, also its version, because test files share a process. */
+export function unregisterSdk(): void {
+  trace.disable();
+  context.disable();
+  propagation.disable();
+  Reflect.deleteProperty(globalThis, Symbol.for("opentelemetry.js.api.1"));
+}
+
+/** Registers an SDK until the test ends. Returns a function that lists the ended spans, in the order of their ends. */
+export function registerSdk(config: NodeTracerConfig = {}): () => ReadableSpan[] {
+  const exporter = new InMemorySpanExporter();
+  const spanProcessors = [new SimpleSpanProcessor(exporter), ...(config.spanProcessors ?? [])];
+  new NodeTracerProvider({ ...config, spanProcessors }).register();
+  onTestFinished(unregisterSdk);
+  return () => exporter.getFinishedSpans();
+}
+
+/** Calls `fn` in a span of the application. */
+export function inSpan<T>(name: string, fn: () => T | Promise<T>): Promise<T> {
+  return trace.getTracer("test").startActiveSpan(name, async (span) => {
+    try {
+      return await fn();
+    } finally {
+      span.end();
+    }
+  });
+}
+
+/** Returns each span with its ancestors, such as `request > start order > step charge`, sorted. */
+export function pathsOf(spans: readonly ReadableSpan[]): string[] {
+  const byId = new Map(spans.map((span) => [span.spanContext().spanId, span]));
+  const pathOf = ({ name, parentSpanContext }: ReadableSpan): string => {
+    if (parentSpanContext === undefined) return name;
+    const parent = byId.get(parentSpanContext.spanId);
+    return `${parent === undefined ? parentSpanContext.spanId : pathOf(parent)} > ${name}`;
+  };
+  return spans.map(pathOf).toSorted();
+}
