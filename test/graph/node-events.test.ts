@@ -1,6 +1,6 @@
 // Goal: each start, completion and failure of a graph node is emitted once, and never by a replay. Method: one graph in the test runtime,
 // which is evicted, restarted, queried, paused and forked.
-import { defineGraph } from "raftwork";
+import { defineGraph, defineQueue } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
 
@@ -10,6 +10,8 @@ const graph = defineGraph<object, { first: void; ask: void; bad: void; last: voi
   name: "events",
   version: 1,
   start: "first",
+  // Every run is suspended until it is admitted.
+  queue: defineQueue({ name: "graphs", concurrency: 1 }),
   nodes: {
     first: { run: () => ({ data: { pages: 3 }, nextNodes: [{ nodeName: "ask" }] }) },
     ask: {
@@ -92,16 +94,19 @@ describe.each(["onEviction", "always"] as const)("with replay %s", (replay) => {
     },
   );
 
-  test("a fork emits nothing for its copied events", async () => {
-    await using runtime = await TestRuntime.open({ workflows: [graph], replay });
-    const run = await waiting(runtime);
-    await run.signal("go");
-    await run.waitForCompletion();
-    const seen = listen(runtime);
-    const fork = await run.fork({ from: "step:last#0" });
-    await fork.waitForCompletion();
-    expect(seen).toEqual(["Completed last#0"]);
-  });
+  test.each([false, true])(
+    "a fork emits nothing for its copied events (queued: %s)",
+    async (queued) => {
+      await using runtime = await TestRuntime.open({ workflows: [graph], replay });
+      const run = await waiting(runtime);
+      await run.signal("go");
+      await run.waitForCompletion();
+      const seen = listen(runtime);
+      const fork = await run.fork({ from: "step:last#0", queued });
+      await fork.waitForCompletion();
+      expect(seen).toEqual(["Completed last#0"]);
+    },
+  );
 
   test("a cancelled node does not count as failed", async () => {
     await using runtime = await TestRuntime.open({ workflows: [graph], replay });

@@ -38,6 +38,7 @@ routeProcess({
 // The package must not be loaded before its connections are routed.
 const { again, callAtOnce, Load } = await import("./load.mjs");
 const { openForTest } = await import("./open.mjs");
+const { addGraphs } = await import("./graph-nodes.mjs");
 const { makeWorkflows } = await import("./workflows.mjs");
 
 const outside = new Outside(outsidePath, life);
@@ -152,8 +153,15 @@ async function* inGroups(all) {
   yield group;
 }
 
+/** @type {import("./protocol.ts").GraphCalls | undefined} */
+let graphCalls;
+const graphs = () => (graphCalls ??= addGraphs(runtime));
+
 /** @type {import("./protocol.ts").NodeCalls} */
 const calls = {
+  graphReport: () => graphs().graphReport(),
+  graphStart: (...args) => graphs().graphStart(...args),
+  graphExecuted: (workflowId) => graphs().graphExecuted(workflowId),
   info: () => cluster.info(),
   async catchUp() {
     // To describe a run that does not exist is a linearizable read and nothing else.

@@ -4,6 +4,10 @@ import { WorkflowRuntime } from "../support/built.mjs";
 
 /** Bytes of an entry with several commands: as few as there can be, so that there are many entries. */
 const ENTRY_BYTES = 1024;
+const WARNINGS_MAX = 1000;
+
+/** The first warnings that this process has logged. @type {string[]} */
+export const warnings = [];
 
 /**
  * Only the second way can say how long the log is.
@@ -18,7 +22,10 @@ export function openForTest(plan, { workflows, wrong }) {
   const logger = {
     debug() {},
     info() {},
-    warn() {},
+    warn(fields, text) {
+      if (warnings.length < WARNINGS_MAX)
+        warnings.push(`${text} ${Reflect.get(fields, "warning") ?? ""}`);
+    },
     error(fields, text) {
       const { err } = /** @type {{ err?: Error & { code?: string } }} */ (fields);
       if (err?.code === "ERR_WORKFLOW_STUCK") return;

@@ -1,5 +1,5 @@
 /** Messages between the parent and the node processes of a test. */
-import type { ClusterInfo } from "raftwork";
+import type { AnyNextNode, ClusterInfo, GraphExecution } from "raftwork";
 
 /** What a process is started with. */
 export interface NodePlan {
@@ -71,8 +71,23 @@ export interface PlainRun {
   readonly events: readonly PlainEvent[];
 }
 
+/** Calls of graph-nodes.mjs. The first one registers its graphs. */
+export interface GraphCalls {
+  graphReport(): {
+    /** Events of graph nodes, as `workflowId Started node#0`. */
+    readonly seen: readonly string[];
+    /** Number of nodes that wait for their latch in this process. */
+    readonly running: number;
+    readonly warnings: readonly string[];
+    readonly nodes: readonly string[];
+  };
+  /** Starts the graph of this name, or registered nodes. */
+  graphStart(workflowId: string, first: readonly AnyNextNode[], name?: string): Promise<void>;
+  graphExecuted(workflowId: string): Promise<readonly GraphExecution[]>;
+}
+
 /** What a node process can be asked. */
-export interface NodeCalls {
+export interface NodeCalls extends GraphCalls {
   info(): ClusterInfo;
   /** Waits until everything is applied here that was committed when it was asked. */
   catchUp(): Promise<void>;

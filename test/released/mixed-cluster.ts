@@ -159,6 +159,8 @@ export class MixedCluster {
       listen: { host: "127.0.0.1", port: this.#ports[NODE_IDS.indexOf(nodeId)] },
       cluster: { initialNodes },
       ...(build === "current" && { labels: [`rack-${nodeId}`] }),
+      // Releases have no such limit, and must replay graphs the same.
+      ...(build === "current" && { graphNodeConcurrency: 1 }),
     };
     const args = [
       build === "current" ? root : this.#release,

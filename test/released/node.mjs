@@ -9,7 +9,7 @@ import { pathToFileURL } from "node:url";
 const [, , build, executions, options] = process.argv;
 const { exports } = JSON.parse(readFileSync(join(build, "package.json"), "utf8"));
 const entry = pathToFileURL(join(build, exports["."].default));
-const { defineWorkflow, WorkflowRuntime } = await import(entry.href);
+const { defineGraph, defineWorkflow, WorkflowRuntime } = await import(entry.href);
 
 /** Keeps every booking, so one that is delivered twice shows twice. */
 const account = defineWorkflow({ name: "account", version: 1 }, async (ctx) => {
@@ -52,10 +52,38 @@ const owner = defineWorkflow({ name: "owner", version: 1 }, async (ctx) =>
   ctx.runChild(account, undefined, { workflowId: "owned" }),
 );
 
+/** Each signal adds 6 to the sum, in three parallel nodes. */
+const SUMS = {
+  name: "sums",
+  version: 1,
+  start: "wait",
+  joins: { wait: ["add"] },
+  reducers: { sum: (all, more) => all + more },
+  nodes: {
+    wait: {
+      flow: async (ctx) => {
+        await ctx.waitForSignal("add");
+        return { nextNodes: [1, 2, 3].map((count) => ctx.next("add", count)) };
+      },
+    },
+    add: (_ctx, _state, sum) => ({ update: { sum }, data: sum }),
+  },
+};
+
+/** In the oldest release, `defineGraph` throws. */
+function graphs() {
+  try {
+    return [defineGraph(SUMS)];
+  } catch (error) {
+    if (error.code === "ERR_NOT_AVAILABLE") return [];
+    throw error;
+  }
+}
+
 process.on("disconnect", () => process.exit());
 const opened = WorkflowRuntime.open({
   ...JSON.parse(options),
-  workflows: [account, transfer, report, owner],
+  workflows: [account, transfer, report, owner, ...graphs()],
   logLevel: "warn",
 });
 
@@ -79,6 +107,7 @@ const CALLS = {
   },
   /** Calls a method of a run's handle. */
   run: (runtime, workflowId, method, ...args) => runtime.getRun(workflowId)[method](...args),
+  graphStatus: (runtime, workflowId) => runtime.graph.getRun(workflowId).getStatus(),
   schedule: async (runtime, name, choices) => {
     await runtime.schedule(name, choices);
   },

@@ -3,7 +3,13 @@
  * keeps its rules until the last node is upgraded, and then follows the new ones. Method: three real processes; see
  * `MixedCluster.upgrade` for the order. The test advances by completed transfers, not by time.
  */
-import type { ClusterInfo, CommandOutcome, RunDescription, ScheduleDescription } from "raftwork";
+import type {
+  ClusterInfo,
+  CommandOutcome,
+  GraphStatus,
+  RunDescription,
+  ScheduleDescription,
+} from "raftwork";
 import { expect, test } from "vitest";
 import { IS_FULL } from "../support/suite.ts";
 import { MixedCluster, NODE_IDS } from "./mixed-cluster.ts";
@@ -17,6 +23,7 @@ const TIMEOUT_MS = 600_000;
 const WITHOUT_PAUSE = ["2742880"];
 const WITHOUT_SCHEDULES = ["2742880"];
 const WITHOUT_COMMANDS = ["2742880"];
+const WITHOUT_GRAPHS = ["2742880"];
 const POLL = { interval: 20, timeout: TIMEOUT_MS };
 
 function describeSchedule(cluster: MixedCluster, nodeId: string): Promise<ScheduleDescription> {
@@ -87,6 +94,18 @@ async function checkLabels(cluster: MixedCluster, isMixed: boolean): Promise<voi
   }
 }
 
+/** Runs one more round of the graph. Every node must replay the same executions, whatever its build and its limit. */
+async function advanceGraph(cluster: MixedCluster, round: number): Promise<void> {
+  await cluster.callWithRetry("amber", "run", "sums", "signal", "add", 0, { signalId: `${round}` });
+  const executions = new Set<string>();
+  for (const nodeId of NODE_IDS) {
+    const status = () => cluster.callWithRetry<GraphStatus<object>>(nodeId, "graphStatus", "sums");
+    await expect.poll(async () => (await status()).state, POLL).toEqual({ sum: 6 * round });
+    executions.add((await status()).executed.map(({ id, endedAt }) => `${id} ${endedAt}`).join());
+  }
+  expect(executions.size).toBe(1);
+}
+
 test.each(RELEASES)(
   "a cluster of %s upgrades node by node, with a kill and a rollback",
   async (commit) => {
@@ -103,9 +122,17 @@ test.each(RELEASES)(
       await childStarted(cluster, 1);
       await cluster.callWithRetry("amber", "run", "owner", "terminate");
     }
+    const hasGraphs = !WITHOUT_GRAPHS.includes(commit);
+    let round = 1;
+    if (hasGraphs) {
+      await cluster.callWithRetry("amber", "start", "sums", "sums", { initialState: { sum: 0 } });
+      await advanceGraph(cluster, round);
+    }
     await transfers.progress(TRANSFERS);
 
     await cluster.upgrade(async ({ isMixed }) => {
+      round += 1;
+      if (hasGraphs) await advanceGraph(cluster, round);
       await transfers.progress(TRANSFERS);
       if (!WITHOUT_COMMANDS.includes(commit)) await checkSenders(cluster);
       await checkLabels(cluster, isMixed);
