@@ -10,6 +10,7 @@ import { type Duration, parseDuration } from "../util/duration.ts";
 import type { StepOptions, WorkflowContext } from "./context.ts";
 import type { None, Queries, Signals, Updates } from "./messages.ts";
 import { describeValue, optionsObject } from "./options.ts";
+import { ORDER_ADVICE, seemsSwapped } from "./parameter-order.ts";
 import { type CheckedQueue, checkQueue, type Queue } from "./queue.ts";
 import { checkSchema, type StandardSchemaV1 } from "./standard-schema.ts";
 import type { TypedWorkflowContext } from "./typed-context.ts";
@@ -174,6 +175,9 @@ export function defineWorkflow<
     retentionMs: retentionOf(retention),
     stepDefaults: given.stepDefaults,
     queue: given.queue === undefined ? null : checkQueue(given.queue, "defineWorkflow.queue"),
+    warnings: seemsSwapped(fn)
+      ? [`the function seems to expect its input first; ${ORDER_ADVICE}`]
+      : [],
   };
   const definition: WorkflowDefinition<Input, Output, S, Q, U> = Object.freeze({ name, version });
   definitions.set(definition, details);

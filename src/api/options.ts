@@ -1,14 +1,33 @@
-/** Validates the options objects of public calls. Unknown keys are errors, as are options that this version does not support. */
+/** Validates the options objects of public calls. An unknown key is an error, which says what to write if the key is a common mistake. */
 import { InvalidArgumentError } from "../errors/index.ts";
 
 /** The keys of an options object. */
 export interface KnownKeys {
   readonly known: readonly string[];
-  /** Keys that are documented but not available in this version. */
-  readonly later?: readonly string[] | undefined;
+  /** What to write if the value is invalid and there is no more specific advice. */
+  readonly advice?: string | undefined;
 }
 
 const EMPTY = {};
+
+/** Keys that Graft uses, and what to write instead. An entry applies where the first word of its replacement is a known key. */
+const REPLACEMENTS: ReadonlyArray<readonly [key: string, replacement: string]> = [
+  ["name", "nodeName"],
+  ["id", "nodeId"],
+  ["bindAddr", "listen: { host, port }"],
+  ["transport", "listen and cluster.tls"],
+  ["storage", "dataDir"],
+  ["serviceName", "cluster.name"],
+  ["serviceName", "service"],
+  ["discovery", "cluster.discovery"],
+  ["kubernetes", "service and namespace"],
+  ["static", "addresses"],
+  ["expectedNodes", "initialNodes"],
+  ["resources", "stepConcurrency and graphNodeConcurrency"],
+  ["engine", "stepConcurrency, and retry and timeout on each graph node"],
+  ["maxRetries", "retry.maximumAttempts"],
+  ["retryDelay", "retry.initialInterval"],
+];
 
 /**
  * Checks that `value` is an object with known keys only, and returns it; `{}` for undefined.
@@ -25,22 +44,40 @@ export function optionsObject<T extends object>(
     throw new InvalidArgumentError({
       field,
       expected: "an options object",
-      found: describeValue(value),
+      found: withAdvice(value, keys.advice ?? outlineOf(keys.known)),
     });
   }
   for (const key of Object.keys(value)) {
     if (keys.known.includes(key)) continue;
-    if ((value as Record<string, unknown>)[key] === undefined) continue;
-    const later = keys.later?.includes(key) === true;
+    const found = (value as Record<string, unknown>)[key];
+    if (found === undefined) continue;
     throw new InvalidArgumentError({
       field: `${field}.${key}`,
-      expected: later
-        ? "absent: it is not available yet in this version"
-        : `absent: the options are ${keys.known.join(", ")}`,
-      found: describeValue((value as Record<string, unknown>)[key]),
+      expected: `absent: the options are ${keys.known.join(", ")}`,
+      found: withAdvice(found, replacementOf(key, keys.known) ?? keys.advice),
     });
   }
   return value;
+}
+
+function withAdvice(found: unknown, advice: string | undefined): string {
+  return advice === undefined ? describeValue(found) : `${describeValue(found)}; write ${advice}`;
+}
+
+function outlineOf(known: readonly string[]): string | undefined {
+  const shown = known.length > 3 ? [...known.slice(0, 3), "…"] : known;
+  return known.length === 0 ? undefined : `{ ${shown.join(", ")} }`;
+}
+
+/** Returns what to write for an unknown key, ignoring case and underscores (`WorkflowID`, `node_id`). */
+export function replacementOf(key: string, known: readonly string[]): string | undefined {
+  const isSame = (other: string): boolean =>
+    other.toLowerCase() === key.replaceAll("_", "").toLowerCase();
+  const applies = (replacement: string): boolean =>
+    known.includes(replacement.split(/\W/)[0] ?? "");
+  return (
+    known.find(isSame) ?? REPLACEMENTS.find(([other, ours]) => isSame(other) && applies(ours))?.[1]
+  );
 }
 
 /** Returns `value`, or the first choice if it is undefined. @throws {InvalidArgumentError} if it is not one of the choices. */

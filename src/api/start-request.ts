@@ -124,12 +124,19 @@ const KEYS = {
   ],
 };
 
+/** A number is a valid input. Only invalid options after it suggest `startWorkflow(name, version, input)`. */
+const KEYS_AFTER_NUMBER = {
+  ...KEYS,
+  advice: "startWorkflow(name, input, { version }) if the number is a version",
+};
+
 /** Start options, not typed for a particular workflow. */
 export type StartInput = StartOptions & CallOptions & { signal?: SignalInput | undefined };
 
 /** Returns the options of a start after checking their keys. */
-export function startOptions(options: StartInput | undefined): StartInput {
-  const given = optionsObject("startWorkflow", options, KEYS);
+export function startOptions(options: StartInput | undefined, input: unknown): StartInput {
+  const keys = typeof input === "number" ? KEYS_AFTER_NUMBER : KEYS;
+  const given = optionsObject("startWorkflow", options, keys);
   if (given.workflowId !== undefined) {
     assertWellFormed(given.workflowId, "startWorkflow.workflowId");
   }

@@ -72,6 +72,10 @@ export class CommandHandlers {
       const known = [...this.#handlers.keys()].toSorted();
       throw new CommandNotHandledError({ command, nodeId, known });
     }
+    if (handler.length > 2) {
+      const warning = "write (params, ctx); the sender is ctx.senderNodeId";
+      step.logger.warn({ command, warning }, "a command handler declares more than two parameters");
+    }
     abortSignal.throwIfAborted();
     // Each attempt has its own context. It is extended in place, because a copy would lose its getters.
     const context = Object.assign(step, { senderNodeId });

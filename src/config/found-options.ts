@@ -1,6 +1,8 @@
 /** FoundOptions collects options from several sources and records where each came from. The first source that sets an option wins. */
+
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { replacementOf } from "../api/options.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import {
   choosePath,
@@ -118,7 +120,9 @@ export class FoundOptions {
 
 /** Throws for an unknown option and suggests the closest name. */
 export function unknownOption(name: string, from: string, names: Iterable<string>): never {
-  const nearest = nearestName(name, names);
+  const all = [...names];
+  const topLevel = all.map((path) => path.replace(/\..*/, ""));
+  const nearest = nearestName(name, all) ?? replacementOf(name, topLevel) ?? null;
   const expected = nearest === null ? "the name of an option" : `an option, perhaps ${nearest}`;
   throw new InvalidArgumentError({ field: `${name} (${from})`, expected, found: "an unknown one" });
 }

@@ -20,7 +20,7 @@ export interface AnyGraphNode {
     | undefined;
   /** Waits for `canStart` if not all cluster nodes have that function. Called inside a step. */
   readonly gate?:
-    | ((state: GraphState, config: unknown, signal: AbortSignal) => Promise<void>)
+    | ((state: GraphState, config: unknown, step: StepContext) => Promise<void>)
     | undefined;
   /** Infinity for no limit. */
   readonly concurrency: number;

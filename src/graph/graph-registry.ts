@@ -22,7 +22,7 @@ import type {
 } from "../api/graph.ts";
 import { optionsObject } from "../api/options.ts";
 import type { StartOptions, WorkflowRun } from "../api/run.ts";
-import { UnknownGraphNodeError } from "../errors/index.ts";
+import { InvalidArgumentError, UnknownGraphNodeError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { graphWorkflow } from "./define-graph.ts";
 import { type AnyGraphNode, EXECUTIONS_MAX, type GraphPlan, nodeOf } from "./graph-plan.ts";
@@ -66,6 +66,10 @@ export class GraphNodeRegistry implements GraphRegistry {
     node: NamedGraphNode<State, Config> | NamedGraphRunNode<State, Config>,
   ): void {
     const field = "runtime.graph.registerNode";
+    if (node?.name === undefined && "getName" in Object(node)) {
+      const found = 'only getName(); write a field, such as name: "resize"';
+      throw new InvalidArgumentError({ field: `${field}: name`, expected: "a string", found });
+    }
     const checked = nodeOf(node, field);
     for (const name of ["flow", "onFailure", "compensate", "concurrency"]) {
       const part: unknown = Reflect.get(node, name);
@@ -140,9 +144,13 @@ export class GraphNodeRegistry implements GraphRegistry {
         const node = await this.#registered(name, abortSignal);
         return node.execute?.(ctx, state, config);
       },
-      gate: async (state, config, signal) => {
-        const { canStart } = await this.#registered(name, signal);
-        while (canStart?.(state.value, config) === false) await state.changed(signal);
+      gate: async (state, config, { abortSignal, logger }) => {
+        const { canStart = () => true } = await this.#registered(name, abortSignal);
+        let may = canStart(state.value, config);
+        for (; may === false; may = canStart(state.value, config)) await state.changed(abortSignal);
+        if (may === true) return;
+        const warning = `the node starts, because canStart returned ${typeof may}; return false to make it wait`;
+        logger.warn({ graphNode: name, warning }, "canStart did not return a boolean");
       },
       concurrency: Number.POSITIVE_INFINITY,
       stepOptions: this.#nodes.get(name)?.stepOptions ?? {},

@@ -327,7 +327,7 @@ export class Interpreter {
     if (item.next.isGated === true) {
       item.state = "gated";
       await this.#ctx.scope("canStart", (scoped) =>
-        scoped.step(nodeName, ({ abortSignal }) => gate?.(this.#state, config, abortSignal)),
+        scoped.step(nodeName, (step) => gate?.(this.#state, config, step)),
       );
       item.state = "running";
       item.since = this.#ctx.now();
@@ -345,6 +345,10 @@ export class Interpreter {
         });
         const state = copyOf(before.state, "the state");
         const outcome = await execute?.(ctx, state, copyOf(config, "config"));
+        if (outcome instanceof Error) {
+          const warning = "the node counts as successful; throw the error to fail it";
+          step.logger.warn({ graphNode: nodeName, warning }, "a graph node returned an error");
+        }
         // Only a copy of the context has this function.
         if ((outcome as Returned)?.globalState?.next === calls["next"]) {
           this.#warnOfContext(step, { nodeName });

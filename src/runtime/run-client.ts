@@ -123,7 +123,7 @@ export class RunClient implements WorkflowClient {
   ): Promise<RunOf<Named<W>>> {
     const [input, given] = args as [unknown, StartInput?];
     const { callTimeoutMs, payloadBytesMax, ids } = this.#options;
-    const options = startOptions(given);
+    const options = startOptions(given, input);
     const bounds = callBounds("startWorkflow", options, callTimeoutMs);
     const found = startable(workflow, options.version, this.#options);
     const choices = startChoices(options, payloadBytesMax);
@@ -406,11 +406,13 @@ function startable(
   source: StartableSource,
 ): Startable {
   if (typeof workflow === "string") return findByName(workflow, version, source);
-  if (typeof workflow !== "object" || workflow === null) {
+  if (typeof workflow !== "object" || typeof workflow?.name !== "string") {
+    const isGraphStart = "initialNodes" in Object(workflow);
+    const advice = isGraphStart ? "; write runtime.graph.startWorkflow({ initialNodes, … })" : "";
     throw new InvalidArgumentError({
       field: "startWorkflow: the workflow",
       expected: "a definition or a name",
-      found: describeValue(workflow),
+      found: describeValue(workflow) + advice,
     });
   }
   if (version !== undefined) {

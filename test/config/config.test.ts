@@ -118,6 +118,7 @@ describe("a parse error is reported with its position", () => {
       "listen.prot (raftwork.yaml:3)",
       "perhaps listen.port",
     ],
+    ["a key of Graft", "service_name: orders", "raftwork.yaml:1", "perhaps cluster.name"],
     ["a text for a number", "listen:\n  port: many", "listen.port (raftwork.yaml:2)", "a number"],
     ["a value for a group", "listen: 7400", "raftwork.yaml:1", "options below listen"],
   ])("%s", async (_name, content, place, cause) => {

@@ -7,6 +7,7 @@
  * call its handler; the run then ends when that handler has.
  */
 import type { AnyWorkflowFn } from "../../api/definition.ts";
+import { withOrderAdvice } from "../../api/parameter-order.ts";
 import { CancelledError } from "../../errors/index.ts";
 import type { EarlierSeed, ParentRef, RunStart } from "../../model/command.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
@@ -197,7 +198,7 @@ export class FunctionCall {
   };
 
   readonly #threw = (error: unknown): void => {
-    this.#functionEnded({ type: "threw", error });
+    this.#functionEnded({ type: "threw", error: withOrderAdvice(error, this.#fn) });
   };
 
   #functionEnded(end: FunctionEnd): void {

@@ -49,7 +49,9 @@ function compareFailures(own: Outcome, committed: Outcome): Comparison {
   }
   if (own.type !== "failure" || committed.type !== "failure") return EQUAL;
   for (const field of ["name", "message"] as const) {
-    if (own.failure[field] === committed.failure[field]) continue;
+    const [here, logged] = [own.failure[field], committed.failure[field]];
+    // Earlier releases recorded some errors without the advice at their end.
+    if (here === logged || here.startsWith(`${logged}; write `)) continue;
     return { type: "different", path: `.${field}`, difference: "another error" };
   }
   return EQUAL;
