@@ -4,6 +4,7 @@
  * parent does.
  */
 import { createHash } from "node:crypto";
+import { registerPorted, tryPorted } from "./literal-port.mjs";
 import { clockMs, Outside, watchClock } from "./outside.mjs";
 import { routeProcess } from "./routes.mjs";
 
@@ -242,6 +243,8 @@ const calls = {
     const { user, system } = process.cpuUsage();
     return { cpuMs: (user + system) / 1000, rssBytes: process.memoryUsage.rss(), checkpoints };
   },
+  registerPorted: () => registerPorted(runtime),
+  tryPorted: () => tryPorted(runtime),
   close: () => runtime.close(),
 };
 

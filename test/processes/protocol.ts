@@ -127,6 +127,9 @@ export interface NodeCalls extends GraphCalls {
   leave(): Promise<void>;
   remove(nodeId: string): Promise<void>;
   usage(): NodeUsage;
+  /** See literal-port.mjs. */
+  registerPorted(): void;
+  tryPorted(): Promise<Record<string, string>>;
   close(): Promise<void>;
 }
 
