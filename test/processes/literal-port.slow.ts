@@ -16,7 +16,8 @@ test("every node says what to write instead of a literal port", async () => {
   }
   for (const node of cluster.living) await node.ask("catchUp");
   const digests = await Promise.all(cluster.living.map((node) => node.ask("digest")));
-  expect(digests).toEqual(Array(3).fill({ runs: 6, digest: digests[0]?.digest }));
+  expect(digests).toEqual([digests[0], digests[0], digests[0]]);
+  expect(digests[0]?.runs).toBe(6);
   // Nodes report logged errors and determinism mismatches here. Only the failed runs are expected, with their advice.
   expect(cluster.wrong.filter((text) => !/a run failed: .*; write /.test(text))).toEqual([]);
 }, 120_000);
