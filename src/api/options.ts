@@ -65,7 +65,7 @@ function withAdvice(found: unknown, advice: string | undefined): string {
 }
 
 function outlineOf(known: readonly string[]): string | undefined {
-  const shown = known.length > 3 ? [...known.slice(0, 3), "…"] : known;
+  const shown = known.length > 2 ? [...known.slice(0, 2), "…"] : known;
   return known.length === 0 ? undefined : `{ ${shown.join(", ")} }`;
 }
 

@@ -150,9 +150,9 @@ describe("a graph", () => {
 
   test.each([
     { start: { initialState: {}, initialNodes: [{ name: "a" }] }, advice: "nodeName" },
-    { start: { initialState: {}, initialNodes: ["a"] }, advice: "{ nodeName, config, delay, … }" },
+    { start: { initialState: {}, initialNodes: ["a"] }, advice: "{ nodeName, config, … }" },
     { start: { InitialState: {} }, advice: "initialState" },
-    { start: "my-workflow", advice: "{ initialState, initialNodes, metadata, … }" },
+    { start: "my-workflow", advice: "{ initialState, initialNodes, … }" },
   ])("started with $start says to write $advice", async ({ start, advice }) => {
     const message = await messageOf(() => runtime.graph.startWorkflow(start as never));
     expect(message.split("; write ")[1]).toBe(advice);
@@ -204,7 +204,7 @@ test("a command handler with three parameters gets a warning that names the righ
 const MEMBER = { nodeId: "a", dataDir: "never-created", listen: { port: 0 } };
 
 test.each([
-  { options: 1, advice: "{ nodeId, dataDir, workflows, … }" },
+  { options: 1, advice: "{ nodeId, dataDir, … }" },
   { options: { node_id: "a" }, advice: "nodeId" },
   { options: { BindAddr: "localhost:7000" }, advice: "listen: { host, port }" },
   { options: { serviceName: "orders" }, advice: "cluster.name" },
