@@ -218,7 +218,7 @@ describe("no event comes from a replay", () => {
   }
 
   async function restart(): Promise<void> {
-    await at.wait(at.start("n3", { workflows }));
+    await at.wait(at.start("n3", { workflows, execution: { labels: ["rack-n3"] } }));
     await at.advance(3000);
   }
 
