@@ -18,12 +18,19 @@ type OwnParts = CheckedOptions &
   Omit<WorkflowSideOptions, keyof CheckedOptions | "events" | "guard">;
 
 /**
+ * Maximum delay before an encrypted node saves its state, in ms. The history of a run that ends before a save is encrypted as one row,
+ * instead of one for each event. Steps are durable in the journal either way.
+ */
+const ENCRYPTED_SAVE_WAIT_MS = 1000;
+
+/**
  * Opens a node in this process, with its Raft host inline or in its own thread. On failure, nothing stays open.
  * @throws {DataDirLockedError} @throws {StorageCorruptedError} @throws {InvalidArgumentError} for unusable TLS files.
  */
 export async function openCore(options: OwnParts): Promise<NodeCore> {
   const discoveries = await openDiscoveries(options);
-  const parts = { ...options, discoveries, onStopped: async () => discoveries?.end() };
+  const saveWaitMs = options.encryption === null ? undefined : ENCRYPTED_SAVE_WAIT_MS;
+  const parts = { ...options, saveWaitMs, discoveries, onStopped: async () => discoveries?.end() };
   try {
     return await (options.raftHost === "thread" ? openThreaded(parts) : openInline(parts));
   } catch (error) {

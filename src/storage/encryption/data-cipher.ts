@@ -2,8 +2,8 @@
  * DataCipher encrypts the rows and journal entries of a data directory. Each is bound to its row key or its position in the log, so it
  * cannot be moved. Its checksum is inverted, which distinguishes it from plaintext.
  *
- * Invariant: every non-empty row of a group is encrypted. The node record and the save records are not, so that a version without
- * encryption can read them and report the format version instead of corruption.
+ * Invariant: every non-empty row of a group is encrypted, except {@link BOOKKEEPING}. The node record and the save records are not, so that
+ * a version without encryption can read them and report the format version instead of corruption.
  */
 import { StorageCorruptedError } from "../../errors/index.ts";
 import type { Entry } from "../../raft/types.ts";
@@ -12,6 +12,12 @@ import { GROUPS_RANGE } from "../base/keys.ts";
 import type { EntryCipher } from "../journal/journal-record.ts";
 import type { RowCipher } from "../table/checked-store.ts";
 import { Cipher, keyNameOf } from "./cipher.ts";
+
+/**
+ * The head, run and request rows. They hold only ids, names, statuses and times, as row keys do; a test lists their fields. They are most
+ * of a short run's rows, and setting up a cipher costs more than anything else that is done with a small row.
+ */
+const BOOKKEEPING = /^g\/\w+\/state\/\w+\/(?:head|run|request)\//;
 
 /** The cipher of one thread for one data directory. */
 export class DataCipher extends Cipher implements RowCipher, EntryCipher {
@@ -71,7 +77,7 @@ export class DataCipher extends Cipher implements RowCipher, EntryCipher {
 }
 
 function needsEncryption(key: string, valueBytes: number): boolean {
-  return valueBytes > 0 && key.startsWith(GROUPS_RANGE.gte);
+  return valueBytes > 0 && key.startsWith(GROUPS_RANGE.gte) && !BOOKKEEPING.test(key);
 }
 
 /** No row key starts like this. */

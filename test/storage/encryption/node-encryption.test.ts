@@ -2,6 +2,7 @@
  * Goal: an encrypted node store loses nothing at any crash point, refuses data that is not authentic, and ends with no old data in its
  * files. Method: a store on a simulated disk, and on a real one where LevelDB's files matter.
  */
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { ENCRYPTED_MASK, seal, unseal } from "../../../src/storage/base/checksum.ts";
 import { statePrefix } from "../../../src/storage/base/keys.ts";
@@ -166,6 +167,28 @@ test.each([
   const expected = { code: "ERR_STORAGE_CORRUPTED", message: expect.stringContaining(error) };
   expect(() => get(node, "a")).toThrow(expect.objectContaining(expected));
   expect(get(node, "b")).toBe("two");
+});
+
+test("the rows that are not encrypted have no field for a user's value", () => {
+  const cipher = new DataCipher(keysOf("k"), "here");
+  const isReadable = (key: string): boolean =>
+    Buffer.from(cipher.sealRow(PREFIX + key, bytesOf("value"))).includes("value");
+  const keys = ["head/a", "run/a", "request/a", "history/run/a", "runs/a", "future/a", "machine"];
+  expect(keys.filter(isReadable)).toEqual(["head/a", "run/a", "request/a"]);
+
+  // A new field that can hold a value needs a row of its own.
+  const proto = readFileSync(new URL("../../../proto/state.proto", import.meta.url), "utf8");
+  const otherThanNumbers = (message: string): string[] => {
+    const body =
+      new RegExp(`^message ${message} \\{(.*?)^\\}`, "ms").exec(proto)?.[1] ?? "? missing = 1;";
+    const fields = body.replaceAll(/\/\/.*/g, "").matchAll(/(\S+) (\w+) = \d+/g);
+    return [...fields]
+      .filter(([, type = ""]) => !/^(?:uint\d+|bool)$/.test(type))
+      .map(([, , name = ""]) => name);
+  };
+  expect(["WorkflowHead", "RunRecord", "ForkedRun", "RequestRecord"].map(otherThanNumbers)).toEqual(
+    [[], ["run_id", "workflow_name", "forked_to"], ["workflow_id"], ["workflow_id"]],
+  );
 });
 
 test("an entry is refused at another position of the log, and as plaintext", () => {
