@@ -101,6 +101,7 @@ test("a configuration file names the key file, and config check reads it", () =>
     const args = [built.command, "config", "check"];
     const { stdout, stderr } = spawnSync(process.execPath, args, {
       cwd: directory,
+      env: {},
       encoding: "utf8",
     });
     return `${stdout}${stderr}`;
