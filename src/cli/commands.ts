@@ -1,6 +1,7 @@
-/** Declares the commands that call a node's HTTP server, and `context`. A command's implementation is imported when it runs. */
+/** Declares the commands that call a node's HTTP server, and `context` and `audit`. A command's implementation is imported when it runs. */
 import { type Command, Option } from "commander";
 import type { ServerFlags } from "./api-client.ts";
+import type { AuditFlags } from "./audit.ts";
 import type { Change, ChangeFlags, ForkFlags } from "./changes.ts";
 import type { MemberFlags } from "./cluster.ts";
 import type { DescribeFlags } from "./describe.ts";
@@ -408,6 +409,21 @@ function addContext(context: Command): void {
     .action(async (name: string) => {
       const { removeContext } = await import("./context-commands.ts");
       await removeContext(name);
+    });
+}
+
+/** Adds `audit verify`, which reads logs and calls no server. */
+export function addAuditCommands(raftwork: Command): void {
+  raftwork
+    .command("audit")
+    .description("check audit logs")
+    .command("verify [file...]")
+    .description("verify the audit lines in JSON logs, oldest file first (default: stdin)")
+    .requiredOption("--key-file <file>", "file that contains the audit key")
+    .option("--partial", "allow the oldest lines of each node to be missing, as after rotation")
+    .action(async (files: readonly string[], flags: AuditFlags) => {
+      const { verifyAudit } = await import("./audit.ts");
+      await verifyAudit(files, flags);
     });
 }
 

@@ -7,6 +7,7 @@ import { InvalidArgumentError } from "../errors/index.ts";
 import { storedNodeId } from "../runtime/host/option-expansion.ts";
 import { openKeys } from "../runtime/node-parts.ts";
 import { type CheckedOptions, checkOptions } from "../runtime/options.ts";
+import { readAuditKey } from "../server/audit-chain.ts";
 import { Tokens } from "../server/tokens.ts";
 import { readTls } from "../transport/tls.ts";
 import { silentLogger } from "../util/logger.ts";
@@ -57,6 +58,8 @@ export async function checkConfig(given: ConfigFlags): Promise<void> {
     };
     await Tokens.open(tokensFile, logger);
   }
+  if (server.listen !== false && server.audit !== undefined)
+    await readAuditKey(server.audit, "server.audit.keyFile");
   if (checked.cluster?.tls !== undefined) await readTls(checked.cluster.tls, checked.nodeId);
   await openKeys(checked);
   checkDirectory(checked);

@@ -6,7 +6,12 @@ import { RaftworkError } from "../errors/index.ts";
 import { ownVersion } from "../util/own-version.ts";
 import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
-import { addRunCommands, addScheduleCommands, addServerCommands } from "./commands.ts";
+import {
+  addAuditCommands,
+  addRunCommands,
+  addScheduleCommands,
+  addServerCommands,
+} from "./commands.ts";
 import type { TokenFlags } from "./token.ts";
 
 /** Flags of a command that reads the configuration. */
@@ -80,6 +85,7 @@ function program(): Command {
       const { createToken } = await import("./token.ts");
       createToken(name, options);
     });
+  addAuditCommands(raftwork);
   addRunCommands(raftwork);
   addScheduleCommands(raftwork);
   addServerCommands(raftwork);

@@ -41,7 +41,7 @@ export interface ServerAppOptions extends RouteParts {
   readonly page: PageFiles | null;
   readonly routes: readonly Route[];
   /** Receives one line for each mutating call. */
-  readonly audit: Logger;
+  readonly audit: Pick<Logger, "info">;
 }
 
 /** A request that is being handled. */
@@ -192,7 +192,7 @@ export class ServerApp {
     return new Response(JSON.stringify(answer.body), { status, headers });
   }
 
-  /** Logs one line for a mutating call, without any values. */
+  /** Logs one line for a mutating call, without any values. audit-chain.ts lists the fields that its hash covers. */
   #audit(
     route: Route,
     { request, env, caller, about }: RequestContext,

@@ -70,6 +70,16 @@ export interface ServeOptions {
   /** If false, the API is served without the page. @defaultValue true */
   readonly dashboard?: boolean | undefined;
   readonly metrics?: MetricsOptions | undefined;
+  /** Key that chains the audit lines, so that `raftwork audit verify` finds changes. @defaultValue none: they are not chained */
+  readonly audit?: AuditOptions | undefined;
+}
+
+/** The key of the audit log, of at least 32 bytes without trailing line breaks. Set one of the two options. */
+export interface AuditOptions {
+  /** The key itself. */
+  readonly key?: string | Uint8Array | undefined;
+  /** Path of a file with the key. */
+  readonly keyFile?: string | undefined;
 }
 
 /** Options of the Prometheus metrics. */
@@ -93,6 +103,7 @@ export interface CheckedOptions {
   readonly values: "shown" | "hidden";
   readonly dashboard: boolean;
   readonly metrics: MetricsOptions;
+  readonly audit: AuditOptions | null;
 }
 
 const KNOWN = [
@@ -106,6 +117,7 @@ const KNOWN = [
   "values",
   "dashboard",
   "metrics",
+  "audit",
 ];
 const PORT_DEFAULT = 7480;
 const PORT_MAX = 65_535;
@@ -135,6 +147,7 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
     values: oneOf("serve.values", given.values, ["shown", "hidden"]),
     dashboard: checkSwitch("dashboard", given.dashboard),
     metrics: checkMetrics(given.metrics),
+    audit: checkAudit(given.audit),
   };
   if (checked.listen && !LOOPBACK.test(host)) checkOpenHost(checked);
   return checked;
@@ -255,6 +268,24 @@ function checkMetrics(given: MetricsOptions | undefined): MetricsOptions {
     refuse("metrics.registry", "a prom-client Registry", registry);
   }
   return metrics;
+}
+
+/** The error shows only types, because any value may be the key. */
+function checkAudit(given: AuditOptions | undefined): AuditOptions | null {
+  if (given === undefined) return null;
+  const isObject =
+    typeof given === "object" && (given as unknown) !== null && !ArrayBuffer.isView(given);
+  const entries = isObject ? Object.entries(given).filter(([, value]) => value !== undefined) : [];
+  const [name, value] = (entries.length === 1 ? entries[0] : undefined) ?? [];
+  if (name === "key" && value instanceof Uint8Array) return given;
+  if ((name === "key" || name === "keyFile") && typeof value === "string") return given;
+  const types = entries.map(([option, one]) => `${option}: ${typeof one}`).join(", ");
+  const expected = "{ key } with a string or bytes, or { keyFile } with a path";
+  throw new InvalidArgumentError({
+    field: "serve.audit",
+    expected,
+    found: isObject ? `{ ${types} }` : "another type",
+  });
 }
 
 function checkSwitch(option: string, given: boolean | undefined): boolean {

@@ -73,6 +73,15 @@ export async function serve(
   }
   const tokensFile = auth?.tokensFile;
   const tokens = tokensFile === undefined ? null : await Tokens.open(tokensFile, core.logger);
+  const { dataDir, auditLogger: logger } = inside;
+  const audit =
+    checked.audit === null
+      ? logger
+      : await (await import("./audit-chain.ts")).openAuditChain(checked.audit, {
+          nodeId: runtime.nodeId,
+          dataDir,
+          logger,
+        });
   const node = new ServedNode(runtime, core);
   const watchers = watchersOf(node, checked);
   const app = new ServerApp({
@@ -80,7 +89,7 @@ export async function serve(
     node,
     areMetricsOpen: checked.metrics.anonymous === true,
     access: new Access({ ...checked, tokens }),
-    audit: inside.auditLogger,
+    audit,
     page: dashboard ? new PageFiles() : null,
     routes: ROUTES,
     basePath,
@@ -92,7 +101,6 @@ export async function serve(
         throw error;
       })
     : null;
-  const { dataDir } = inside;
   const note =
     listening === null || dataDir === null
       ? null
