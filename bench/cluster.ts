@@ -242,7 +242,7 @@ export function measureCluster(
 }
 
 /** Returns ports that are currently free on this machine. */
-async function freePorts(count: number): Promise<number[]> {
+export async function freePorts(count: number): Promise<number[]> {
   const ports = new Set<number>();
   while (ports.size < count) {
     const port = PORTS.from + Math.floor(Math.random() * PORTS.count);

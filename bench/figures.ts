@@ -1,4 +1,5 @@
-/** Benchmark results: percentiles, and the JSON line that is printed to stdout for each figure. */
+/** Benchmark results: percentiles, the line that is printed for each figure, and the comparison of two runs. */
+import { readFileSync } from "node:fs";
 
 /** One measured figure. */
 export interface Figure {
@@ -21,8 +22,45 @@ export function print(figure: Figure, isJson: boolean): void {
   const value = Number(figure.value.toPrecision(5));
   const line = isJson
     ? JSON.stringify({ ...figure, value })
-    : `${figure.workload} nodes=${figure.nodes} ${figure.metric.padEnd(32)} ${value} ${figure.unit}`;
+    : `${nameOf(figure)} ${value} ${figure.unit}`;
   process.stdout.write(`${line}\n`);
+}
+
+function nameOf({ workload, nodes, metric }: Figure): string {
+  return `${workload} nodes=${nodes} ${metric.padEnd(32)}`;
+}
+
+/** Reads the output of `--json`. Other lines, such as npm's, are ignored. A repeated figure becomes its median. */
+export function readFigures(path: string): Map<string, number> {
+  const samples = new Map<string, number[]>();
+  for (const line of readFileSync(path, "utf8").split("\n")) {
+    if (!line.startsWith('{"workload"')) continue;
+    const figure = JSON.parse(line) as Figure;
+    samples.set(nameOf(figure), [...(samples.get(nameOf(figure)) ?? []), figure.value]);
+  }
+  if (samples.size === 0)
+    throw new Error(`Expected the output of --json in ${path}, got no figure`);
+  return new Map(
+    Array.from(samples, ([name, values]) => [name, percentile(Float64Array.from(values), 0.5)]),
+  );
+}
+
+/** Prints each figure of `before` beside that of `after`. With a limit, returns false if one is missing or grew by more percent. */
+export function compare(
+  before: ReadonlyMap<string, number>,
+  after: ReadonlyMap<string, number>,
+  growthMax: number,
+): boolean {
+  let isWithin = true;
+  for (const [name, old] of before) {
+    const value = after.get(name);
+    const isOver = growthMax < Infinity && (value ?? Infinity) > old * (1 + growthMax / 100);
+    const found = value === undefined ? "missing" : `${value}  ${(value / old).toFixed(2)}x`;
+    const verdict = isOver ? `  FAIL above ${growthMax} % more` : "";
+    process.stdout.write(`${name} ${old} -> ${found}${verdict}\n`);
+    isWithin &&= !isOver;
+  }
+  return isWithin;
 }
 
 /** A growing list of samples that is not copied on each addition. */

@@ -2,9 +2,10 @@
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { measureCluster } from "./cluster.ts";
+import { measureCounts } from "./counts.ts";
 import { DISTURBANCES } from "./disturbance.ts";
 import { measureFailover } from "./failover.ts";
-import { type Figure, print } from "./figures.ts";
+import { compare, type Figure, print, readFigures } from "./figures.ts";
 import { runHistory } from "./history.ts";
 import { runL1 } from "./l1.ts";
 import { measureLeaders } from "./leaders.ts";
@@ -29,11 +30,13 @@ Benchmarks (default: --workload L1 --nodes 1):
   --queued 100000                             that many runs in a queue
   --opening 10000                             opening a node with that many runs
   --page 50                                   opening a run of that many MiB in the dashboard
+  --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
+  --compare A.json B.json [--growth-max 10]   ratios of two outputs of --json; fails above that percentage
 
 Options:
   --seconds 3                  duration of a workload
-  --raft-host inline|thread    default: inline
-  --busy-poll on|off           default: on
+  --raft-host inline|thread    default: the package's, inline on one node and thread on three
+  --busy-poll on|off           default: the package's
   --encrypted                  with a workload other than L1: encrypt the data directories
   --beside FOLDER              with --nodes 3: also measure the built clone in FOLDER
   --turns 1                    number of repetitions
@@ -45,7 +48,8 @@ NODE_ENV is "production" unless it is set. docs/performance.md has the results.
 
 process.env["NODE_ENV"] ??= "production";
 
-const { values } = parseArgs({
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
   options: {
     workload: { type: "string" },
     history: { type: "string" },
@@ -54,11 +58,14 @@ const { values } = parseArgs({
     queued: { type: "string" },
     opening: { type: "string" },
     page: { type: "string" },
+    counts: { type: "boolean" },
+    compare: { type: "string" },
+    "growth-max": { type: "string" },
     nodes: { type: "string", default: "1" },
     seconds: { type: "string", default: "3" },
     kills: { type: "string", default: "50" },
-    "raft-host": { type: "string", default: "inline" },
-    "busy-poll": { type: "string", default: "on" },
+    "raft-host": { type: "string" },
+    "busy-poll": { type: "string" },
     "disturbed-by": { type: "string", default: "stops" },
     encrypted: { type: "boolean", default: false },
     beside: { type: "string" },
@@ -73,15 +80,35 @@ if (values.help) {
   process.exit(0);
 }
 
-// Set through the environment, because nodes are opened without these options, here and in child processes.
-process.env["RAFTWORK_RAFT_HOST"] = oneOf("raft-host", ["inline", "thread"]);
-process.env["RAFTWORK_BUSY_POLL"] = oneOf("busy-poll", ["on", "off"]);
+if (positionals.length !== (values.compare === undefined ? 0 : 1)) {
+  throw new Error(
+    `Expected two files after --compare and none elsewhere, got "${positionals.join(" ")}"`,
+  );
+}
+if (values.compare !== undefined) {
+  const limit = values["growth-max"];
+  const growthMax = limit === undefined ? Infinity : count("growth-max", limit, 0);
+  const isWithin = compare(
+    readFigures(values.compare),
+    readFigures(positionals[0] ?? ""),
+    growthMax,
+  );
+  process.exit(isWithin ? 0 : 1);
+}
+
+// The environment passes these options to all nodes, here and in child processes.
+if (values["raft-host"] !== undefined) {
+  process.env["RAFTWORK_RAFT_HOST"] = oneOf("raft-host", ["inline", "thread"]);
+}
+if (values["busy-poll"] !== undefined) {
+  process.env["RAFTWORK_BUSY_POLL"] = oneOf("busy-poll", ["on", "off"]);
+}
 process.env["BENCH_ENCRYPTED"] = values.encrypted ? "1" : "";
 
-function oneOf(name: "raft-host" | "busy-poll", choices: readonly string[]): string {
-  const given = values[name];
-  if (choices.includes(given)) return given;
-  throw new Error(`Expected --${name} to be ${choices.join(" or ")}, got ${given}`);
+function oneOf(name: "raft-host" | "busy-poll" | "nodes", choices: readonly string[]): string {
+  const value = values[name] ?? "";
+  if (choices.includes(value)) return value;
+  throw new Error(`Expected --${name} to be ${choices.join(" or ")}, got ${value}`);
 }
 
 function count(name: string, text: string, min: number): number {
@@ -105,13 +132,14 @@ const SIZED = [
 
 function chosen(): Benchmark {
   const { workload } = values;
-  const options = ["workload" as const, ...SIZED.map(({ option }) => option)];
+  const options = ["workload" as const, "counts" as const, ...SIZED.map(({ option }) => option)];
   const given = options.filter((option) => values[option] !== undefined);
   if (given.length > 1) {
     throw new Error(`Expected one of --${options.join(", --")}, got --${given.join(" and --")}`);
   }
-  if (values.encrypted && (workload ?? "L1") === "L1") {
-    throw new Error("Expected a --workload other than L1 with --encrypted");
+  if (values.counts === true) {
+    const nodes = oneOf("nodes", ["1", "3"]);
+    return () => measureCounts(Number(nodes));
   }
   for (const { option, min, measure } of SIZED) {
     const text = values[option];
