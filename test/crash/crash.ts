@@ -9,7 +9,7 @@
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, existsSync, fstatSync, openSync, readSync } from "node:fs";
+import { closeSync, existsSync, fstatSync, ftruncateSync, openSync, readSync } from "node:fs";
 import { cp, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -17,6 +17,7 @@ import { fileURLToPath } from "node:url";
 import { LevelBackend } from "../../src/storage/level-backend.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { CommittedHistory, readCommitted } from "../support/committed.ts";
+import { wholeLines } from "../support/whole-lines.ts";
 import { Judge } from "./judge.ts";
 import { drawKill, drawLife, type KillMoment, type LifePlan } from "./plan.ts";
 
@@ -176,8 +177,11 @@ class Crashes {
     const end = fstatSync(this.#effectsFile).size;
     const bytes = Buffer.alloc(end - this.#effectsRead);
     readSync(this.#effectsFile, bytes, 0, bytes.length, this.#effectsRead);
-    this.#effectsRead = end;
-    return bytes.toString();
+    const lines = wholeLines(bytes, this.#effectsRead);
+    this.#effectsRead += lines.length;
+    // The next process appends after the last whole line.
+    ftruncateSync(this.#effectsFile, this.#effectsRead);
+    return lines.toString();
   }
 }
 

@@ -53,7 +53,7 @@ describe("effects", () => {
     expect(judge.violations).toEqual([]);
   });
 
-  test("a truncated line is ignored", () => {
+  test("a truncated line is refused", () => {
     const judge = new Judge(committed());
     expect(() => judge.lifeActed(2, "rw-new 1 2.1\nrw-new 2")).toThrow("ends within a line");
   });

@@ -127,7 +127,7 @@ export class Judge {
   }
 }
 
-/** The effects in a piece of the file. A line is one write, so that a dying process leaves whole ones. */
+/** Parses the effects in a piece of the file. */
 function parseEffects(text: string): Effect[] {
   const lines = text.split("\n");
   if (lines.pop() !== "") throw new Error("the file of effects ends within a line");

@@ -2,6 +2,7 @@
  * A cluster of processes on this machine, each with its own directory, and all connected through a switchboard. Nodes can be killed,
  * paused, partitioned, wiped and restarted. Everything is cleaned up at the end.
  */
+
 import {
   existsSync,
   mkdirSync,
@@ -15,6 +16,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterInfo } from "raftwork";
+import { wholeLines } from "../support/whole-lines.ts";
 import { NodeProcess } from "./node-process.ts";
 import type { NodeNews, OutsideLine } from "./protocol.ts";
 import { type LinkState, Switchboard } from "./switchboard.ts";
@@ -229,8 +231,10 @@ export class ProcessCluster implements AsyncDisposable {
     const directory = join(this.directory, "outside");
     return new Map(
       readdirSync(directory).map((life) => {
-        const lines = readFileSync(join(directory, life), "utf8").split("\n");
-        if (lines.pop() !== "") throw new Error(`what ${life} has left ends within a line`);
+        const lines = wholeLines(readFileSync(join(directory, life)))
+          .toString()
+          .split("\n");
+        if (lines.pop() !== "") throw new Error(`the file of ${life} ends within a line`);
         return [life, lines.map((line) => JSON.parse(line) as OutsideLine)];
       }),
     );
