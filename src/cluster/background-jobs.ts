@@ -12,11 +12,11 @@ import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
 import type { ClusterGroup } from "./cluster-group.ts";
 import { DefinitionWatch } from "./definition-watch.ts";
+import { IntervalTimer } from "./interval-timer.ts";
 import { Membership } from "./membership.ts";
 import type { KnownNode } from "./messages.ts";
 import { isConfigured } from "./peers.ts";
 import { Publisher } from "./publishing.ts";
-import { Repeating } from "./repeating.ts";
 
 interface ClusterJobsOptions {
   readonly self: KnownNode;
@@ -48,7 +48,7 @@ export class ClusterJobs {
   readonly #membership: Membership;
   readonly #publisher: Publisher;
   readonly #watch: DefinitionWatch;
-  readonly #levels: Repeating;
+  readonly #levels: IntervalTimer;
   readonly #silent: FailureDetector;
 
   constructor(options: ClusterJobsOptions) {
@@ -62,7 +62,7 @@ export class ClusterJobs {
       nodeId,
       workflows: () => (this.#publisher.isOpen ? workflows() : null),
     });
-    this.#levels = new Repeating({
+    this.#levels = new IntervalTimer({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
       work: () => this.membersChanged(),
@@ -144,14 +144,14 @@ const DISCONNECTED_CHECKS = 3;
 /** Detects unresponsive nodes of one group while this node leads. */
 class FailureDetector {
   readonly #options: FailureDetectorOptions;
-  readonly #checks: Repeating;
+  readonly #checks: IntervalTimer;
   /** Number of consecutive failed checks, by replica id. */
   #silent: ReadonlyMap<number, number> = new Map();
 
   constructor(options: FailureDetectorOptions) {
     const { scheduler } = options;
     this.#options = options;
-    this.#checks = new Repeating({
+    this.#checks = new IntervalTimer({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
       work: () => this.#check(),

@@ -12,8 +12,8 @@ import type { Status } from "../raft/status.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import { IntervalTimer } from "./interval-timer.ts";
 import type { PublishingGroup } from "./publishing.ts";
-import { Repeating } from "./repeating.ts";
 import { canLead, transferToVoter } from "./transfer.ts";
 
 /** The part of the group that the watch uses. */
@@ -57,7 +57,7 @@ interface Candidate {
 /** Transfers leadership, or warns, when the leader is missing definitions. */
 export class DefinitionWatch {
   readonly #options: DefinitionWatchOptions;
-  readonly #checks: Repeating;
+  readonly #checks: IntervalTimer;
   /** Time since which each definition has been missing, by name and version. */
   #missingSince = new Map<string, number>();
   readonly #warned = new Set<string>();
@@ -67,7 +67,7 @@ export class DefinitionWatch {
   constructor(options: DefinitionWatchOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#checks = new Repeating({
+    this.#checks = new IntervalTimer({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
       work: () => this.#check(),

@@ -14,7 +14,7 @@ import type { Replica } from "../replica/replica.ts";
 import { invariant } from "../util/assert.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
-import { Repeating } from "./repeating.ts";
+import { IntervalTimer } from "./interval-timer.ts";
 import { canLead, successorOf } from "./transfer.ts";
 
 export interface HostWatchOptions {
@@ -47,7 +47,7 @@ const BETWEEN_TRANSFERS_MS = 1000;
 export class HostWatch {
   readonly #options: HostWatchOptions;
   readonly #everyMs: number;
-  readonly #checks: Repeating;
+  readonly #checks: IntervalTimer;
   #isStarted = false;
   #checkedAt = 0;
   /** The state last reported to the core, which initially assumes a responsive host. */
@@ -64,7 +64,7 @@ export class HostWatch {
     this.#options = options;
     this.#everyMs = Math.min(CHECK_INTERVAL_MAX_MS, timeoutMs / CHECKS_PER_TIMEOUT_MIN);
     const everyMs = this.#everyMs;
-    this.#checks = new Repeating({ scheduler, everyMs, work: () => this.#check() });
+    this.#checks = new IntervalTimer({ scheduler, everyMs, work: () => this.#check() });
   }
 
   /** Starts checking. Idempotent; does nothing after {@link stop}. */

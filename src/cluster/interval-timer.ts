@@ -2,7 +2,7 @@
 import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
 /** Calls a function at an interval until it is stopped. */
-export class Repeating {
+export class IntervalTimer {
   readonly #scheduler: Scheduler;
   readonly #everyMs: number;
   readonly #work: () => void;

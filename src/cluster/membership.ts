@@ -15,8 +15,8 @@ import { NO_BYTES } from "../raft/types.ts";
 import type { Replica } from "../replica/replica.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import { IntervalTimer } from "./interval-timer.ts";
 import type { KnownNode } from "./messages.ts";
-import { Repeating } from "./repeating.ts";
 import { isCaughtUp, successorOf } from "./transfer.ts";
 
 /** The part of the group that membership changes use. */
@@ -56,7 +56,7 @@ const CATCH_UP_CHECKS = 20;
 /** Manages the members of one group while this node leads. */
 export class Membership {
   readonly #options: MembershipOptions;
-  readonly #checks: Repeating;
+  readonly #checks: IntervalTimer;
   #isBusy = false;
   /** The commit index at the latest checks of this leader, the oldest first. */
   #commits: readonly number[] = [];
@@ -64,7 +64,7 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#checks = new Repeating({
+    this.#checks = new IntervalTimer({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
       work: () => this.#check(),

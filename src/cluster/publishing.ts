@@ -8,6 +8,7 @@ import { CallerMismatchError, nameDifference } from "../transport/identity.ts";
 import type { CallerName, Transport } from "../transport/transport.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
+import { IntervalTimer } from "./interval-timer.ts";
 import type { MemberGroup } from "./membership.ts";
 import {
   decodePublishAnswer,
@@ -16,7 +17,6 @@ import {
   type PublishAnswer,
   type PublishRequest,
 } from "./messages.ts";
-import { Repeating } from "./repeating.ts";
 
 /** The part of the group that publishing uses. */
 export interface PublishingGroup extends MemberGroup {
@@ -46,7 +46,7 @@ const PUBLISH_TIMEOUT_MS = 5000;
 /** Keeps this node's entry in the replicated state up to date. */
 export class Publisher {
   readonly #options: PublisherOptions;
-  readonly #checks: Repeating;
+  readonly #checks: IntervalTimer;
   readonly #stopping = new AbortController();
   #isOpen = false;
   #isBusy = false;
@@ -54,7 +54,7 @@ export class Publisher {
   constructor(options: PublisherOptions) {
     this.#options = options;
     const { scheduler } = options;
-    this.#checks = new Repeating({
+    this.#checks = new IntervalTimer({
       scheduler,
       everyMs: CHECK_INTERVAL_MS,
       work: () => this.#check(),

@@ -175,7 +175,7 @@ export class MachineRun implements ActiveRun, TailOwner {
   }
 
   /** Sets a flag. The caller must write the run record. */
-  becomes(flag: RunFlag): void {
+  setFlag(flag: RunFlag): void {
     this.#bits |= RUN_FLAGS[flag];
   }
 

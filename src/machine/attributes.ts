@@ -35,7 +35,7 @@ export function assignAttributes(
   changes: BatchChanges,
 ): void {
   if (attributes.length === 0) return;
-  run.becomes("hasAttributes");
+  run.setFlag("hasAttributes");
   putAttributes(run, { before: [], after: attributes }, changes);
 }
 
@@ -62,7 +62,7 @@ export function changeAttributes(
   const gone = new Set([...removed, ...attributes.map(({ name }) => name)]);
   const after = [...before.filter(({ name }) => !gone.has(name)), ...attributes];
   putAttributes(run, { before, after }, changes);
-  run.becomes("hasAttributes");
+  run.setFlag("hasAttributes");
 }
 
 /** Deletes the attributes of a run that is being deleted. */

@@ -26,7 +26,7 @@ import { appendEvent, type Entry, entryOf, putRunRecord } from "./run-events.ts"
 
 /** Records the parent of a run. The caller writes the run record afterwards. */
 export function linkToParent(run: MachineRun, parent: ParentRef, changes: BatchChanges): void {
-  run.becomes("hasParent");
+  run.setFlag("hasParent");
   changes.putReadable(parentKey(run), encodeParent(parent));
 }
 
@@ -43,7 +43,7 @@ export function moveChild(
 ): void {
   const { workflowId, runId, runNumber } = parent;
   linkToParent(child, { workflowId, runId, runNumber, key }, changes);
-  child.becomes("changedParent");
+  child.setFlag("changedParent");
   putRunRecord(child, changes);
   const record = { workflowId: child.workflowId, runNumber: child.runNumber, policy };
   awaitChild(parent, { key, child: record }, changes);

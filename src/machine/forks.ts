@@ -105,7 +105,7 @@ class Fork {
     for (let seq = 1; seq <= copiedThrough; seq += 1) copied.push(copyOf(this.#recordOf(seq)));
     const run = startRun(this.#start(), head, changes, place ?? start.place);
     if (place !== undefined) {
-      run.becomes("queuedFork");
+      run.setFlag("queuedFork");
       run.parkedThrough = copiedThrough;
     }
     if (copiedThrough > 0) {
@@ -123,7 +123,7 @@ class Fork {
     }
     for (const key of openChildren) {
       if (!isChildKey(key) || run.pending(key) !== undefined) continue;
-      run.becomes("adoptsChildren");
+      run.setFlag("adoptsChildren");
       awaitChild(run, { key, child: undefined }, changes);
     }
     putRunRecord(run, changes);

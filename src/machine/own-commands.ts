@@ -179,7 +179,7 @@ function park(run: MachineRun, { seq }: RunParked, changes: BatchChanges): Comma
 /** Makes the run reject further signals and updates. */
 function close(run: MachineRun, changes: BatchChanges): CommandResult {
   if (run.is("closing")) return REPEATED;
-  run.becomes("closing");
+  run.setFlag("closing");
   putRunRecord(run, changes);
   return APPLIED;
 }

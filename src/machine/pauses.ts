@@ -20,7 +20,7 @@ export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChange
   if (run.pauseSeq !== null) return "repeated";
   appendEvent(run, entry, changes);
   run.pauseSeq = run.lastSeq;
-  if (entry.command.stepKey !== undefined) run.becomes("exhausted");
+  if (entry.command.stepKey !== undefined) run.setFlag("exhausted");
   putRunRecord(run, changes);
   changes.runs.troubled.classify(run);
   return "done";
@@ -28,14 +28,14 @@ export function pause(run: MachineRun, entry: Entry<Pause>, changes: BatchChange
 
 /** Resumes a run. With `onlySteps`, retries its steps, even if the run is not paused. */
 export function resume(run: MachineRun, entry: Entry<Resume>, changes: BatchChanges): CallOutcome {
-  const isApplicable = entry.command.onlySteps === true ? mayTryAgain(run) : run.pauseSeq !== null;
+  const isApplicable = entry.command.onlySteps === true ? canRetryNow(run) : run.pauseSeq !== null;
   if (!isApplicable) return "repeated";
   applyResume(run, entry, changes);
   return "done";
 }
 
 /** True if steps of a run can be retried immediately: they are in a retry delay and the run is not paused, or one of them paused it. */
-export function mayTryAgain(run: ActiveRun): boolean {
+export function canRetryNow(run: ActiveRun): boolean {
   if (run.pauseSeq !== null) return run.is("exhausted");
   for (const { attempt, deadline } of run.pendingOperations()) {
     if (attempt > 0 && deadline !== null) return true;

@@ -71,7 +71,7 @@ export function holdRequest(
   );
   changes.put(heldKey(run, requestId), NO_VALUE);
   if (run.is("holdsRequests")) return;
-  run.becomes("holdsRequests");
+  run.setFlag("holdsRequests");
   putRunRecord(run, changes);
 }
 

@@ -257,7 +257,7 @@ class Writing {
     );
     this.#changes.putReadable(streamsKey(run), STREAMS_CODEC.encode(this.#streams));
     if (!run.is("hasStreams")) {
-      run.becomes("hasStreams");
+      run.setFlag("hasStreams");
       putRunRecord(run, this.#changes);
     }
     const names = [...this.#names];

@@ -6,8 +6,8 @@ import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../ap
 import type { RuntimeEvents } from "../api/events.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
+import type { IntervalTimer } from "../cluster/interval-timer.ts";
 import { localCatalog, type RemoteDefinitions } from "../cluster/remote-definitions.ts";
-import type { Repeating } from "../cluster/repeating.ts";
 import { CommandHandlers } from "../commands/command-handlers.ts";
 import { COMMAND_NAME, commandWorkflow } from "../commands/command-run.ts";
 import { RuntimeClosedError } from "../errors/index.ts";
@@ -127,7 +127,7 @@ export class NodeCore {
   readonly #guard: CloseableGuard | undefined;
   readonly #keySource: KeySource | undefined;
   readonly #onStopped: (() => Promise<void>) | undefined;
-  readonly #reachability: Repeating;
+  readonly #reachability: IntervalTimer;
   #group: WorkflowGroup | null = null;
   #client: RunClient | null = null;
   #failure: Error | null = null;
@@ -204,7 +204,7 @@ export class NodeCore {
   get group(): WorkflowGroup {
     const group = this.#group;
     if (group === null || this.#isStopped) throw this.#closedError();
-    if (this.#closing !== null && !group.isAtWork) throw this.#closedError();
+    if (this.#closing !== null && !group.hasRunningSteps) throw this.#closedError();
     return group;
   }
 

@@ -9,7 +9,7 @@ import type { EventSource, MemberEvent, RuntimeEvents } from "../api/events.ts";
 import { describeValue, optionsObject } from "../api/options.ts";
 import { checkedSignal } from "../api/start-request.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
-import { Repeating } from "../cluster/repeating.ts";
+import { IntervalTimer } from "../cluster/interval-timer.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { RunEndedEffect } from "../machine/effects.ts";
 import { errorOf } from "../model/failure.ts";
@@ -202,7 +202,11 @@ interface ReachabilityOptions {
 }
 
 /** Returns the job that emits `nodeUnreachable` and `nodeReachable`. The caller starts and stops it. */
-export function reachabilityEvents({ events, info, scheduler }: ReachabilityOptions): Repeating {
+export function reachabilityEvents({
+  events,
+  info,
+  scheduler,
+}: ReachabilityOptions): IntervalTimer {
   /** Failed checks left before each member is reported; 0 once it has been. */
   let checksLeft = new Map<string, number>();
   const work = (): void => {
@@ -219,7 +223,7 @@ export function reachabilityEvents({ events, info, scheduler }: ReachabilityOpti
       if (!isConnected && left === 1) events.emit("nodeUnreachable", memberEvent(member));
     }
   };
-  return new Repeating({ scheduler, everyMs: CHECK_INTERVAL_MS, work });
+  return new IntervalTimer({ scheduler, everyMs: CHECK_INTERVAL_MS, work });
 }
 
 // EventHub is the EventSource of a runtime. It wraps eventemitter3, which stops at the first listener that throws, so each listener runs

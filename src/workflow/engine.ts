@@ -6,7 +6,7 @@
  */
 import { RuntimeClosedError } from "../errors/index.ts";
 import type { ActiveRun, Effect } from "../machine/effects.ts";
-import { mayTryAgain } from "../machine/pauses.ts";
+import { canRetryNow } from "../machine/pauses.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { StepReports } from "../model/step-messages.ts";
 import type { Logger } from "../util/logger.ts";
@@ -159,8 +159,8 @@ export class WorkflowEngine implements ExecutorHost {
   }
 
   /** Whether steps are running here, or their results are on their way to the log. */
-  get isAtWork(): boolean {
-    return this.#dispatcher.isAtWork;
+  get hasRunningSteps(): boolean {
+    return this.#dispatcher.hasRunningSteps;
   }
 
   // ---- queries and lookups
@@ -182,7 +182,7 @@ export class WorkflowEngine implements ExecutorHost {
     const slot = this.#slots.get(run);
     if (slot !== undefined && !this.#stopped) this.#cachedRuns.retry(slot);
     const active = this.#slots.active(run);
-    return active !== undefined && mayTryAgain(active);
+    return active !== undefined && canRetryNow(active);
   }
 
   /**

@@ -271,8 +271,8 @@ export class WorkflowGroup {
   }
 
   /** Whether steps are running here, or their results are on their way to the log. */
-  get isAtWork(): boolean {
-    return this.#engine.isAtWork;
+  get hasRunningSteps(): boolean {
+    return this.#engine.hasRunningSteps;
   }
 
   /** Returns up to `max` active runs and what they wait for. Keys are known only for cached runs. */

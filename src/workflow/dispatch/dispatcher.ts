@@ -73,7 +73,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly #held: HeldTasks;
   readonly #ends: RunEnds;
   readonly #adoptions: ChildAdoptions;
-  readonly #drains: Drains = new Drains(() => this.isAtWork);
+  readonly #drains: Drains = new Drains(() => this.hasRunningSteps);
   /** Keys of the steps whose functions were called in the current turn. The turn clears it. */
   readonly calledKeys: string[] = [];
 
@@ -125,7 +125,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   /** True while step functions are running here or their results are not committed yet. */
-  get isAtWork(): boolean {
+  get hasRunningSteps(): boolean {
     return this.#attempts.size > 0;
   }
 
@@ -449,14 +449,14 @@ export interface DispatcherOptions extends StepCalls {
 
 /** Callers that wait until no step of the group is in flight and the log marks all other steps as not started. */
 class Drains {
-  readonly #isAtWork: () => boolean;
+  readonly #hasRunningSteps: () => boolean;
   #waiting: (() => void)[] = [];
   /** Number of workflow functions that still have events to consume, and so may call more steps. */
   #following = 0;
 
-  /** `isAtWork`: true while an attempt is in flight, or something that the next leader must know is not committed yet. */
-  constructor(isAtWork: () => boolean) {
-    this.#isAtWork = isAtWork;
+  /** `hasRunningSteps`: true while an attempt is in flight, or something that the next leader must know is not committed yet. */
+  constructor(hasRunningSteps: () => boolean) {
+    this.#hasRunningSteps = hasRunningSteps;
   }
 
   /** Calls back when nothing is in flight and all live workflow functions have consumed their events. */
@@ -475,7 +475,7 @@ class Drains {
 
   /** Notifies the waiting callers if the drain is complete. */
   check(): void {
-    if (this.#following > 0 || this.#isAtWork()) return;
+    if (this.#following > 0 || this.#hasRunningSteps()) return;
     const callbacks = this.#waiting;
     this.#waiting = [];
     for (const onDrained of callbacks) onDrained();
