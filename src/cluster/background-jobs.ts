@@ -171,8 +171,10 @@ class FailureDetector {
     const status = replica.status();
     const silent = new Map<number, number>();
     if (status?.role === "leader") {
-      for (const { id, recentlyActive, hostSilent } of status.progress) {
-        if (id === status.id || (recentlyActive && hostSilent !== true)) continue;
+      for (const { id, recentlyActive, wasActive, hostSilent } of status.progress) {
+        // If the interval is a multiple of the check-quorum round, every check may fall just after the start of a round.
+        const responds = recentlyActive || (wasActive && isConnected(id));
+        if (id === status.id || (responds && hostSilent !== true)) continue;
         const failedChecks = (this.#silent.get(id) ?? 0) + 1;
         silent.set(id, failedChecks);
         // `hostSilent` is set only after a timeout of its own, so one check is enough.

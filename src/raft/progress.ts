@@ -32,6 +32,8 @@ interface ProgressInit {
 export class Progress {
   /** Whether the peer has responded since the last check-quorum round. Always true for the leader itself. */
   recentlyActive: boolean;
+  /** Whether the peer responded in the round before that. */
+  wasActive = false;
   /** Set by the configuration, never elsewhere. */
   isLearner: boolean;
   /**

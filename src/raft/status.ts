@@ -33,6 +33,8 @@ export interface ProgressStatus {
   /** Index of the snapshot in flight, or 0. */
   readonly pendingSnapshot: number;
   readonly recentlyActive: boolean;
+  /** Whether it responded in the previous check-quorum round. `recentlyActive` is false for all peers at the start of a round. */
+  readonly wasActive: boolean;
   /**
    * Whether its newest heartbeat response reported an unresponsive host; null if it has sent none in this term. For the leader itself: the
    * value that its own host reported.
@@ -84,6 +86,7 @@ export function statusOf(peer: Peer): Status {
         isPaused: view.isPaused(),
         pendingSnapshot: view.pendingSnapshot,
         recentlyActive: view.recentlyActive,
+        wasActive: view.wasActive,
         hostSilent: id === peer.id ? peer.hostSilent : view.hostSilent,
         inflightMessages: view.inflights.count,
         inflightBytes: view.inflights.bytes,

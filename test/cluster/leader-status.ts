@@ -16,6 +16,7 @@ export function progressOf(fields: Partial<ProgressStatus>): ProgressStatus {
     isPaused: false,
     pendingSnapshot: 0,
     recentlyActive: true,
+    wasActive: true,
     hostSilent: false,
     inflightMessages: 0,
     inflightBytes: 0,

@@ -38,3 +38,8 @@ test.each([...new Set([...knownSeeds("host"), ...range(1, 30)])])(
 test.each(range(101, 200))("a node that crashes loses nothing (SEED=%d)", async (seed) => {
   expect((await runOneNodeSeed(seed)).violations).toEqual([]);
 });
+
+test("a leader whose checks coincide with its check-quorum rounds keeps a healthy worker's steps (SEED=235578)", async () => {
+  const result = await runHostSeed({ seed: 235_578 });
+  expect(result.isGood ? "" : result.report).toBe("");
+});
