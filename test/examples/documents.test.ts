@@ -4,7 +4,7 @@
  */
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
-import { mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
+import { mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { format } from "node:util";
@@ -138,8 +138,7 @@ function opener(
   return async (options = {}) => {
     const { dataDir, workflows } = checkOptions(options, {});
     if (options.listen !== undefined || isServed) {
-      const parent = join(directory, `${opened.length}`);
-      await mkdir(parent, { recursive: true });
+      const parent = await mkdtemp(join(directory, "node-"));
       const real = { ...options, dataDir: join(parent, dataDir.replace(/\W/g, "-")) };
       const runtime = await raftwork.WorkflowRuntime.open(real);
       opened.push(runtime);
