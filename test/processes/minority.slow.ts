@@ -64,7 +64,10 @@ async function checkReads(url: string): Promise<void> {
     expect(refused.body["hint"]).toContain("consistency=local");
   });
   await Promise.all(checks);
-  expect((await call(url, "/cluster")).body).toMatchObject({ leaderNodeId: null });
+  // A leader refuses reads some seconds before it steps down.
+  await expect
+    .poll(async () => (await call(url, "/cluster")).body, EVENTUALLY)
+    .toMatchObject({ leaderNodeId: null });
 }
 
 async function checkCommands(shell: Shell): Promise<void> {
@@ -158,6 +161,10 @@ test("each node limits a token's rate, and the last of three is read-only until 
   const { page, complaints } = await openPage(browser, url, { bypassCSP: true });
   await page.getByRole("link", { name: /o-1/ }).waitFor();
 
+  // The node that remains is the leader here, and a follower after its restart.
+  await expect
+    .poll(async () => (await call(url, "/cluster/transfer", { to: "amber" })).body, EVENTUALLY)
+    .toEqual({ leaderNodeId: "amber" });
   await Promise.all([nodes.kill("birch"), nodes.kill("cedar")]);
   await checkReadOnlyPage(page);
   await Promise.all([checkReads(url), checkCommands(shell)]);
