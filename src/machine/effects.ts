@@ -196,13 +196,19 @@ export interface QueueChangedEffect {
   readonly name: string;
 }
 
+/** The hold of a restored cluster has ended. */
+export interface ReleasedEffect {
+  readonly type: "released";
+}
+
 /** A notification for the engine. */
 export type Effect =
   | RunEffect
   | RetiredEffect
   | MembersChangedEffect
   | OutboxGrewEffect
-  | QueueChangedEffect;
+  | QueueChangedEffect
+  | ReleasedEffect;
 
 /**
  * Result of a RunStart.

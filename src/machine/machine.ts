@@ -16,6 +16,7 @@
  */
 import { decodeBatch } from "../model/batch.ts";
 import { decodeCommand, type RunRef, type StreamWrite } from "../model/command.ts";
+import { HOLD_CODEC, type Hold } from "../model/hold.ts";
 import type { Members } from "../model/members.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { Published } from "../model/published.ts";
@@ -28,7 +29,13 @@ import {
   encodeMachineRecord,
   type RequestRecord,
 } from "../model/run-record.ts";
-import { MACHINE_KEY, operationStateKey, type RunName, requestKey } from "../model/state-keys.ts";
+import {
+  HOLD_KEY,
+  MACHINE_KEY,
+  operationStateKey,
+  type RunName,
+  requestKey,
+} from "../model/state-keys.ts";
 import type { StateReader } from "../model/state-reader.ts";
 import { readValue } from "../model/state-rows.ts";
 import { InvariantError, invariant } from "../util/assert.ts";
@@ -41,7 +48,14 @@ import {
   type WorkflowInUse,
 } from "./active-runs.ts";
 import { attributesOf } from "./attributes.ts";
-import { type AppliedBatch, BatchChanges, KnownIds, NO_SUCH_RUN } from "./batch-changes.ts";
+import {
+  APPLIED,
+  type AppliedBatch,
+  BatchChanges,
+  KnownIds,
+  NO_SUCH_RUN,
+  REPEATED,
+} from "./batch-changes.ts";
 import { applyCall, applyDeliver } from "./calls.ts";
 import type { ActiveRun, CommandResult, OperationState } from "./effects.ts";
 import { applyFork } from "./forks.ts";
@@ -75,6 +89,8 @@ export class Machine {
   #machineTime = 0;
   /** Number of retained ended runs; null until first read from the state. */
   #endedRuns: number | null = null;
+  /** Undefined until first read from the state. */
+  #hold: Hold | null | undefined;
   /** True while a batch is being applied. Stays true if apply threw. */
   #isApplying = false;
 
@@ -98,6 +114,12 @@ export class Machine {
   /** Number of retained ended runs. */
   get endedRuns(): number {
     return (this.#endedRuns ??= this.#readEndedRuns());
+  }
+
+  /** The hold of a restored cluster; null if the cluster is not held. */
+  get hold(): Hold | null {
+    if (this.#hold !== undefined) return this.#hold;
+    return (this.#hold = readValue(this.#state, HOLD_KEY, HOLD_CODEC.decode) ?? null);
   }
 
   /**
@@ -293,6 +315,8 @@ export class Machine {
         return applyAdmit(command, changes);
       case "QueueSet":
         return applyQueueSet(command, changes);
+      case "ClusterRelease":
+        return this.#release(changes);
       case "Retire":
         return applyRetire(command, changes);
       case "MemberJoin":
@@ -302,6 +326,14 @@ export class Machine {
       default:
         throw new InvariantError(`${command.type} must come from the run itself`);
     }
+  }
+
+  #release(changes: BatchChanges): CommandResult {
+    if (this.hold === null) return REPEATED;
+    this.#hold = null;
+    changes.remove(HOLD_KEY);
+    changes.effects.push({ type: "released" });
+    return APPLIED;
   }
 
   #runOf({ workflowId, runId }: RunRef): MachineRun | undefined {

@@ -15,8 +15,8 @@ export const COMMAND_LEVELS: ReadonlyMap<number, number> = new Map([
   // 10 PromiseSettled to 14 ChildEnded, 17 Pause, 18 Resume, 22 RunContinueAsNew, 27 Deliver, 28 StepPlaced, 30 Send, 31 RunClosing,
   // 32 Admit, 33 AttributesSet, 34 RunFork, 35 QueueSet, 36 StreamWrite.
   ...inLevel(2, [10, 11, 12, 13, 14, 17, 18, 22, 27, 28, 30, 31, 32, 33, 34, 35, 36]),
-  // 37 ChildAdopt.
-  ...inLevel(3, [37]),
+  // 37 ChildAdopt, 38 ClusterRelease.
+  ...inLevel(3, [37, 38]),
 ]);
 
 function inLevel(level: number, numbers: readonly number[]): [number, number][] {

@@ -22,6 +22,7 @@ import {
 import { decodeCheckpoint, encodeCheckpoint, TAG_CHECKPOINT } from "./checkpoint-wire.ts";
 import type { CommandForm, FormsOf } from "./command-form.ts";
 import { GROUP_FORMS, type MemberChange, type Retire } from "./group-commands.ts";
+import { type ClusterRelease, HOLD_FORMS } from "./hold.ts";
 import { type Admit, QUEUE_FORMS, type QueueSet } from "./queue-commands.ts";
 import {
   type AttributesSet,
@@ -150,6 +151,7 @@ export type Command =
   | Deliver
   | Admit
   | QueueSet
+  | ClusterRelease
   | Retire
   | MemberChange;
 
@@ -171,6 +173,7 @@ const FORMS: FormsOf<Command> = {
   ...LINK_FORMS,
   ...FORK_FORMS,
   ...QUEUE_FORMS,
+  ...HOLD_FORMS,
   ...STREAM_FORMS,
   ...GROUP_FORMS,
 };

@@ -3,6 +3,7 @@
  *
  * ```
  * machine                                             clock of the machine
+ * hold                                                present while a restored cluster is held
  * members                                             nodes of the group
  * published/<node id>                                 definitions that a member can run
  * head/<workflow id>NUL                               newest run of a workflow id
@@ -53,6 +54,8 @@ export interface RunName {
 
 /** Key of the MachineRecord. */
 export const MACHINE_KEY = "machine";
+/** Key of the HoldRecord. */
+export const HOLD_KEY = "hold";
 /** Key of the MembersRecord. */
 export const MEMBERS_KEY = "members";
 

@@ -52,6 +52,7 @@ import {
   type GroupRecord,
   isKnownFormat,
   type NodeIdentity,
+  RESTORED_FORMAT_VERSION,
   STORAGE_FORMAT_VERSION,
 } from "./journal/records.ts";
 import { type FoundNode, readNode, SAVE_RECORDS_KEPT } from "./node-loader.ts";
@@ -167,7 +168,7 @@ export class NodeStore {
   async initialise(identity: NodeIdentity): Promise<void> {
     invariant(this.#identity === null, "the node store already has an identity");
     invariant(
-      identity.formatVersion === STORAGE_FORMAT_VERSION,
+      [STORAGE_FORMAT_VERSION, RESTORED_FORMAT_VERSION].includes(identity.formatVersion),
       `format version ${identity.formatVersion}, this version writes ${STORAGE_FORMAT_VERSION}`,
     );
     const stored = this.encryption === null ? identity : this.#encryptedIdentity(identity);

@@ -7,7 +7,7 @@ import {
   decodeWatermark,
   encodeNodeRecord,
   encodeWatermark,
-  STORAGE_FORMAT_VERSION,
+  RESTORED_FORMAT_VERSION,
 } from "../../src/storage/journal/records.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
 import { SAVE_RECORDS_KEPT } from "../../src/storage/node-loader.ts";
@@ -266,7 +266,7 @@ describe("opening", () => {
 
   test("refuses a directory of another format version", async () => {
     const disk = await filled(2);
-    const identity = { ...IDENTITY, formatVersion: STORAGE_FORMAT_VERSION + 1 };
+    const identity = { ...IDENTITY, formatVersion: RESTORED_FORMAT_VERSION + 1 };
     await put(disk, NODE_KEY, encodeNodeRecord({ identity, groups: [1] }));
     const backend = await disk.open();
     await backend.watermark.write(seal("WITNESS", encodeWatermark({ identity, flushNumber: 2 })));

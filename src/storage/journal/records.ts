@@ -13,6 +13,8 @@ import type { ConfState } from "../../raft/types.ts";
 export const STORAGE_FORMAT_VERSION = 2;
 /** Version of an encrypted directory. Versions without encryption refuse it. */
 export const ENCRYPTED_FORMAT_VERSION = 3;
+/** Version of a restored directory, encrypted or not. Versions that would ignore its hold refuse it. */
+export const RESTORED_FORMAT_VERSION = 3;
 
 /** Identity of the node to which a directory belongs. */
 export interface NodeIdentity {
@@ -50,7 +52,7 @@ export interface KeyRecord {
 /** Returns true if this version can read the directory with this record. */
 export function isKnownFormat({ identity, encryption }: NodeRecord): boolean {
   const known = encryption === undefined ? STORAGE_FORMAT_VERSION : ENCRYPTED_FORMAT_VERSION;
-  return identity.formatVersion === known;
+  return identity.formatVersion === known || identity.formatVersion === RESTORED_FORMAT_VERSION;
 }
 
 /** Contents of the row `g/<group>/meta`. */

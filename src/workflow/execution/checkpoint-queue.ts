@@ -178,6 +178,7 @@ export class Delivery {
       case "ChildAdopt":
       case "Deliver":
       case "QueueSet":
+      case "ClusterRelease":
       case "Retire":
       case "MemberJoin":
       case "MemberLeave":

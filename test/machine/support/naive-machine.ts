@@ -16,6 +16,7 @@ import {
   type RunFork,
   type RunStart,
 } from "../../../src/model/command.ts";
+import type { ClusterRelease } from "../../../src/model/hold.ts";
 
 interface NaiveOperation {
   readonly key: string;
@@ -85,7 +86,15 @@ function isSettled({ key, deadline }: NaiveOperation): boolean {
 
 type OwnCommand = Exclude<
   Command,
-  RunStart | RunFork | CallCommand | Retire | MemberJoin | MemberLeave | Admit | QueueSet
+  | RunStart
+  | RunFork
+  | CallCommand
+  | Retire
+  | MemberJoin
+  | MemberLeave
+  | Admit
+  | QueueSet
+  | ClusterRelease
 >;
 
 export class NaiveMachine {
@@ -111,6 +120,8 @@ export class NaiveMachine {
     // Members have tests of their own.
     if (command.type === "MemberJoin" || command.type === "MemberLeave") return "member";
     if (command.type === "MemberPublish") return "member";
+    // Only a restore holds a cluster.
+    if (command.type === "ClusterRelease") return "repeated";
     if (command.type === "Admit") return this.#admit(command);
     if (command.type === "QueueSet") return this.#setQueue(command);
     const isOwn = "runId" in command && command.type !== "RunStart";

@@ -499,6 +499,7 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
     },
     { requiredKeys: ["type", "name", "requestId"] },
   ),
+  fc.record({ type: fc.constant("ClusterRelease" as const), requestId: bytes16 }),
   fc.record<Deliver>({
     type: fc.constant("Deliver" as const),
     rows: fc.array(fc.record({ workflowId: ref.workflowId, runNumber: anyNumber, key }), {
