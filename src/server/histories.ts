@@ -1,15 +1,16 @@
-/** Reads histories: as pages of events, as JSON lines, and as the shape (activity strip) of a run in a list. */
+/** Reads histories: as pages of events, as lines, and as the shape (activity strip) of a run in a list. */
 import type { HistoryEvent } from "../api/description.ts";
 import { type EncodedEvent, encodedEvent, originalOf } from "../api/history-view.ts";
 import type { RunTarget } from "../api/service.ts";
 import { WorkflowNotFoundError } from "../errors/index.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { decodePayload } from "../model/payload-codec.ts";
+import { RECORDING_HEADER, RECORDING_TYPE, recordedLine } from "../model/recorded-history.ts";
 import { invariant } from "../util/assert.ts";
 import type { HistoryAnswer, HistoryEventAnswer, RunRow, ShapePiece } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 import { attemptOf } from "./step-attempts.ts";
-import { jsonLinesResponse } from "./streaming.ts";
+import { jsonLinesResponse, linesResponse } from "./streaming.ts";
 import {
   ANSWER_VALUE_BYTES,
   previewOf,
@@ -30,12 +31,14 @@ export interface HistoryPage {
   readonly view: ValueView;
 }
 
-/** Request for events as JSON lines. */
+/** Request for events as lines. */
 export interface HistoryLines extends Omit<HistoryPage, "limit"> {
   /** Undefined for all. */
   readonly limit: number | undefined;
   /** If true, also streams new events until the run ends. */
   readonly follow: boolean;
+  /** True for the format of `recordHistory`, false for JSON lines. */
+  readonly isRecording: boolean;
   readonly request: Request;
 }
 
@@ -78,7 +81,7 @@ export async function historyPage(node: ServedNode, page: HistoryPage): Promise<
   };
 }
 
-/** Streams events as JSON lines; with `follow`, until the run ends. @throws {WorkflowNotFoundError} */
+/** Streams events as lines; with `follow`, until the run ends. @throws {WorkflowNotFoundError} */
 export async function eventLines(node: ServedNode, lines: HistoryLines): Promise<Response> {
   const { last, limit, follow, request } = lines;
   // Look the run up first: the status reports a missing run, and is sent before the first line.
@@ -91,12 +94,19 @@ export async function eventLines(node: ServedNode, lines: HistoryLines): Promise
     consistency: node.consistency,
     abortSignal: request.signal,
   });
-  const answerOf = (event: HistoryEvent): HistoryEventAnswer => {
-    const original = originalOf(event);
-    invariant(original !== undefined, "history() yields no copies of events");
-    return eventAnswer(original, lines);
-  };
+  if (lines.isRecording) {
+    const lineOf = (event: HistoryEvent): string => recordedLine(storedEvent(event));
+    const format = { type: RECORDING_TYPE, firstLine: RECORDING_HEADER, lineOf };
+    return linesResponse(request, events, { ...format, limit });
+  }
+  const answerOf = (event: HistoryEvent): unknown => eventAnswer(storedEvent(event), lines);
   return jsonLinesResponse(request, events, { limit, answerOf });
+}
+
+function storedEvent(event: HistoryEvent): RunEvent {
+  const original = originalOf(event);
+  invariant(original !== undefined, "history() yields no copies of events");
+  return original;
 }
 
 /** An attempt of a step, and the index of the event that ended it. */

@@ -5,6 +5,7 @@ import type { Failure } from "../model/command.ts";
 import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/limits.ts";
 import { GRAPH_VENDOR } from "../model/names.ts";
 import { decodePayload } from "../model/payload-codec.ts";
+import { RECORDING_TYPE } from "../model/recorded-history.ts";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import {
   historyAnswer,
@@ -110,7 +111,7 @@ export const runReads: readonly Route[] = [
     path: "/runs/{id}/history",
     role: "read",
     summary:
-      "Returns the events of a run in order; as JSON lines with accept: application/x-ndjson",
+      "Returns the events of a run in order; as JSON lines with accept: application/x-ndjson, as a recording with accept: text/x-raftwork-history",
     query: {
       run: runNumber,
       from: index,
@@ -125,7 +126,12 @@ export const runReads: readonly Route[] = [
       const { node, query, view, request } = call;
       const { from, last, limit = EVENTS_DEFAULT, follow, valueBytesMax } = query;
       const wanted = { target: targetOf(call), from, last, valueBytesMax, view };
-      const areLines = acceptsLines(request);
+      const isRecording = request.headers.get("accept")?.includes(RECORDING_TYPE) === true;
+      const areLines = isRecording || acceptsLines(request);
+      checkValueAccess(call, isRecording, "a recorded history contains them");
+      if (isRecording && valueBytesMax !== undefined) {
+        refuse("valueBytesMax", `absent with accept: ${RECORDING_TYPE}`, `${valueBytesMax}`);
+      }
       if (from !== undefined && last !== undefined) {
         refuse("last", "absent when from is set", `${last}`);
       }
@@ -133,7 +139,7 @@ export const runReads: readonly Route[] = [
         refuse("follow", "false without accept: application/x-ndjson", "true");
       }
       if (areLines) {
-        return eventLines(node, { ...wanted, limit: query.limit, follow, request });
+        return eventLines(node, { ...wanted, limit: query.limit, follow, isRecording, request });
       }
       return { status: 200, body: await historyPage(node, { ...wanted, limit }) };
     },
@@ -157,16 +163,17 @@ function refuse(parameter: string, expected: string, found: string): never {
 }
 
 /**
- * Refuses to filter or group by attributes if values are hidden from the caller, because that would reveal them.
+ * Refuses a request that would reveal values that are hidden from the caller. Filtering or grouping by attributes does.
  *
  * @throws {RequestRefusedError}
  */
 function checkValueAccess(
   { view, caller }: Pick<RouteCall<unknown, unknown>, "view" | "caller">,
   usesValues: boolean,
+  reason = "the request uses attributes",
 ): void {
   if (!view.areHidden || !usesValues) return;
-  const expected = "a caller who may see values, because the request uses attributes";
+  const expected = `a caller who may see values, because ${reason}`;
   throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
 }
 

@@ -11,27 +11,40 @@ export const HEARTBEAT_MS = 15_000;
 
 const JSON_LINES = "application/x-ndjson";
 /** Not a query parameter: nodes of earlier versions refuse an unknown one, but ignore this. */
-const WANTS_HEARTBEAT = /application\/x-ndjson[^,]*;\s*heartbeat=true/;
+const WANTS_HEARTBEAT = /;\s*heartbeat=true/;
 
 /** Returns true if the client asks for JSON lines. */
 export function acceptsLines(request: Request): boolean {
   return request.headers.get("accept")?.includes(JSON_LINES) === true;
 }
 
-/**
- * Sends each item as a line of JSON, as fast as the client reads. A client that accepts
- * `application/x-ndjson; heartbeat=true` gets an empty line after each 15 s without an item.
- */
+/** Sends each item as a line of JSON; see `linesResponse`. */
 export function jsonLinesResponse<T>(
   request: Request,
   items: AsyncIterable<T>,
-  { limit = Number.POSITIVE_INFINITY, answerOf }: JsonLinesOptions<T>,
+  { limit, answerOf }: JsonLinesOptions<T>,
+): Response {
+  const lineOf = (item: T): string => JSON.stringify(answerOf(item));
+  return linesResponse(request, items, { type: JSON_LINES, limit, lineOf });
+}
+
+/**
+ * Sends each item as a line, as fast as the client reads. A client that adds `; heartbeat=true` to the
+ * type that it accepts gets an empty line after each 15 s without an item.
+ */
+export function linesResponse<T>(
+  request: Request,
+  items: AsyncIterable<T>,
+  { type, firstLine, limit = Number.POSITIVE_INFINITY, lineOf }: LinesOptions<T>,
 ): Response {
   const hasHeartbeat = WANTS_HEARTBEAT.test(request.headers.get("accept") ?? "");
   const iterator = items[Symbol.asyncIterator]();
   const encoder = new TextEncoder();
   let left = limit;
   const body = new ReadableStream<Uint8Array>({
+    start: (controller) => {
+      if (firstLine !== undefined) controller.enqueue(encoder.encode(`${firstLine}\n`));
+    },
     pull: async (controller) => {
       const beat = (): void => {
         // `desiredSize` is also 0 once the client has disconnected.
@@ -42,7 +55,7 @@ export function jsonLinesResponse<T>(
         clearInterval(timer);
       });
       if (next.done !== true) {
-        controller.enqueue(encoder.encode(`${JSON.stringify(answerOf(next.value))}\n`));
+        controller.enqueue(encoder.encode(`${lineOf(next.value)}\n`));
         left -= 1;
         if (left > 0) return;
       }
@@ -53,11 +66,19 @@ export function jsonLinesResponse<T>(
       await iterator.return?.();
     },
   });
-  return new Response(body, { headers: { "content-type": JSON_LINES, ...STREAMING_HEADERS } });
+  return new Response(body, { headers: { "content-type": type, ...STREAMING_HEADERS } });
 }
 
 interface JsonLinesOptions<T> {
   /** Number of items after which the response ends; undefined for all. */
   readonly limit: number | undefined;
   readonly answerOf: (item: T) => unknown;
+}
+
+interface LinesOptions<T> extends Pick<JsonLinesOptions<T>, "limit"> {
+  /** Media type of the response. */
+  readonly type: string;
+  /** Sent before the items. */
+  readonly firstLine?: string;
+  readonly lineOf: (item: T) => string;
 }

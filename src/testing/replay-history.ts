@@ -8,9 +8,15 @@ import { originalOf } from "../api/history-view.ts";
 import { describeValue } from "../api/options.ts";
 import { InvalidArgumentError, NonDeterminismError } from "../errors/index.ts";
 import type { ActiveRun } from "../machine/effects.ts";
-import { decodeCommand, encodeCommand, type RunStart, TIMEOUT_KEY } from "../model/command.ts";
+import { type RunStart, TIMEOUT_KEY } from "../model/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { PAYLOAD_BYTES_MAX } from "../model/limits.ts";
+import {
+  invalidHistory,
+  parseRecording,
+  RECORDING_HEADER,
+  recordedLine,
+} from "../model/recorded-history.ts";
 import { systemScheduler } from "../util/scheduler.ts";
 import { asActive, ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
@@ -146,15 +152,8 @@ function checkEnd(executor: RunExecutor, last: RunEvent): void {
   executor.close(type, last);
 }
 
-// A recorded history is a run's events as text, one per line, to be stored next to the tests that replay it.
-//
-// `run.history()` shows events in a readable form. A recording has the originals, byte for byte.
-
 /** The events of `run.history()`. */
 export type ShownHistory = AsyncIterable<HistoryEvent> | Iterable<HistoryEvent>;
-
-/** First line of a recording, with the version of its format. */
-const HEADER = "raftwork history 1";
 
 /**
  * Writes the history of a run as text.
@@ -166,17 +165,13 @@ const HEADER = "raftwork history 1";
  * ```
  */
 export async function recordHistory(history: ShownHistory): Promise<string> {
-  const lines = [HEADER];
-  for (const { machineTime, historyBytes, command } of await eventsOf(history)) {
-    const bytes = Buffer.from(encodeCommand(command)).toString("base64");
-    lines.push(`${machineTime} ${historyBytes} ${bytes}`);
-  }
+  const lines = [RECORDING_HEADER, ...(await eventsOf(history)).map(recordedLine)];
   return `${lines.join("\n")}\n`;
 }
 
 /** Returns the events of a recording or of `run.history()`. @throws {InvalidArgumentError} for anything else. */
 async function eventsOf(history: ShownHistory | string): Promise<RunEvent[]> {
-  if (typeof history === "string") return parse(history);
+  if (typeof history === "string") return checked(parseRecording(history));
   if (!isIterable(history))
     throw invalidHistory("the result of run.history()", describeValue(history));
   const events: RunEvent[] = [];
@@ -197,36 +192,6 @@ function isIterable(history: unknown): boolean {
   );
 }
 
-/** Parses a recording. Tolerates what editors may add: a byte-order mark, blank lines, indentation and other line endings. */
-function parse(text: string): RunEvent[] {
-  const [header, ...lines] = text
-    .split(/\r*\n|\r/)
-    .map((line, at) => ({ fields: line.trim().split(/\s+/), number: at + 1 }))
-    .filter(({ fields }) => fields[0] !== "");
-  const found = header?.fields.join(" ") ?? "";
-  if (found !== HEADER) {
-    const cause = found.includes("\0") ? "UTF-16 that was read as UTF-8" : describeValue(found);
-    throw invalidHistory(JSON.stringify(HEADER), cause);
-  }
-  return checked(lines.map(eventOf));
-}
-
-function eventOf({ fields, number }: { fields: string[]; number: number }, seq: number): RunEvent {
-  const [time, size, bytes = ""] = fields;
-  const [machineTime, historyBytes] = [Number(time), Number(size)];
-  if (!Number.isSafeInteger(machineTime) || !Number.isSafeInteger(historyBytes)) {
-    throw invalidHistory(
-      `line ${number} to begin with two numbers`,
-      describeValue(fields.join(" ")),
-    );
-  }
-  const command = decodeCommand(new Uint8Array(Buffer.from(bytes, "base64")), {
-    group: 0,
-    index: seq,
-  });
-  return { seq, machineTime, historyBytes, command };
-}
-
 function checked(events: RunEvent[]): RunEvent[] {
   if (events[0]?.command.type !== "RunStart") {
     throw invalidHistory(
@@ -235,8 +200,4 @@ function checked(events: RunEvent[]): RunEvent[] {
     );
   }
   return events;
-}
-
-function invalidHistory(expected: string, found: string): InvalidArgumentError {
-  return new InvalidArgumentError({ field: "the history", expected, found });
 }

@@ -298,3 +298,13 @@ test("a non-loopback host is accepted with tokens and a TLS proxy", () => {
   const options = { host: "0.0.0.0", auth: { tokensFile }, tls: "terminatedElsewhere" } as const;
   expect(checkServeOptions(options)).toMatchObject(options);
 });
+
+test("a recorded history is refused to a role from which values are hidden", async () => {
+  await served.runtime.startWorkflow(waits, undefined, { workflowId: "recorded" });
+  const statusAs = async (role: Role): Promise<number> => {
+    const headers = { ...bearer(role), accept: "text/x-raftwork-history" };
+    return (await served.get("/runs/recorded/history", headers)).status;
+  };
+  expect(await statusAs("read")).toBe(403);
+  expect(await statusAs("admin")).toBe(200);
+});

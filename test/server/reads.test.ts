@@ -1,8 +1,10 @@
 /** Goal: the HTTP API reports runs as the runtime does. Method: HTTP requests to a real node; every response must match its schema. */
 import { defineWorkflow, query, signal } from "raftwork";
 import type { HistoryAnswer, RunAnswer, RunsAnswer, WorkflowsAnswer } from "raftwork/server";
+import { recordHistory } from "raftwork/testing";
 import * as v from "valibot";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { parseRecording } from "../../src/model/recorded-history.ts";
 import * as schemas from "../../src/server/answer-schemas.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { openServed, type Served } from "./support/served.ts";
@@ -136,6 +138,17 @@ test.each([
   const accept = "application/x-ndjson";
   const { text } = await served.get(`/runs/order%2Fcompletes/history?${query}`, { accept });
   expect(indexesIn(text)).toEqual(expected);
+});
+
+test("a history is returned as recordHistory writes it, whole or in part", async () => {
+  const recorded = await recordHistory(served.runtime.getRun("order/completes").history());
+  const accept = "text/x-raftwork-history";
+  const path = "/runs/order%2Fcompletes/history";
+  const whole = await served.get(`${path}?follow=true`, { accept });
+  expect([whole.headers.get("content-type"), whole.text]).toEqual([accept, recorded]);
+  const part = await served.get(`${path}?from=1&limit=2`, { accept });
+  expect(parseRecording(part.text, 1)).toEqual(parseRecording(recorded).slice(1, 3));
+  expect((await served.get(`${path}?valueBytesMax=9`, { accept })).status).toBe(400);
 });
 
 test("a result is a value, an error, or still pending", async () => {
