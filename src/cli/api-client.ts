@@ -126,6 +126,17 @@ export class ApiClient {
     return (text === "" ? undefined : JSON.parse(text)) as T;
   }
 
+  /** Returns a response of the media type `accept` as text. @throws {CommandError} */
+  async text(path: string, query: Parameters, accept: string): Promise<string> {
+    const response = await this.#send(path, { query, accept });
+    const text = await response.text().catch((error: unknown) => {
+      throw new BrokenAnswerError(error);
+    });
+    if (response.headers.get("content-type")?.startsWith(accept) === true) return text;
+    const message = "This node runs an older version that does not support the command";
+    throw new CommandError(message, EXIT.refused);
+  }
+
   /** Yields each line of a streamed response, parsed as JSON. @throws {CommandError} */
   async *lines<T>(path: string, query: Parameters): AsyncGenerator<T, void, undefined> {
     const accept = "application/x-ndjson; heartbeat=true";
@@ -256,7 +267,7 @@ function urlOf(base: URL, path: string, query: Parameters = {}): URL {
 
 async function checkResponse(response: Response, hasConsistencyFlag: boolean): Promise<Response> {
   const type = response.headers.get("content-type") ?? "";
-  if (response.ok && (response.status === 204 || /json/.test(type))) return response;
+  if (response.ok && (response.status === 204 || /json|x-raftwork/.test(type))) return response;
   if (!type.startsWith("application/problem+json")) {
     await response.body?.cancel();
     throw foreignAnswer(response);
