@@ -4,7 +4,11 @@ import type { GraphOptions } from "../api/graph.ts";
 import { oneOf, optionsObject } from "../api/options.ts";
 import { InvalidArgumentError, UnknownGraphNodeError } from "../errors/index.ts";
 import { assertWellFormed } from "../model/names.ts";
-import { checkStepOptions, STEP_OPTIONS } from "../workflow/execution/step-options.ts";
+import {
+  checkStepOptions,
+  constantOptions,
+  STEP_OPTIONS,
+} from "../workflow/execution/step-options.ts";
 import type { GraphState } from "./graph-state.ts";
 import { checkIn, type NextRules } from "./outcome.ts";
 import { refuse } from "./refuse.ts";
@@ -158,7 +162,7 @@ export function nodeOf(input: unknown, field: string): AnyGraphNode {
   return {
     ...functions,
     concurrency,
-    stepOptions: withNonRetryableErrors(stepOptions),
+    stepOptions: constantOptions(withNonRetryableErrors(stepOptions)),
     warnings: warningsOf(node, field, body),
   } as AnyGraphNode;
 }

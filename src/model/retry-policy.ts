@@ -117,9 +117,10 @@ export function resolveRetryPolicy(
     throw new InvalidArgumentError({ field: `${field} key`, expected, found: JSON.stringify(key) });
   }
   const checked = policy ?? {};
-  const intervals = resolveIntervals(checked, field);
+  const { initialIntervalMs, maximumIntervalMs } = resolveIntervals(checked, field);
   return Object.freeze({
-    ...intervals,
+    initialIntervalMs,
+    maximumIntervalMs,
     maximumAttempts: attemptsOf(checked.maximumAttempts ?? 10, `${field}.maximumAttempts`),
     backoffCoefficient: coefficientOf(
       checked.backoffCoefficient ?? 2,

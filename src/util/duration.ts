@@ -89,6 +89,8 @@ function wholeMs(milliseconds: number, input: unknown, field: string): number {
       found: shown(input),
     });
   }
+  // Also turns -0 into 0.
+  if (Number.isInteger(milliseconds)) return Math.max(0, milliseconds);
   // 1.1 s is 1100.0000000000002 ms in floating point. Without this, rounding up would add 1 ms.
   return Math.max(0, Math.ceil(Number(milliseconds.toFixed(6))));
 }

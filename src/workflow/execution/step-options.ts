@@ -4,6 +4,7 @@ import { describeValue, oneOf, optionsObject } from "../../api/options.ts";
 import { checkStepQueues } from "../../api/queue.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { assertWellFormed } from "../../model/names.ts";
+import { setField } from "../../model/payload-walk.ts";
 import { type ResolvedRetryPolicy, resolveRetryPolicy } from "../../model/retry-policy.ts";
 import { type Duration, parseDuration, parseTimeLeft } from "../../util/duration.ts";
 import type { RunOn, StepWork } from "./operation.ts";
@@ -24,15 +25,25 @@ const KEYS = {
 /** Names of all options of a step. */
 export const STEP_OPTIONS: readonly string[] = KEYS.known;
 
+const DEFAULT_POLICY: ResolvedRetryPolicy = resolveRetryPolicy(undefined, "retry");
 const ONCE: ResolvedRetryPolicy = resolveRetryPolicy({ maximumAttempts: 1 }, "retry");
 
 type Settings = Omit<StepWork, "type" | "fn">;
+
+const constants = new WeakSet<StepOptions>();
+
+/** Marks options that nobody will change, so that each definition validates them once. */
+export function constantOptions(options: StepOptions): StepOptions {
+  constants.add(options);
+  return options;
+}
 
 /** Builds the work of steps, with the defaults of one definition. */
 export class StepOptionsReader {
   readonly #defaults: StepOptions | undefined;
   /** Cached settings for steps without options, which is most of them. */
   #defaultSettings: Settings | null = null;
+  readonly #constantSettings = new WeakMap<StepOptions, Settings>();
 
   constructor(defaults: StepOptions | undefined) {
     this.#defaults = defaults;
@@ -51,11 +62,15 @@ export class StepOptionsReader {
       this.#defaultSettings ??= settingsOf(this.#defaults ?? {}, "stepDefaults");
       return workOf(fn, this.#defaultSettings);
     }
+    const known = this.#constantSettings.get(options);
+    if (known !== undefined) return workOf(fn, known);
     const field = `${call}: options`;
     const given = optionsObject(field, options, KEYS);
     const semantics = given.semantics ?? this.#defaults?.semantics;
     refuseRetry({ semantics, retry: given.retry }, field);
-    return workOf(fn, settingsOf(withDefaults(given, this.#defaults), field));
+    const settings = settingsOf(withDefaults(given, this.#defaults), field);
+    if (constants.has(options)) this.#constantSettings.set(options, settings);
+    return workOf(fn, settings);
   }
 }
 
@@ -85,7 +100,7 @@ function settingsOf(options: StepOptions, field: string): Settings {
   const semantics = oneOf(`${field}.semantics`, options.semantics, ["atLeastOnce", "atMostOnce"]);
   const isAtMostOnce = semantics === "atMostOnce";
   return {
-    policy: isAtMostOnce ? ONCE : resolveRetryPolicy(retry, `${field}.retry`),
+    policy: isAtMostOnce ? ONCE : policyOf(retry, field),
     timeoutMs: timeLeftOf(timeout, `${field}.timeout`),
     totalTimeoutMs: timeLeftOf(totalTimeout, `${field}.totalTimeout`),
     heartbeatTimeoutMs:
@@ -97,6 +112,10 @@ function settingsOf(options: StepOptions, field: string): Settings {
     queues: checkStepQueues(options.queue, `${field}.queue`),
     priority: priorityOf(options.priority, `${field}.priority`),
   };
+}
+
+function policyOf(retry: StepOptions["retry"], field: string): ResolvedRetryPolicy {
+  return retry === undefined ? DEFAULT_POLICY : resolveRetryPolicy(retry, `${field}.retry`);
 }
 
 /** Copies field by field, because a spread costs more than the rest of a step's call. */
@@ -129,15 +148,21 @@ function timeLeftOf(value: Duration | undefined, field: string): number | null {
 /** Fills in missing options from the definition's defaults, also within `retry`. */
 function withDefaults(given: StepOptions, defaults: StepOptions | undefined): StepOptions {
   if (defaults === undefined) return given;
-  const merged = { ...defaults, ...withoutUndefined(given) };
+  const merged = withDefined(defaults, given);
   // A `retry` that is not an object is refused later, with the field's name.
-  if (typeof (given.retry ?? {}) !== "object") return merged;
-  return { ...merged, retry: { ...defaults.retry, ...withoutUndefined(given.retry) } };
+  if (typeof given.retry === "object") {
+    merged.retry = withDefined(defaults.retry, given.retry);
+  }
+  return merged;
 }
 
-function withoutUndefined<T extends object>(options: T | undefined): Partial<T> {
-  const entries = Object.entries(options ?? {}).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(entries) as Partial<T>;
+/** Returns a copy of `base` with the fields of `more` that are not undefined. */
+function withDefined<T extends object>(base: T | undefined, more: T | null): T {
+  const merged = Object.assign({}, base) as Record<string, unknown>;
+  for (const [key, value] of Object.entries(more ?? {})) {
+    if (value !== undefined) setField(merged, key, value);
+  }
+  return merged as T;
 }
 
 /** Prefix of the label that every node has implicitly: `node:` and its id. */
