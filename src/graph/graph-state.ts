@@ -3,7 +3,7 @@ import { EventEmitter, once } from "node:events";
 import { isDeepStrictEqual } from "node:util";
 import type { GraphConflict } from "../api/graph.ts";
 import { decodePayload, encodePayload } from "../model/payload-codec.ts";
-import { NOT_PLAIN, plainCopy } from "../model/payload-walk.ts";
+import { NOT_PLAIN, plainCopy, setField } from "../model/payload-walk.ts";
 import type { Reducer } from "./graph-plan.ts";
 import type { Outcome } from "./outcome.ts";
 
@@ -13,8 +13,9 @@ const NO_LIMIT = Number.MAX_SAFE_INTEGER;
 /** One state and its versions. */
 export class GraphState {
   readonly #reducers: ReadonlyMap<string, Reducer>;
-  readonly #writes = new Writes();
-  readonly #events = new EventEmitter().setMaxListeners(0);
+  #writes = new Writes();
+  /** Created by the first wait. */
+  #events: EventEmitter | null = null;
   #value: unknown;
   #version = 0;
   #conflicts: readonly GraphConflict[] = [];
@@ -47,26 +48,28 @@ export class GraphState {
 
   /** Waits for the next change. Rejects when the signal is aborted. */
   async changed(signal: AbortSignal): Promise<void> {
+    this.#events ??= new EventEmitter().setMaxListeners(0);
     await once(this.#events, "changed", { signal });
   }
 
   /** Clears the write history. Called when no node works on an older version any more. */
   settled(): void {
-    this.#writes.clear();
+    this.#writes = new Writes();
   }
 
   /** Applies the changes of a node. */
   apply(nodeName: string, { seen, changes = [], written = [] }: Outcome): void {
     if (changes.length === 0 && written.length === 0) return;
     const version = this.#version + 1;
-    for (const change of changes) this.#apply(change, { nodeName, seen, version });
-    for (const [key, value] of written) this.#write(key, value, { nodeName, seen, version });
+    const by = { nodeName, seen, version };
+    for (const change of changes) this.#apply(change, by);
+    for (const entry of written) this.#write(entry[0], entry[1], by);
     this.#version = version;
-    this.#events.emit("changed");
+    this.#events?.emit("changed");
   }
 
   #apply(change: Change, { nodeName, seen, version }: Writing): void {
-    const [path] = change;
+    const path = change[0];
     if (this.#writes.isNewerThan(seen, path)) {
       const conflict = { nodeName, path: path.join(".") };
       this.#conflicts = [...this.#conflicts, conflict].slice(-CONFLICTS_MAX);
@@ -136,23 +139,20 @@ export function difference(
 }
 
 /** Returns the state with a change applied. Objects along the path are copied; the rest is shared. */
-function changed(state: unknown, change: Change): unknown {
-  const [path] = change;
-  const [key, ...rest] = path;
+function changed(state: unknown, change: Change, depth = 0): unknown {
+  const path = change[0];
+  const key = path[depth];
   if (key === undefined) return change[1];
   const isRemoval = change.length === 1;
+  const isLast = depth === path.length - 1;
   const inner = isPlain(state) && Object.hasOwn(state, key) ? state[key] : undefined;
   // If another node has removed the parent key meanwhile, there is nothing left to remove.
-  if (isRemoval && rest.length > 0 && !isPlain(inner)) return state;
+  if (isRemoval && !isLast && !isPlain(inner)) return state;
   const copy: Record<string, unknown> = isPlain(state) ? { ...state } : {};
-  if (isRemoval && rest.length === 0) {
-    delete copy[key];
-    return copy;
-  }
-  const value = changed(inner, isRemoval ? [rest] : [rest, change[1]]);
-  // Assigning to the key `__proto__` would change the prototype.
-  const property = { value, enumerable: true, writable: true, configurable: true };
-  return Object.defineProperty(copy, key, property);
+  if (isRemoval && isLast) delete copy[key];
+  else if (Object.hasOwn(copy, key)) copy[key] = changed(inner, change, depth + 1);
+  else setField(copy, key, changed(inner, change, depth + 1));
+  return copy;
 }
 
 /** Returns true for an object literal or an object without a prototype. */
@@ -166,41 +166,37 @@ export function isPlain(value: unknown): value is Plain {
 function frozen<T>(value: T): T {
   if (!(isPlain(value) || Array.isArray(value)) || Object.isFrozen(value)) return value;
   Object.freeze(value);
-  for (const part of Object.values(value)) frozen(part);
+  for (const part of Object.values(value)) if (typeof part === "object") frozen(part);
   return value;
 }
 
-/** Tracks when each path was last written, to detect concurrent nodes that changed the same one. */
+/** Tracks when each path was last written, to detect concurrent nodes that changed the same one. A tree with a node for each key. */
 class Writes {
   /** Version at which exactly this path was written. */
-  readonly #at = new Map<string, number>();
+  #at = 0;
   /** Version at which a descendant of this path was last written. */
-  readonly #below = new Map<string, number>();
+  #below = 0;
+  #children: Map<string, Writes> | null = null;
 
   /** Whether the path, an ancestor or a descendant was written after version `seen`. */
-  isNewerThan(seen: number, path: readonly string[]): boolean {
-    const inside = (this.#below.get(keyOf(path)) ?? 0) > seen;
-    return inside || prefixes(path).some((key) => (this.#at.get(key) ?? 0) > seen);
+  isNewerThan(seen: number, path: readonly string[], depth = 0): boolean {
+    if (this.#at > seen) return true;
+    const key = path[depth];
+    if (key === undefined) return this.#below > seen;
+    return this.#children?.get(key)?.isNewerThan(seen, path, depth + 1) ?? false;
   }
 
   /** Records that a path was written in this version of the state. */
-  add(path: readonly string[], version: number): void {
-    this.#at.set(keyOf(path), version);
-    for (const key of prefixes(path).slice(0, -1)) this.#below.set(key, version);
+  add(path: readonly string[], version: number, depth = 0): void {
+    const key = path[depth];
+    if (key === undefined) {
+      this.#at = version;
+      return;
+    }
+    this.#below = version;
+    this.#children ??= new Map();
+    const child = this.#children.get(key) ?? new Writes();
+    this.#children.set(key, child);
+    child.add(path, version, depth + 1);
   }
-
-  /** Clears all records. */
-  clear(): void {
-    this.#at.clear();
-    this.#below.clear();
-  }
-}
-
-function keyOf(path: readonly string[]): string {
-  return JSON.stringify(path);
-}
-
-/** Returns the keys of the root, of each ancestor, and of the path itself. */
-function prefixes(path: readonly string[]): string[] {
-  return Array.from({ length: path.length + 1 }, (_, length) => keyOf(path.slice(0, length)));
 }

@@ -273,9 +273,8 @@ export class Interpreter {
     const node = this.#plan.nodeOf(nodeName);
     item.state = "running";
     item.since = this.#ctx.now();
-    const { id, previous, since: startedAt } = item;
-    const execution = { id, nodeName, previousNodeName: previous, startedAt };
-    countEdge(this.#edges, previous ?? "", nodeName);
+    const { id, previous: previousNodeName, since: startedAt } = item;
+    countEdge(this.#edges, previousNodeName ?? "", nodeName);
     const toUndo = node?.compensate === undefined ? 0 : 1;
     this.#running += 1;
     this.#runningToUndo += toUndo;
@@ -288,7 +287,9 @@ export class Interpreter {
       const { data } = outcome;
       const endedAt = this.#ctx.now();
       this.#executed.push(
-        data === undefined ? { ...execution, endedAt } : { ...execution, endedAt, data },
+        data === undefined
+          ? { id, nodeName, previousNodeName, startedAt, endedAt }
+          : { id, nodeName, previousNodeName, startedAt, endedAt, data },
       );
       if (this.#host.countEvent("graphNodeCompleted")) {
         const result = { durationMs: endedAt - item.since, data: copyForListener(data) };
@@ -313,7 +314,6 @@ export class Interpreter {
     const { executionsMax } = this.#plan;
     this.#startedCount += 1;
     if (this.#startedCount > executionsMax) throw new GraphLimitError({ executionsMax, nodeName });
-    const { workflowId } = this.#ctx;
     if (node === undefined) throw new UnknownGraphNodeError({ nodeName, known: [] });
     const calls = callsOf(item, this.#start.metadata);
     const { execute, flow, gate } = node;
@@ -333,12 +333,13 @@ export class Interpreter {
       item.since = this.#ctx.now();
     }
     this.#recordStart(item);
+    calls["workflowId"] = this.#ctx.workflowId;
     return this.#ctx.step<Outcome>(
       nodeName,
       async (step) => {
         // Use the latest state known here, because the step may have waited a long time.
         const before = this.#before(nodeName);
-        const ctx = withCalls(step, { ...calls, workflowId }, (key) => {
+        const ctx = withCalls(step, calls, (key) => {
           if (isPlain(before.state) && Object.hasOwn(before.state, key)) {
             this.#warnOfContext(step, { nodeName, key });
           }
@@ -370,7 +371,7 @@ export class Interpreter {
     // A name that is too long would fail the node only where the limit is set.
     const name =
       nameProblem(full) === null ? full : createHash("sha256").update(full).digest("hex");
-    return { ...stepOptions, queue: { name, concurrency } };
+    return Object.assign({}, stepOptions, { queue: { name, concurrency } });
   }
 
   /** Warns once per run of a node written as `execute(state)`. Its parameters cannot show that: `execute(ctx)` is valid. */
@@ -673,14 +674,16 @@ class ReadyItems {
   add(item: Item): void {
     const queue = this.#queueOf(item.next.nodeName);
     const { items } = queue;
-    let [low, high] = [0, items.length];
+    let low = 0;
+    let high = items.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       const other = items[middle];
       if (other !== undefined && isBefore(other, item)) low = middle + 1;
       else high = middle;
     }
-    items.splice(low, 0, item);
+    if (low === items.length) items.push(item);
+    else items.splice(low, 0, item);
     queue.refusedAt = -1;
   }
 
@@ -703,7 +706,8 @@ class ReadyItems {
       }
     }
     if (best === null) return null;
-    best.line.items.splice(best.at, 1);
+    if (best.at === 0) best.line.items.shift();
+    else best.line.items.splice(best.at, 1);
     best.line.running += 1;
     this.#running += 1;
     return best.item;
@@ -725,7 +729,8 @@ class ReadyItems {
 }
 
 function isBefore(one: Item, other: Item): boolean {
-  const [mine, its] = [one.next.priority ?? 0, other.next.priority ?? 0];
+  const mine = one.next.priority ?? 0;
+  const its = other.next.priority ?? 0;
   return mine === its ? one.age < other.age : mine > its;
 }
 

@@ -13,37 +13,57 @@ type Calls = Readonly<Record<string, unknown>>;
 type AnyFunction = (...args: unknown[]) => unknown;
 
 /** Returns the members that every graph node's context has. */
-export function callsOf(item: Item, metadata: Readonly<Record<string, string>>): Calls {
+export function callsOf(
+  item: Item,
+  metadata: Readonly<Record<string, string>>,
+): Record<string, unknown> {
   return {
     nodeName: item.next.nodeName,
     previousNodeName: item.previous,
     metadata,
-    next: (nodeName: string, config?: unknown, options: object = {}) => ({
-      ...options,
-      nodeName,
-      config,
-    }),
+    next,
   };
+}
+
+function next(nodeName: string, config?: unknown, options?: object): object {
+  return Object.assign({}, options, { nodeName, config });
 }
 
 /** Returns the context extended with `calls`. Contexts of inner scopes are extended too. `onMissing` gets each unknown name that is read. */
 export function withCalls(ctx: object, calls: Calls, onMissing?: (name: string) => void): object {
-  return new Proxy(calls, {
-    has: (_calls, name) => Reflect.has(calls, name) || Reflect.has(ctx, name),
-    get: (_calls, name) => {
-      if (Object.hasOwn(calls, name)) return Reflect.get(calls, name);
-      const value: unknown = Reflect.get(ctx, name, ctx);
-      if (value === undefined && typeof name === "string" && !(name in ctx)) onMissing?.(name);
-      if (typeof value !== "function") return value;
-      // Methods of a class with private fields need the original object as `this`.
-      return (...args: unknown[]): unknown =>
-        Reflect.apply(
-          value,
-          ctx,
-          args.map((one) => withInnerCalls(one, ctx, calls)),
-        );
-    },
-  });
+  return new Proxy(calls, new ContextHandler(ctx, onMissing));
+}
+
+class ContextHandler implements ProxyHandler<Calls> {
+  readonly #ctx: object;
+  readonly #onMissing: ((name: string) => void) | undefined;
+
+  constructor(ctx: object, onMissing: ((name: string) => void) | undefined) {
+    this.#ctx = ctx;
+    this.#onMissing = onMissing;
+  }
+
+  has(calls: Calls, name: string | symbol): boolean {
+    return Reflect.has(calls, name) || Reflect.has(this.#ctx, name);
+  }
+
+  get(calls: Calls, name: string | symbol): unknown {
+    if (Object.hasOwn(calls, name)) return Reflect.get(calls, name);
+    const ctx = this.#ctx;
+    const value: unknown = Reflect.get(ctx, name, ctx);
+    if (value === undefined && typeof name === "string" && !(name in ctx)) this.#onMissing?.(name);
+    return typeof value === "function" ? bound(value as AnyFunction, ctx, calls) : value;
+  }
+}
+
+/** Methods of a class with private fields need the original object as `this`. */
+function bound(method: AnyFunction, ctx: object, calls: Calls): AnyFunction {
+  return (...args) =>
+    Reflect.apply(
+      method,
+      ctx,
+      args.map((one) => withInnerCalls(one, ctx, calls)),
+    );
 }
 
 /** Wraps a callback, such as that of `ctx.scope`, so that a context of the same kind passed to it is extended too. */

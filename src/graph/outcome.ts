@@ -50,28 +50,35 @@ interface ReturnedNode {
   readonly data?: unknown;
 }
 
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
+
+const RESULT_KEYS = { known: ["globalState", "update", "nextNodes", "data"] };
+const NEXT_KEYS = { known: ["nodeName", "config", "delay", "priority", "idempotencyKey"] };
+const NONE: readonly never[] = [];
+
 /**
  * Builds the outcome from a node's return value.
  * @throws {UnknownGraphNodeError} @throws {InvalidArgumentError} naming the invalid part.
  */
 export function outcomeOf(returned: unknown, before: Before): Outcome {
-  const result = optionsObject("the result of a graph node", (returned ?? {}) as ReturnedNode, {
-    known: ["globalState", "update", "nextNodes", "data"],
-  });
+  const result = optionsObject(
+    "the result of a graph node",
+    (returned ?? {}) as ReturnedNode,
+    RESULT_KEYS,
+  );
   const { globalState, update, nextNodes, data } = result;
   if (update !== undefined && !(isPlain(update) && isPlain(before.state))) {
     refuse("the result of a graph node: update", "an object, and a state that is one", update);
   }
-  const changes = globalState === undefined ? [] : difference(before.state, globalState);
-  const written = Object.entries(update ?? {});
+  const outcome: Writable<Outcome> = { seen: before.version };
+  const changes = globalState === undefined ? NONE : difference(before.state, globalState);
+  if (changes.length > 0) outcome.changes = changes;
+  const written = update === undefined ? NONE : Object.entries(update);
+  if (written.length > 0) outcome.written = written;
   const next = nextItems(nextNodes, before.rules);
-  return {
-    seen: before.version,
-    ...(changes.length === 0 ? {} : { changes }),
-    ...(written.length === 0 ? {} : { written }),
-    ...(next.length === 0 ? {} : { next }),
-    ...(data === undefined ? {} : { data }),
-  };
+  if (next.length > 0) outcome.next = next;
+  if (data !== undefined) outcome.data = data;
+  return outcome;
 }
 
 /**
@@ -81,19 +88,20 @@ export function outcomeOf(returned: unknown, before: Before): Outcome {
 export function nextItems(input: unknown, rules: NextRules, field = "nextNodes"): NextItem[] {
   if (input === undefined) return [];
   if (!Array.isArray(input)) refuse(field, "an array", input);
-  return Array.from(input as readonly unknown[], (one, at) =>
-    nextItem(one, `${field}[${at}]`, rules),
-  ).filter((item) => item !== null);
+  const items: NextItem[] = [];
+  for (let at = 0; at < input.length; at += 1) {
+    const item = nextItem(input[at], `${field}[${at}]`, rules);
+    if (item !== null) items.push(item);
+  }
+  return items;
 }
 
 /** Returns null for a join that is named by one of its own nodes, because it starts automatically. */
 function nextItem(input: unknown, field: string, rules: NextRules): NextItem | null {
-  const item = optionsObject(field, input as Record<string, unknown>, {
-    known: ["nodeName", "config", "delay", "priority", "idempotencyKey"],
-  });
-  const { nodeName, config, delay, priority = 0, idempotencyKey } = item;
+  const given = optionsObject(field, input as Record<string, unknown>, NEXT_KEYS);
+  const { nodeName, config, delay, priority = 0, idempotencyKey } = given;
   if (typeof nodeName !== "string") refuse(`${field}.nodeName`, "a name", nodeName);
-  const facts = rules.check(nodeName);
+  const { isGated } = rules.check(nodeName);
   if (typeof priority !== "number" || !Number.isFinite(priority)) {
     refuse(`${field}.priority`, "a number", priority);
   }
@@ -101,14 +109,16 @@ function nextItem(input: unknown, field: string, rules: NextRules): NextItem | n
     assertWellFormed(idempotencyKey as string, `${field}.idempotencyKey`);
   }
   const delayMs = delay === undefined ? 0 : parseTimeLeft(delay as Duration, `${field}.delay`);
-  const options = {
-    ...(config === undefined ? {} : { config }),
-    ...(delayMs === 0 ? {} : { delayMs }),
-    ...(priority === 0 ? {} : { priority }),
-    ...(idempotencyKey === undefined ? {} : { idempotencyKey: idempotencyKey as string }),
-  };
-  if (!rules.isJoin(nodeName)) return { nodeName, ...options, ...facts };
-  const [option] = Object.keys(options);
+  const item: Writable<NextItem> = { nodeName };
+  if (config !== undefined) item.config = config;
+  if (delayMs !== 0) item.delayMs = delayMs;
+  if (priority !== 0) item.priority = priority;
+  if (idempotencyKey !== undefined) item.idempotencyKey = idempotencyKey as string;
+  if (!rules.isJoin(nodeName)) {
+    if (isGated) item.isGated = true;
+    return item;
+  }
+  const [, option] = Object.keys(item);
   if (option === undefined) return null;
   const expected = `no ${option}: ${JSON.stringify(nodeName)} joins this node, and begins by itself`;
   return refuse(field, expected, input);

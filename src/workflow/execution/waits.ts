@@ -175,14 +175,15 @@ export class Conditions {
   /** Returns the pending conditions. */
   openWaits(): Operation[] {
     const operations = this.#waiting.map(({ operation }) => operation);
-    return operations.filter(({ isSettled }) => !isSettled);
+    return operations.filter((operation) => !operation.isSettled);
   }
 
   /** Removes and returns the first condition that holds or throws; null if there is none. */
   judge(): JudgedCondition | null {
     if (this.#waiting.length === 0) return null;
     // Skip those that timed out or were cancelled.
-    this.#waiting = this.#waiting.filter(({ operation }) => !operation.isSettled);
+    if (this.#waiting.some(isSettled))
+      this.#waiting = this.#waiting.filter((one) => !isSettled(one));
     for (const condition of this.#waiting) {
       const answer = evaluatePredicate(condition.predicate);
       if (answer.type === "open") continue;
@@ -195,6 +196,10 @@ export class Conditions {
   clear(): void {
     this.#waiting = [];
   }
+}
+
+function isSettled({ operation }: Condition): boolean {
+  return operation.isSettled;
 }
 
 /** Resolves or rejects the condition's operation. */
