@@ -27,6 +27,7 @@ import { parseHistoryKey, parseOperationStateKey, type RunName } from "../model/
 import type { StateRow } from "../model/state-reader.ts";
 import { invariant } from "../util/assert.ts";
 import { ChurnMap, ChurnSet } from "../util/churn-map.ts";
+import { latin1Of } from "../util/slab.ts";
 import type { ActiveRun, PendingOperation } from "./effects.ts";
 import { Queues } from "./queues.ts";
 
@@ -103,7 +104,7 @@ export class MachineRun implements ActiveRun, TailOwner {
     if (run.forkedTo !== undefined) this.forked(run.forkedTo);
     // One character per byte takes a sixth of the memory of a typed array. Built in one call, because a concatenated string stays in
     // pieces.
-    this.#runId = String.fromCharCode(...run.runId);
+    this.#runId = latin1Of(run.runId, 0, run.runId.length);
   }
 
   /** Updates the run count of its definition when the run starts or ends. */

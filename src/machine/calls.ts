@@ -141,7 +141,7 @@ function terminate(
   entry: Entry<TerminateCall>,
   changes: BatchChanges,
 ): CallOutcome {
-  endRun(run, { ...entry, status: "terminated" }, changes);
+  endRun(run, entry, "terminated", changes);
   return "done";
 }
 

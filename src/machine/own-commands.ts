@@ -113,7 +113,7 @@ export function applyToRun(
       // Only apply writes these events; they are never proposed.
       return NOT_PENDING;
     case "Terminate":
-      endRun(run, { ...entry, status: "terminated" }, changes);
+      endRun(run, entry, "terminated", changes);
       return APPLIED;
     case "RunComplete":
     case "RunFail":
@@ -157,7 +157,7 @@ function fireTimer(
   const isDue = isTimerDue(run, key, changes.machineTime) && run.pending(key)?.place === undefined;
   if (!isDue) return NOT_PENDING;
   if (key === TIMEOUT_KEY) {
-    endRun(run, { ...entry, status: "timedOut" }, changes);
+    endRun(run, entry, "timedOut", changes);
     return APPLIED;
   }
   appendEvent(run, entry, changes);
@@ -196,7 +196,7 @@ function endByFunction(
     return NOT_REACHED;
   }
   const status = command.type === "RunComplete" ? "completed" : (command.kind ?? "failed");
-  endRun(run, { ...entry, status }, changes);
+  endRun(run, entry, status, changes);
   return APPLIED;
 }
 
@@ -221,7 +221,7 @@ function continueAsNew(
   const carried = carriedEvents(run, command, changes);
   const paused = run.pauseSeq === null ? null : eventAt(run, run.pauseSeq, changes);
   const parent = run.is("changedParent") ? parentOf(run, changes) : command.start.parent;
-  endRun(run, { ...entry, status: "continuedAsNew" }, changes);
+  endRun(run, entry, "continuedAsNew", changes);
   const { chainFrom = runNumber, ...head } = readHead(changes, workflowId);
   // Use the current attributes, which the leader may not have seen when it proposed.
   const attributes = attributesOf(changes, run);

@@ -23,7 +23,8 @@ const PACKED_AGE_MS_MAX = 500;
 /** Ends a run: writes its last event, record and index keys, and removes its pending operations. */
 export function endRun(
   run: MachineRun,
-  { status, ...entry }: Entry & { status: Exclude<RunStatusName, "running"> },
+  entry: Entry,
+  status: Exclude<RunStatusName, "running">,
   changes: BatchChanges,
 ): void {
   const event = recordEvent(run, entry, changes);
@@ -35,14 +36,8 @@ export function endRun(
   const isPacked = isShort(run, closedAt);
   if (isPacked) pack(run, changes);
   else spill(run, changes);
-  const record = {
-    ...runningRecord(run),
-    status,
-    closedAt,
-    endSeq: event.seq,
-    historyBytes,
-    isPacked,
-  };
+  const ended = { status, closedAt, endSeq: event.seq, historyBytes, isPacked };
+  const record = Object.assign(runningRecord(run), ended);
   changes.putReadable(runKey(run), encodeRunRecord(record));
   changes.remove(statusKey(run, { status: "running", startedAt }));
   changes.put(statusKey(run, { status, startedAt }), NO_VALUE);

@@ -52,8 +52,14 @@ export function applyStart(entry: Entry<RunStart>, changes: BatchChanges): Comma
   if (isRetry) forgetRequest(entry.command, changes);
   const { machineTime } = changes;
   const { outcome, runNumber, workflowId: foundId } = result;
-  const found = { outcome, runNumber, workflowId: foundId };
-  const record: RequestRecord = { machineTime, kind: "start", status: null, ...found };
+  const record: RequestRecord = {
+    machineTime,
+    kind: "start",
+    status: null,
+    outcome,
+    runNumber,
+    workflowId: foundId,
+  };
   putRequest({ workflowId, requestId }, record, changes);
   return result;
 }
@@ -175,7 +181,7 @@ function replace(workflowId: string, changes: BatchChanges): void {
   invariant(run !== undefined, () => `${workflowId} has no active run to replace`);
   const reason = "replaced by a new run of the same workflow id";
   const command: TerminateRun = { type: "Terminate", workflowId, runId: run.runId, reason };
-  endRun(run, { status: "terminated", ...entryOf(command, changes.machineTime) }, changes);
+  endRun(run, entryOf(command, changes.machineTime), "terminated", changes);
 }
 
 // Debounce: a start that finds its run still waiting replaces the input and restarts the wait.

@@ -2,7 +2,7 @@
  * Encodes and decodes checkpoints with a value. Not generated, because this runs for every step on every node; a test compares it with the
  * generated code.
  */
-import { Piece } from "../util/slab.ts";
+import { latin1Of, Piece } from "../util/slab.ts";
 import type { Checkpoint, RunRef } from "./command.ts";
 import { ID_BYTES } from "./limits.ts";
 import { type Cursor, varintSize } from "./varint.ts";
@@ -52,7 +52,7 @@ export function encodeCheckpoint(checkpoint: ValueCheckpoint): Uint8Array {
  * null, and the generated code decodes it. Its bytes fields are views.
  */
 export function decodeCheckpoint(bytes: Uint8Array, from: number): Checkpoint | null {
-  const cursor = { bytes: Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length), at: from };
+  const cursor = { bytes, at: from };
   const workflowId = readAscii(cursor, TAG_WORKFLOW_ID);
   if (workflowId === null) return null;
   const runId = readBytes(cursor, TAG_RUN_ID);
@@ -66,10 +66,6 @@ export function decodeCheckpoint(bytes: Uint8Array, from: number): Checkpoint | 
   const tookMs = readLast(cursor, TAG_TOOK_MS);
   if (tookMs === 0) return null;
   return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs };
-}
-
-interface BufferCursor extends Cursor {
-  readonly bytes: Buffer;
 }
 
 /** Skips the tag and length of a field and returns its end offset; 0 if the field has another tag, is empty or is malformed. */
@@ -113,13 +109,13 @@ function readBytes(cursor: Cursor, tag: number): Uint8Array | null {
 }
 
 /** Decodes the string in one call: strings concatenated from characters are slow to hash. */
-function readAscii(cursor: BufferCursor, tag: number): string | null {
+function readAscii(cursor: Cursor, tag: number): string | null {
   const end = readHead(cursor, tag);
   if (end === 0) return null;
   const { bytes, at: begin } = cursor;
   for (let at = begin; at < end; at += 1) if ((bytes[at] ?? 0) >= 0x80) return null;
   cursor.at = end;
-  return bytes.toString("latin1", begin, end);
+  return latin1Of(bytes, begin, end);
 }
 
 function fieldSize(bytes: number): number {

@@ -8,12 +8,17 @@ export const END_OF_ID = "\u0000";
 
 const LOW_DIGITS = 7;
 const LOW = 16 ** LOW_DIGITS;
+const SMALL: readonly string[] = Array.from({ length: 16 }, (_, value) => `1${value.toString(16)}`);
+/** The keys of one batch share its machine time. */
+const lastLarge = { value: -1, text: "" };
 
 /** Encodes a number so that the strings sort like the numbers: 0 is "10", 255 is "2ff", 2^53 - 1 is "e1fff…". */
 export function orderedNumber(value: number): string {
   if (!Number.isSafeInteger(value) || value < 0) {
     throw new InvariantError(`${value} is not a safe integer of at least 0`);
   }
+  if (value < 16) return SMALL[value] ?? "";
+  if (value === lastLarge.value) return lastLarge.text;
   if (value < LOW) {
     const digits = value.toString(16);
     return digits.length.toString(16) + digits;
@@ -22,7 +27,9 @@ export function orderedNumber(value: number): string {
   const upper = Math.floor(value / LOW);
   const high = upper.toString(16);
   const low = (value - upper * LOW).toString(16).padStart(LOW_DIGITS, "0");
-  return (high.length + LOW_DIGITS).toString(16) + high + low;
+  lastLarge.value = value;
+  lastLarge.text = (high.length + LOW_DIGITS).toString(16) + high + low;
+  return lastLarge.text;
 }
 
 /** Returns the range of keys that start with `prefix`, whose last character must be ASCII. */

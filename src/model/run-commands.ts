@@ -242,8 +242,11 @@ export const RUN_FORMS: FormsOf<RunCommand> = {
   RunParked: tableForm(19, "RunParked", { ...REF_FIELDS, seq: uint64 }),
   RunComplete: commandForm(20, "runComplete", {
     message: raftwork.RunComplete,
-    toWire: ({ allSeen, ...rest }: RunComplete) => ({
-      ...rest,
+    toWire: ({ workflowId, runId, value, consumedThrough, allSeen }: RunComplete) => ({
+      workflowId,
+      runId,
+      value,
+      consumedThrough,
       allSeen: allSeen === true ? true : null,
     }),
     fromWire: runCompleteFromWire,

@@ -174,15 +174,8 @@ function timedRunKey(
   return `${index}/${orderedNumber(time)}/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
 }
 
-const HEX: readonly string[] = Array.from({ length: 256 }, (_, byte) =>
-  byte.toString(16).padStart(2, "0"),
-);
-
-/** Uses a lookup table for speed: every request has two keys. */
 function hexOf(bytes: Uint8Array): string {
-  let hex = "";
-  for (let at = 0; at < bytes.length; at += 1) hex += HEX[bytes[at] ?? 0];
-  return hex;
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
 }
 
 /** Key of a run in the order of start within its status. */

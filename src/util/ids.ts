@@ -15,6 +15,12 @@ export interface IdSource {
 /** Leading bytes of a version 7 UUID that hold the milliseconds since 1970. A counter follows them. */
 const TIME_BYTES = 6;
 const COUNTER_MAX = 0xfff;
+/** Reused for every UUID. */
+const uuidBytes: Buffer = Buffer.alloc(16);
+const uuidText: Buffer = Buffer.alloc(36, "-");
+/** Position in the text of the two digits of each byte. */
+const DIGITS_AT = [0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34];
+const DIGITS = "0123456789abcdef";
 
 /**
  * Version 7 UUIDs (RFC 9562, section 5.7) that ascend even within one millisecond, using a counter that starts at a random value in its
@@ -30,7 +36,7 @@ export class AscendingUuids {
   }
 
   next(): string {
-    const bytes = randomId(16);
+    const bytes = fillRandom(uuidBytes);
     const now = Math.floor(this.#wallMs());
     if (now > this.#time) {
       this.#time = now;
@@ -42,9 +48,8 @@ export class AscendingUuids {
       this.#time += 1;
       this.#counter = 0;
     }
-    const view = Buffer.from(bytes.buffer, bytes.byteOffset, TIME_BYTES + 2);
-    view.writeUIntBE(this.#time, 0, TIME_BYTES);
-    view.writeUInt16BE(this.#counter, TIME_BYTES);
+    bytes.writeUIntBE(this.#time, 0, TIME_BYTES);
+    bytes.writeUInt16BE(this.#counter, TIME_BYTES);
     return uuidOf(bytes, 7);
   }
 }
@@ -86,9 +91,13 @@ export function derivedUuid(bytes: Uint8Array): string {
 function uuidOf(bytes: Uint8Array, version: number): string {
   bytes[6] = ((bytes[6] ?? 0) & 0x0f) | (version << 4);
   bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
-  const hex = Buffer.from(bytes.buffer, bytes.byteOffset, 16).toString("hex");
-  const part = (from: number, to: number): string => hex.slice(from, to);
-  return `${part(0, 8)}-${part(8, 12)}-${part(12, 16)}-${part(16, 20)}-${part(20, 32)}`;
+  for (let index = 0; index < 16; index += 1) {
+    const byte = bytes[index] ?? 0;
+    const at = DIGITS_AT[index] ?? 0;
+    uuidText[at] = DIGITS.charCodeAt(byte >> 4);
+    uuidText[at + 1] = DIGITS.charCodeAt(byte & 0x0f);
+  }
+  return uuidText.toString("latin1");
 }
 
 // Size of the pool of random bytes. They are drawn in bulk, because a call to the generator costs more than the bytes.
@@ -99,13 +108,18 @@ let used: number = POOL_BYTES;
 
 /** Returns `count` random bytes in a new array, 4,096 at most. They are suitable for unguessable ids. */
 export function randomId(count: number): Uint8Array {
-  if (used + count > POOL_BYTES) {
+  return fillRandom(new Uint8Array(count));
+}
+
+function fillRandom<Bytes extends Uint8Array>(bytes: Bytes): Bytes {
+  if (used + bytes.length > POOL_BYTES) {
     randomFillSync(pool);
     used = 0;
   }
-  const id = new Uint8Array(pool.subarray(used, used + count));
-  // Erase the returned bytes from the pool.
-  pool.fill(0, used, used + count);
-  used += count;
-  return id;
+  for (let at = 0; at < bytes.length; at += 1, used += 1) {
+    bytes[at] = pool[used] ?? 0;
+    // Erase the returned bytes from the pool.
+    pool[used] = 0;
+  }
+  return bytes;
 }

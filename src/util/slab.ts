@@ -20,6 +20,14 @@ export function ownCopy(bytes: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
+/** Returns a string with one character for each of the bytes from `begin` to `end`. */
+export function latin1Of(bytes: Uint8Array, begin: number, end: number): string {
+  const { buffer, byteOffset } = bytes;
+  // Most bytes were just written, and the slab is a Buffer already.
+  const whole = buffer === slab.buffer ? slab : Buffer.from(buffer);
+  return whole.toString("latin1", byteOffset + begin, byteOffset + end);
+}
+
 /** A piece of memory that is written sequentially. Unwritten bytes are uninitialized. */
 export class Piece {
   /** The buffer that contains the piece, and possibly others. */

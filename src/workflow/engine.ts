@@ -292,7 +292,7 @@ export class WorkflowEngine implements ExecutorHost {
     // Step functions may take long, so the guard does not watch them.
     this.#guard.turnEnded();
     this.#cachedRuns.active(slot);
-    this.#dispatcher.calledKeys.length = 0;
+    this.#dispatcher.calledKeys.clear();
     this.#dispatcher.turned(slot, executor, work);
     slot.resumeFromPause();
     this.assigned?.turned(slot, work);
@@ -385,7 +385,9 @@ export class WorkflowEngine implements ExecutorHost {
       inTurn: (slot, work) => {
         this.#stepTurn(slot, work);
       },
-      called: (key) => this.#dispatcher.calledKeys.push(key),
+      called: (key) => {
+        this.#dispatcher.calledKeys.add(key);
+      },
     });
   }
 
@@ -404,7 +406,7 @@ export class WorkflowEngine implements ExecutorHost {
     if (!(current instanceof RunExecutor || current instanceof StepTurn)) return false;
     const message = "a rejection was unhandled at the end of a turn";
     // After the function's turn, the rejection may come from the steps that were just called.
-    const keys = this.#turns.isInTurn ? [] : [...this.#dispatcher.calledKeys];
+    const keys = this.#turns.isInTurn ? [] : this.#dispatcher.calledKeys.toArray();
     const warning = { message, error: reason };
     this.warned(current, keys.length === 0 ? warning : { ...warning, keys });
     return true;

@@ -74,8 +74,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly #ends: RunEnds;
   readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(() => this.hasRunningSteps);
-  /** Keys of the steps whose functions were called in the current turn. The turn clears it. */
-  readonly calledKeys: string[] = [];
+  readonly calledKeys: CalledKeys = new CalledKeys();
 
   constructor(options: DispatcherOptions) {
     this.group = options.log.group;
@@ -298,7 +297,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   attemptStarted(task: Task): void {
-    this.calledKeys.push(task.operation.key);
+    this.calledKeys.add(task.operation.key);
     this.#attempts.started(task);
   }
 
@@ -445,6 +444,25 @@ export interface DispatcherOptions extends StepCalls {
   readonly slotOf: (timer: Timer) => RunSlot | undefined;
   /** Calls back in a macrotask that belongs to the run. */
   readonly inTurn: (slot: RunSlot, work: () => void) => void;
+}
+
+/** Keys of the steps whose functions were called in the current turn. The array is reused: emptying it would free its memory. */
+export class CalledKeys {
+  readonly #keys: string[] = [];
+  #count = 0;
+
+  add(key: string): void {
+    this.#keys[this.#count] = key;
+    this.#count += 1;
+  }
+
+  clear(): void {
+    this.#count = 0;
+  }
+
+  toArray(): string[] {
+    return this.#keys.slice(0, this.#count);
+  }
 }
 
 /** Callers that wait until no step of the group is in flight and the log marks all other steps as not started. */

@@ -32,6 +32,7 @@ import type {
   FunctionEnding,
   RunEndingCommand,
 } from "../execution/run-ending.ts";
+import { endingAt } from "../execution/run-ending.ts";
 import { activeTracing } from "../execution/tracing.ts";
 import type { ProposalOutcome, ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
@@ -80,7 +81,7 @@ export class RunEnds {
     const knowsAllSeen = this.#host.knownLevel >= REPLAY_RULES_LEVEL;
     const allSeen = ending.allSeen === true && knowsAllSeen;
     const { consumedThrough } = executor;
-    const command: RunEndingCommand = { ...ending, consumedThrough, allSeen };
+    const command = endingAt(ending, { consumedThrough, allSeen });
     const leftovers = leftoversOf(executor);
     this.#host.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {

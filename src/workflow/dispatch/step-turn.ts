@@ -28,7 +28,7 @@ export class StepTurn implements TurnTaker {
     const { dispatcher, guard, work } = this.#options;
     // Step functions may take long, so they are not subject to the turn's time limit.
     guard.turnEnded();
-    dispatcher.calledKeys.length = 0;
+    dispatcher.calledKeys.clear();
     work();
   }
 }

@@ -16,8 +16,8 @@ const FIELD = "ctx.setAttributes";
 
 /** The attributes of one run, as its function has set them. */
 export class RunAttributes {
-  /** Bytes by name. */
-  #sizes = new Map<string, number>();
+  /** Bytes by name; null until there is an attribute. */
+  #sizes: Map<string, number> | null = null;
   /** Encoded attributes of the start; null if it had none. */
   #initial: Uint8Array | null = null;
   #initialNames: ReadonlySet<string> | null = null;
@@ -25,7 +25,7 @@ export class RunAttributes {
   /** Records the attributes of the start. */
   started({ attributes, searchable = [] }: RunStart): void {
     this.#initial = attributes === undefined ? null : ownCopy(attributes);
-    for (const attribute of searchable) this.#note(this.#sizes, attribute);
+    for (const attribute of searchable) this.#note((this.#sizes ??= new Map()), attribute);
   }
 
   /**

@@ -19,6 +19,7 @@ import {
   type EndingOptions,
   encodeContinuing,
   encodeEnding,
+  endingAt,
   type FunctionEnd,
   type FunctionEnding,
   isCancellation,
@@ -225,7 +226,7 @@ export class FunctionCall {
     }
     const encoded = this.#encodedEnd ?? this.#encode(end);
     const ending = encoded.type === "RunComplete" ? (this.#cancelledEnd ?? encoded) : encoded;
-    return { ...ending, consumedThrough: this.#executor.consumedThrough, allSeen: true };
+    return endingAt(ending, { consumedThrough: this.#executor.consumedThrough, allSeen: true });
   }
 
   #encode(end: FunctionEnd): RunEndingCommand {

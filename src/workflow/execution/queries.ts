@@ -11,6 +11,7 @@ import {
   QueryFailedError,
 } from "../../errors/index.ts";
 import { decodePayload, encodeChecked } from "../../model/payload-codec.ts";
+import { SmallMap } from "../../util/small-map.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { Scope } from "./scope.ts";
 import type { ScopeCalls } from "./scope-calls.ts";
@@ -37,11 +38,11 @@ export const QUERY_NEXT_RUN: Uint8Array = new Uint8Array(0);
 
 /** The query handlers of one run on this node. */
 export class Queries {
-  readonly #handlers = new Map<string, QueryHandler>();
+  readonly #handlers = new SmallMap<QueryHandler>();
 
   /** Names that have a handler, in alphabetical order. */
   names(): string[] {
-    return [...this.#handlers.keys()].toSorted();
+    return Array.from(this.#handlers, ([name]) => name).toSorted();
   }
 
   /** The handler of a name. */

@@ -84,6 +84,12 @@ export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndin
   }
 }
 
+/** Returns a copy of an ending that has seen another part of the history. */
+export function endingAt(ending: RunEndingCommand, seen: SeenHistory): RunEndingCommand {
+  // No spread: adding a field after one is slow in V8.
+  return Object.assign({}, ending, seen);
+}
+
 /** Encodes the input of the next run, once the last handler has ended. If it can no longer be stored, the run fails. */
 export function encodeContinuing(
   end: FunctionEnd,

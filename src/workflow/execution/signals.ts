@@ -8,6 +8,7 @@
  */
 import { InvalidArgumentError } from "../../errors/index.ts";
 import { ownCopy } from "../../util/slab.ts";
+import { SmallMap } from "../../util/small-map.ts";
 import type { Operation } from "./operation.ts";
 import { hasListener } from "./promise-listeners.ts";
 import { countedAs, type Scope } from "./scope.ts";
@@ -66,7 +67,8 @@ interface Mailbox {
 /** The signals of one run on this node. */
 export class Signals {
   readonly #host: SignalsHost;
-  readonly #boxes = new Map<string, Mailbox>();
+  readonly #boxes = new SmallMap<Mailbox>();
+  #hasWaited = false;
   #handlers = 0;
   #running = 0;
   #received = 0;
@@ -125,6 +127,7 @@ export class Signals {
 
   /** True while the function waits for a signal. */
   get hasOpenWait(): boolean {
+    if (!this.#hasWaited) return false;
     for (const { waits } of this.#boxes.values()) {
       if (waits.some((operation) => !operation.isSettled)) return true;
     }
@@ -162,6 +165,7 @@ export class Signals {
 
   /** Appends a pending wait. */
   wait(name: string, operation: Operation): void {
+    this.#hasWaited = true;
     this.#box(name).waits.push(operation);
   }
 
