@@ -49,10 +49,12 @@ export async function bundle(root) {
       comments: false,
       minify: false,
       entryFileNames: "[name].js",
-      // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server or commands. Lazily loaded
+      // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server, commands or test tools. Lazily loaded
       // code gets its own file.
       codeSplitting: {
-        groups: [{ name: chunk, minShareCount: 2, test: /src\/(?!config\/|server\/|cli\/)/ }],
+        groups: [
+          { name: chunk, minShareCount: 2, test: /src\/(?!config\/|server\/|cli\/|testing\/)/ },
+        ],
       },
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),
       // Packages are loaded by require(), because Jest has no import() in CommonJS.

@@ -11,6 +11,7 @@ import type { MessageFlags } from "./messages.ts";
 import type { OpenFlags } from "./open.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import type { LimitFlags } from "./queue.ts";
+import type { ReplayFlags } from "./replay.ts";
 import type { ResultFlags, RunFlags } from "./run.ts";
 import type { ScheduleChange, ScheduleFlags } from "./schedules.ts";
 import type { StreamFlags } from "./stream.ts";
@@ -23,6 +24,7 @@ export function addRunCommands(raftwork: Command): void {
   addMessages(raftwork);
   addChanges(raftwork);
   addQueues(raftwork);
+  addReplay(raftwork);
 }
 
 /** Adds the flags that filter runs. */
@@ -315,6 +317,26 @@ function addQueues(raftwork: Command): void {
     });
 }
 
+function addReplay(raftwork: Command): void {
+  withServerFlags(
+    raftwork
+      .command("replay <module> [file...]")
+      .description("replay runs in flight, or recorded histories, against a module's workflows"),
+    "data directory of a node, running or stopped",
+  )
+    .addOption(consistencyOption())
+    .option("--skip-unknown", "skip workflows of which the module exports no version")
+    .option("-c, --config <file>", "configuration with the keys of a stopped, encrypted directory")
+    .option("--encryption-key-file <file>", "keys of a stopped, encrypted directory")
+    .action(async (module: string, files: readonly string[], flags: ReplayFlags) => {
+      const { replay } = await import("./replay.ts");
+      await replay(module, files, flags).finally(() => {
+        // The module may keep the process alive, for example with a connection pool.
+        setImmediate(() => process.stdout.write("", () => process.exit()));
+      });
+    });
+}
+
 // `raftwork schedule` and its subcommands.
 
 const SCHEDULE_CHANGES: ReadonlyArray<readonly [ScheduleChange, string]> = [
@@ -428,14 +450,17 @@ export function addAuditCommands(raftwork: Command): void {
 }
 
 /** Adds the flags of every command that calls a server. */
-function withServerFlags(command: Command): Command {
+function withServerFlags(
+  command: Command,
+  dataDir = "use the server of the node with this data directory",
+): Command {
   return command
     .option(
       "--url <address>",
       "server URL of any node (default: RAFTWORK_URL, otherwise the local node)",
     )
     .option("--context <name>", "use a named server, see `raftwork context`")
-    .option("--data-dir <directory>", "use the server of the node with this data directory")
+    .option("--data-dir <directory>", dataDir)
     .option("--token-file <file>", "file that contains the token (default: RAFTWORK_TOKEN)")
     .option("--json", "print JSON, one object per line");
 }

@@ -41,7 +41,7 @@ async function urlOf(runtime: WorkflowRuntime, options: ServeOptions): Promise<s
 }
 
 /** Imports a module and returns its workflows. @throws {InvalidArgumentError} if it exports none. */
-async function workflowsOf(module: string): Promise<AnyWorkflow[]> {
+export async function workflowsOf(module: string): Promise<AnyWorkflow[]> {
   const exported = (await import(pathToFileURL(resolve(module)).href)) as Record<string, unknown>;
   const workflows = workflowsIn(exported);
   if (workflows.length === 0) {

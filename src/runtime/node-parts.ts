@@ -106,7 +106,9 @@ export async function openKeys({
   encryption,
   dataDir,
   logger,
-}: CheckedOptions): Promise<Required<Pick<NodeCoreOptions, "keys" | "keySource">>> {
+}: Pick<CheckedOptions, "encryption" | "dataDir" | "logger">): Promise<
+  Required<Pick<NodeCoreOptions, "keys" | "keySource">>
+> {
   if (encryption === null) return { keys: undefined, keySource: undefined };
   const { KeySource } = await import("./host/key-source.ts");
   const keySource = await KeySource.open({

@@ -21,6 +21,7 @@ import { systemScheduler } from "../util/scheduler.ts";
 import { asActive, ReplayedRun } from "../workflow/execution/ended-runs.ts";
 import type { RunExecutor } from "../workflow/execution/executor.ts";
 import type { ExecutorSettings } from "../workflow/execution/executor-host.ts";
+import type { RegisteredWorkflow } from "../workflow/execution/registry.ts";
 import { noGuard } from "../workflow/execution/run-guard.ts";
 import { StepOptionsReader } from "../workflow/execution/step-options.ts";
 import type { DeterminismMismatch } from "../workflow/execution/verification.ts";
@@ -65,30 +66,8 @@ export async function replayHistory(
     });
   }
   const events = await eventsOf(history);
-  const run = runOf(events, definition);
-  const steps = new StepOptionsReader(details.stepDefaults);
-  const replay = new ReplayedRun({
-    run,
-    definition: { fn: details.fn, steps },
-    settings: SETTINGS,
-    scheduler: systemScheduler,
-    guard: noGuard,
-  });
-  const last = events.at(-1);
-  const fed = last !== undefined && isEnd(last) ? events.slice(0, -1) : events;
-  try {
-    await replay.feed(fed);
-    if (last !== fed.at(-1)) await replay.runToEnd();
-    if (last !== undefined && last !== fed.at(-1)) checkEnd(replay.executor, last);
-    return { events: fed.length, mismatches: replay.mismatches };
-  } finally {
-    replay.close();
-  }
-}
-
-function runOf(events: readonly RunEvent[], { name, version }: AnyWorkflow): ActiveRun {
-  const [first] = events as [RunEvent & { command: RunStart }];
-  const { workflowId, runId, workflowName, workflowVersion } = first.command;
+  const { workflowName, workflowVersion } = startOf(events);
+  const { name, version } = definition;
   if (workflowName !== name || workflowVersion !== version) {
     throw new InvalidArgumentError({
       field: "replayHistory: history",
@@ -96,15 +75,65 @@ function runOf(events: readonly RunEvent[], { name, version }: AnyWorkflow): Act
       found: `one of ${JSON.stringify(workflowName)} version ${workflowVersion}`,
     });
   }
+  const steps = new StepOptionsReader(details.stepDefaults);
+  // The history does not contain the run number.
+  const replay = openReplay({ fn: details.fn, steps }, events, 1);
+  try {
+    return { events: await feedHistory(replay, events), mismatches: replay.mismatches };
+  } finally {
+    replay.close();
+  }
+}
+
+/** Prepares the replay of a history, with every check on. The caller must close it. */
+export function openReplay(
+  definition: Pick<RegisteredWorkflow, "fn" | "steps">,
+  events: readonly RunEvent[],
+  runNumber: number,
+): ReplayedRun {
+  return new ReplayedRun({
+    run: runOf(events, runNumber),
+    definition,
+    settings: SETTINGS,
+    scheduler: systemScheduler,
+    guard: noGuard,
+  });
+}
+
+/** Feeds a whole history, and checks its end if it has one. Returns the number of events fed. Rejects if the run would be blocked. */
+export async function feedHistory(
+  replay: ReplayedRun,
+  events: readonly RunEvent[],
+): Promise<number> {
+  const last = events.at(-1);
+  if (last === undefined || !isEnd(last)) {
+    await replay.feed(events);
+    return events.length;
+  }
+  await replay.feed(events.slice(0, -1));
+  await replay.runToEnd();
+  checkEnd(replay.executor, last);
+  return events.length - 1;
+}
+
+/** Returns the first command of a history. @throws {InvalidArgumentError} if it is not the start of a run. */
+export function startOf(events: readonly RunEvent[]): RunStart {
+  const command = events[0]?.command;
+  if (command?.type === "RunStart") return command;
+  const found = `${command?.type ?? "nothing"} first`;
+  throw invalidHistory("a history that starts at its first event", found);
+}
+
+function runOf(events: readonly RunEvent[], runNumber: number): ActiveRun {
+  const { workflowId, runId, workflowName, workflowVersion } = startOf(events);
   const lastSeq = events.length - 1;
   return asActive({
     workflowId,
     runId,
     workflowName,
     workflowVersion,
-    // The history does not contain the run number.
-    runNumber: 1,
-    startedAt: first.machineTime,
+    runNumber,
+    startedAt: events[0]?.machineTime ?? 0,
     historyLength: lastSeq + 1,
     historyBytes: events[lastSeq]?.historyBytes ?? 0,
     cancelRequested: events.some(({ command }) => command.type === "Cancel"),
@@ -193,11 +222,6 @@ function isIterable(history: unknown): boolean {
 }
 
 function checked(events: RunEvent[]): RunEvent[] {
-  if (events[0]?.command.type !== "RunStart") {
-    throw invalidHistory(
-      "a history that starts at its first event",
-      `${events[0]?.command.type ?? "nothing"} first`,
-    );
-  }
+  startOf(events);
   return events;
 }

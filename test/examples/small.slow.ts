@@ -213,3 +213,14 @@ test("17: each shop sends letters up to its limit, and none waits for another", 
     "the other letters of the book shop had to wait",
   ]);
 });
+
+test("25: a replay names the runs that changed code would break, and its lines", async () => {
+  expect((await example("25-replay.ts")).trim().split(/\n */)).toEqual([
+    "5 runs in flight: 3 the same, 1 would go another way from here, 1 would be blocked",
+    "blocked   ship@1, 1 run: order-4",
+    "examples/shipping-changed.ts:6: expected step:pack#0, but the code calls step:weigh#0",
+    "diverges  remind@1, 1 run: remind-1",
+    "examples/shipping-changed.ts:12: waits for sleep#0, but the code waits for signal:approved#0",
+    "exit code 1",
+  ]);
+});

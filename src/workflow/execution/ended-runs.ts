@@ -236,9 +236,9 @@ export class ReplayedRun implements ExecutorHost {
     });
   }
 
-  /** Runs the function to its end. Call it when the run ended after the events that were fed. */
-  async runToEnd(): Promise<void> {
-    while (this.executor.runToEnd()) {
+  /** Runs the function to its end. Call it when the run ended after the events that were fed. Stops at a marker if `isOldBranch` is false. */
+  async runToEnd(isOldBranch = (): boolean => true): Promise<void> {
+    while (isOldBranch() && this.executor.runToEnd()) {
       await new Promise<void>((resolve, reject) => {
         this.#settled = resolve;
         this.#failed = reject;

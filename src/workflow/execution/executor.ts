@@ -149,6 +149,11 @@ export class RunExecutor implements TurnTaker {
     return this.#blockedBy;
   }
 
+  /** File, line and column of the function's last context call; null if unknown. */
+  get lastCall(): string | null {
+    return this.#inspector.lastCall;
+  }
+
   /** True once the function's calls have no effect. They do not throw either. */
   get isDropped(): boolean {
     return this.#state === "dropped";

@@ -49,6 +49,11 @@ export class RunInspector {
     if (this.#notesCalls) this.#lastCall = captureCallSite(callee);
   }
 
+  /** File, line and column of the last context call; null if unknown. */
+  get lastCall(): string | null {
+    return describeCallSite(this.#lastCall);
+  }
+
   /** Returns false, and blocks the run, if the event's type does not fit the operation. */
   fits(operation: Operation, { command, seq }: RunEvent): boolean {
     if (FITTING[operation.work.type].includes(command.type)) return true;
@@ -80,7 +85,7 @@ export class RunInspector {
       createdKeys: Array.from(this.#executor.pending(), ({ key }) => key),
       historyIndex,
       definition: `${run.workflowName} version ${run.workflowVersion}`,
-      lastCall: describeCallSite(this.#lastCall),
+      lastCall: this.lastCall,
     });
   }
 
@@ -88,8 +93,7 @@ export class RunInspector {
   nonDurableAwait(): NonDurableAwaitError {
     const { workflowId } = this.#executor.run;
     const { lastKey } = this.#executor.operations;
-    const lastCall = describeCallSite(this.#lastCall);
-    return new NonDurableAwaitError({ workflowId, lastKey, lastCall });
+    return new NonDurableAwaitError({ workflowId, lastKey, lastCall: this.lastCall });
   }
 
   /** Warns of a non-durable await, once per executor. */
