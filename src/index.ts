@@ -22,6 +22,7 @@ export type {
   ClusterMember,
   ClusterStats,
   EncryptionInfo,
+  HoldInfo,
   LeaveOptions,
   MemberRole,
   MemberStats,

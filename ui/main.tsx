@@ -10,6 +10,7 @@ import { ShortcutsDialog } from "./app/shortcuts-dialog.tsx";
 import { SignIn } from "./app/sign-in.tsx";
 import { ClusterPage } from "./cluster/cluster-page.tsx";
 import { cluster, watchCluster } from "./cluster/cluster-state.ts";
+import { HeldBanner } from "./cluster/held-banner.tsx";
 import { Raft } from "./parts/icons.tsx";
 import { RunsPage } from "./runs/runs-page.tsx";
 import { WorkflowsPage } from "./workflows/workflows-page.tsx";
@@ -92,6 +93,7 @@ function App() {
     <>
       <Bar />
       {!hasQuorum.value && <NoQuorum />}
+      <HeldBanner />
       {page === "runs" && <RunsPage />}
       {page === "workflows" && <WorkflowsPage />}
       {page === "cluster" && <ClusterPage />}

@@ -44,6 +44,14 @@ export interface ClusterInfo {
   readonly brokenLinks: readonly BrokenLink[];
   /** Encryption of this node's data directory; absent if it is not encrypted. */
   readonly encryption?: EncryptionInfo;
+  /** Present while a restored cluster is held: nothing runs until `release()`. */
+  readonly held?: HoldInfo;
+}
+
+/** The hold of a restored cluster. */
+export interface HoldInfo {
+  /** Time of the last change that the backup contains, in ms since 1970. */
+  readonly backupTime: number;
 }
 
 /** The encryption keys of one node, by name. */
@@ -154,7 +162,19 @@ export interface ClusterAdmin {
    * ```
    */
   leave(options?: LeaveOptions): Promise<void>;
+  /**
+   * Ends the hold of a cluster that was restored from a backup: steps start and timers fire. Stop the old cluster first. Steps that it ran
+   * after the backup run again, even those with `atMostOnce`. Has no effect on a cluster that is not held.
+   * @throws {NoQuorumError} if no leader is known within `callTimeout` (10 s).
+   * @throws {OutcomeUnknownError} if the release was not confirmed in that time. It is safe to repeat.
+   *
+   * @example
+   * ```ts
+   * await runtime.cluster.release();
+   * ```
+   */
+  release(options?: Pick<CallOptions, "callTimeout">): Promise<void>;
 }
 
 /** The part of ClusterAdmin that a node's Raft host implements. */
-export type HostAdmin = Omit<ClusterAdmin, "stats">;
+export type HostAdmin = Omit<ClusterAdmin, "stats" | "release">;

@@ -1,4 +1,4 @@
-/** `raftwork cluster info`, `remove`, `transfer` and `leave`, and `raftwork workflows`. */
+/** `raftwork cluster info`, `remove`, `transfer`, `leave` and `release`, and `raftwork workflows`. */
 import type {
   ClusterAnswer,
   LeftAnswer,
@@ -7,7 +7,7 @@ import type {
   WorkflowsAnswer,
 } from "../server/answers.ts";
 import { byteText } from "../util/byte-text.ts";
-import { hasBrokenLink } from "../view/cluster.ts";
+import { HELD_TEXT, hasBrokenLink, releaseWarning } from "../view/cluster.ts";
 import { lengthText } from "../view/format.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
 import { durationArgument } from "./arguments.ts";
@@ -60,6 +60,7 @@ export async function clusterInfo(flags: ServerFlags & OutputFlags): Promise<voi
     if (flags.json) return { lines: jsonLines([cluster]) };
     const rows = cluster.members.map((member) => memberRow(member, cluster));
     const notes = [cluster.standing, ...encryptionNotes(cluster)];
+    if (cluster.held !== undefined) notes.push(`${HELD_TEXT} with raftwork cluster release.`);
     return { lines: tableLines(MEMBER_HEADINGS, rows, screen), notes };
   }, flags.watch);
 }
@@ -159,6 +160,19 @@ export async function leave(flags: MemberFlags): Promise<void> {
   const body = { drain: durationArgument(flags.drain) };
   const answer = await client.request<LeftAnswer>("/cluster/leave", { body, timeoutMs: null });
   write(flags, answer, `${oneLine(answer.nodeId)}  left the cluster`);
+}
+
+/** Ends the hold of a restored cluster. @throws {CommandError} */
+export async function release(flags: MemberFlags): Promise<void> {
+  const client = await ApiClient.open(flags);
+  const { held } = await client.request<ClusterAnswer>("/cluster");
+  if (held !== undefined) {
+    process.stderr.write(`${releaseWarning(new Date(held.backupTime).toISOString())}\n`);
+  }
+  // Sent in any case: a node that has just joined may not know of the hold yet.
+  await client.request("/cluster/release", { body: {} });
+  const wasHeld = held !== undefined;
+  write(flags, { released: wasHeld }, wasHeld ? "cluster released" : "the cluster is not held");
 }
 
 function write({ json }: OutputFlags, answer: object, text: string): void {

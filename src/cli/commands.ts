@@ -114,6 +114,14 @@ function addMembers(cluster: Command): void {
       const { leave } = await import("./cluster.ts");
       await leave(flags);
     });
+  withServerFlags(
+    cluster
+      .command("release")
+      .description("let a restored cluster run; steps since the backup may run again"),
+  ).action(async (flags: MemberFlags) => {
+    const { release } = await import("./cluster.ts");
+    await release(flags);
+  });
 }
 
 /** Adds the flags of commands that concern one run. */

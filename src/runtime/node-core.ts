@@ -4,6 +4,8 @@
  */
 import type { ClusterAdmin, ClusterInfo, ClusterStats, MemberStats } from "../api/cluster.ts";
 import type { RuntimeEvents } from "../api/events.ts";
+import { optionsObject } from "../api/options.ts";
+import { callBounds } from "../api/start-request.ts";
 import type { ClusterNode } from "../cluster/cluster-node.ts";
 import { ONLY_GROUP } from "../cluster/form.ts";
 import type { IntervalTimer } from "../cluster/interval-timer.ts";
@@ -104,7 +106,7 @@ interface CloseableGuard extends RunGuard {
 const TURN_BUDGET_MS = 5;
 /** How long a checkpoint waits for its operation with `nonDurableAwait: "warn"`, in ms. */
 const FOREIGN_AWAIT_MS = 10_000;
-/** Default timeout of client calls from steps, in ms. */
+/** Default timeout of a release, and of client calls from steps, in ms. */
 const CALL_TIMEOUT_MS = 10_000;
 /** Polling interval while a new cluster has no members yet, in ms. */
 const MEMBERS_POLL_MS = 10;
@@ -239,9 +241,12 @@ export class NodeCore {
     const { admin, encryption } = this.#host;
     const info = (): ClusterInfo => {
       try {
-        return encryption === null
-          ? admin.info()
-          : { ...admin.info(), encryption: encryption.usage };
+        const hold = this.#group?.hold;
+        return {
+          ...admin.info(),
+          ...(encryption && { encryption: encryption.usage }),
+          ...(hold && { held: { backupTime: hold.backupTime } }),
+        };
       } catch (error) {
         throw this.#failure === null ? error : this.#closedError();
       }
@@ -251,6 +256,11 @@ export class NodeCore {
       stats: async () => clusterStats(info(), this.group.calls.queries),
       remove: (nodeId, options) => this.#unlessFailed(() => admin.remove(nodeId, options)),
       transfer: (options) => this.#unlessFailed(() => admin.transfer(options)),
+      release: async (options) => {
+        const checked = optionsObject("cluster.release", options, { known: ["callTimeout"] });
+        const bounds = callBounds("cluster.release", checked, CALL_TIMEOUT_MS);
+        await this.group.calls.releaseCluster(bounds);
+      },
       leave: async (options) => {
         if (this.#closing !== null) throw this.#closedError();
         await this.#unlessFailed(() => admin.leave(options));

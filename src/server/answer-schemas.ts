@@ -246,6 +246,7 @@ export const clusterAnswer: v.GenericSchema<ClusterAnswer> = v.object({
   encryption: v.optional(
     v.object({ currentKey: v.string(), keysInUse: v.array(v.string()), hasPlaintext: v.boolean() }),
   ),
+  held: v.optional(v.object({ backupTime: v.number() })),
   standing: v.string(),
 });
 

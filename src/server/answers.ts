@@ -220,6 +220,8 @@ export interface HealthCheck {
  */
 export interface HealthAnswer {
   readonly ready: boolean;
+  /** Present while a restored cluster is held. The node stays ready, so that the release can reach it. */
+  readonly held?: true | undefined;
   readonly checks: {
     readonly node: HealthCheck;
     readonly state: HealthCheck;
@@ -517,6 +519,8 @@ export interface ClusterAnswer {
         readonly hasPlaintext: boolean;
       }
     | undefined;
+  /** Present while a restored cluster is held. `backupTime` is in ms since 1970. */
+  readonly held?: { readonly backupTime: number } | undefined;
   /** One-sentence status, such as "2 of 3 voters are reachable: the cluster is available and tolerates no more failures." */
   readonly standing: string;
 }

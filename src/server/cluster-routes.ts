@@ -1,4 +1,4 @@
-/** Cluster routes: read the members and their workflows, remove members, and transfer leadership. */
+/** Cluster routes: read the members and their workflows, remove members, transfer leadership, and end a hold. */
 import * as v from "valibot";
 import { COMMAND_NAME } from "../commands/command-run.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
@@ -128,7 +128,7 @@ const leaveBody: v.GenericSchema<unknown, LeaveBody> = v.strictObject({
 });
 const left: v.GenericSchema<LeftAnswer> = v.object({ nodeId: v.string() });
 
-/** Routes that change the membership or the leader. */
+/** Routes that change the membership, the leader or the hold. */
 export const clusterCalls: readonly Route[] = [
   route({
     method: "DELETE",
@@ -164,6 +164,17 @@ export const clusterCalls: readonly Route[] = [
       const { nodeId, cluster } = node.runtime;
       await cluster.leave({ drain: body.drain as Duration | undefined });
       return { status: 200, body: { nodeId } };
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/cluster/release",
+    role: "admin",
+    summary: "Ends the hold of a restored cluster; steps that ran after the backup may run again",
+    answers: { 204: null },
+    handle: async ({ node }) => {
+      await node.runtime.cluster.release();
+      return { status: 204 };
     },
   }),
 ];

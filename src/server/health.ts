@@ -1,7 +1,7 @@
 /** Health probes: `live` reports whether the node needs a restart, `ready` whether it can take calls, and `health` why not. */
 import * as v from "valibot";
 import { listRequest } from "../api/list-request.ts";
-import { brokenLinksText, hasMajority } from "../view/cluster.ts";
+import { brokenLinksText, HELD_TEXT, hasMajority } from "../view/cluster.ts";
 import type { HealthAnswer, HealthCheck } from "./answers.ts";
 import type { ServedNode } from "./served-node.ts";
 
@@ -21,6 +21,7 @@ const check: v.GenericSchema<HealthCheck> = v.object({
 /** `GET /health`. */
 export const healthAnswer: v.GenericSchema<HealthAnswer> = v.object({
   ready: v.boolean(),
+  held: v.optional(v.literal(true)),
   checks: v.object({ node: check, state: check, leader: check }),
 });
 
@@ -64,7 +65,8 @@ export class Health {
       else if (!leads) this.#catchingUp ??= this.#readOnce();
     }
     const checks = { node: this.#nodeCheck(), state: this.#stateCheck(), leader: this.#leader() };
-    return { ready: Object.values(checks).every(({ ok }) => ok), checks };
+    const ready = Object.values(checks).every(({ ok }) => ok);
+    return { ready, ...(this.#isHeld() && { held: true }), checks };
   }
 
   /** Called when the server closes. */
@@ -72,10 +74,15 @@ export class Health {
     this.#stopListening();
   }
 
+  #isHeld(): boolean {
+    const { core } = this.#node;
+    return core.lifecycle === "open" && core.group.hold !== null;
+  }
+
   #nodeCheck(): HealthCheck {
     const { lifecycle } = this.#node.core;
     const texts = {
-      open: "The node accepts calls",
+      open: this.#isHeld() ? HELD_TEXT : "The node accepts calls",
       closing: "The node is closing: send calls to another node",
       failed: "The node has failed: check its log and restart the process",
     };

@@ -304,6 +304,9 @@ function raftMetrics(core: NodeCore, figures: Figures): Metric[] {
   const { group, nodeId } = core;
   return [
     gauge("raft_leader", "1 if this node is the leader", () => one(group.leads)),
+    gauge("cluster_held", "1 while the cluster is held after a restore, on every node", () =>
+      one(group.hold !== null),
+    ),
     gauge("raft_term", "Current Raft term of this node", () => one(core.clusterAdmin.info().term)),
     gauge(
       "raft_commit_index",

@@ -19,6 +19,15 @@ interface Cluster {
   readonly brokenLinks: readonly Link[];
 }
 
+/** Explains why nothing runs in a held cluster. */
+export const HELD_TEXT =
+  "The cluster was restored from a backup and is held: no step starts and no timer fires until it is released";
+
+/** The warning that goes with a release; `backupTime` is formatted. */
+export function releaseWarning(backupTime: string): string {
+  return `Steps that the old cluster ran after the backup (${backupTime}) may run again, even those with atMostOnce.`;
+}
+
 /** Describes whether the cluster works, how many more nodes it can lose, and which links are broken. */
 export function quorumText(info: Cluster): string {
   const { members, leaderNodeId, brokenLinks } = info;

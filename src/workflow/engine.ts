@@ -222,9 +222,9 @@ export class WorkflowEngine implements ExecutorHost {
   }
 
   /** Called when this node leads in `term` and has applied everything before the term's first entry. */
-  leads(term: number): void {
+  leads(term: number, isClusterHeld: boolean): void {
     if (this.#stopped) return;
-    this.#dispatcher.startTerm(term);
+    this.#dispatcher.startTerm(term, isClusterHeld);
     for (const slot of this.#slots.values()) {
       const { executor } = slot;
       slot.freshFrom = null;
@@ -232,6 +232,23 @@ export class WorkflowEngine implements ExecutorHost {
       if (executor === null) continue;
       executor.lead.dispatchFrom = slot.run.lastSeq;
       executor.lead.freshFrom = slot.run.lastSeq + 1;
+      this.#stepTurn(slot, () => {
+        this.#dispatcher.maybeDispatch(slot, executor);
+      });
+    }
+  }
+
+  /** Called on the leader when the hold of the cluster has ended: dispatches each run again, once it has consumed all its events. */
+  clusterReleased(): void {
+    if (this.#stopped) return;
+    this.#dispatcher.clusterReleased();
+    for (const slot of this.#slots.values()) {
+      const { executor } = slot;
+      if (executor === null) continue;
+      executor.lead.isLive = false;
+      executor.lead.dispatchFrom = slot.run.lastSeq;
+      // As after a hydration in this term, a value that is in flight must be consumed first, or it would be proposed twice.
+      slot.hydratedIn = this.#dispatcher.term;
       this.#stepTurn(slot, () => {
         this.#dispatcher.maybeDispatch(slot, executor);
       });

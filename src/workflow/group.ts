@@ -11,6 +11,7 @@ import type { MemberResult, RunEndedEffect } from "../machine/effects.ts";
 import { Machine } from "../machine/machine.ts";
 import { encodeCommand, type MemberChange } from "../model/command.ts";
 import type { CommandLevels } from "../model/command-levels.ts";
+import type { Hold } from "../model/hold.ts";
 import type { Retention } from "../model/limits.ts";
 import { LABELS_LEVEL, levelOfAll, type Members } from "../model/members.ts";
 import { isPublished, type Published } from "../model/published.ts";
@@ -166,7 +167,7 @@ export class WorkflowGroup {
     const proposals = makeProposals(options, { machine, times });
     const watchers = new RunWatchers();
     const runEnded = (ended: RunEndedEffect): void => listener.runEnded(ended, reader);
-    const all = { ...listener, runEnded, ...internalListener(() => ({ backgroundJobs, calls })) };
+    const all = { ...listener, runEnded, ...internalListener(options.logger, () => parts) };
     const events: EngineListener & Pick<GroupListener, "eventsMissed"> = watchers.before(all);
     const engine: WorkflowEngine = new WorkflowEngine({
       ...options,
@@ -187,7 +188,7 @@ export class WorkflowGroup {
       overlay,
       proposals,
       scheduler: options.housekeeping,
-      listener: stateListener(engine, () => ({ missed, calls, backgroundJobs, listener, host })),
+      listener: stateListener(engine, options, () => ({ missed, calls, backgroundJobs, host })),
       leaderKnown: (known) => {
         engine.assigned?.ledBy(known);
         listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
@@ -290,6 +291,11 @@ export class WorkflowGroup {
   /** Everything through this index is applied. */
   get appliedIndex(): number {
     return this.#host.appliedIndex;
+  }
+
+  /** The hold of a restored cluster; null if the cluster is not held. */
+  get hold(): Hold | null {
+    return this.#host.machine.hold;
   }
 
   /** Whether this node leads the group and has applied everything before its term. */
@@ -400,21 +406,30 @@ const EMPTY_RESPONSE = new Uint8Array(0);
 /** Passes state changes to the engine and to `others`, which are created later. */
 function stateListener(
   engine: WorkflowEngine,
+  { listener, logger }: WorkflowGroupOptions,
   others: () => {
     readonly missed: MissedEnds;
-    readonly listener: GroupListener;
     readonly host: StateHost;
     readonly calls: GroupCalls;
     readonly backgroundJobs: BackgroundJobs;
   },
 ): StateListener {
+  const load = (): void => {
+    engine.load();
+    const { hold } = others().host.machine;
+    if (hold === null) return;
+    logger.warn(
+      { backupTime: new Date(hold.backupTime).toISOString() },
+      "the cluster was restored from a backup and is held: nothing runs until `raftwork cluster release` or `runtime.cluster.release()`",
+    );
+  };
   return {
     applied: (effects) => {
       engine.applied(effects);
       others().backgroundJobs.starts.admitChanged();
     },
     leads: (term) => {
-      engine.leads(term);
+      engine.leads(term, others().host.machine.hold !== null);
       others().backgroundJobs.leads(term);
     },
     lostLeadership: () => {
@@ -425,12 +440,11 @@ function stateListener(
       others().missed.replaced(engine.clear());
     },
     opened: () => {
-      const { listener, host } = others();
-      listener.membersLoaded?.(host.machine.members());
-      engine.load();
+      listener.membersLoaded?.(others().host.machine.members());
+      load();
     },
     stateLoaded: () => {
-      engine.load();
+      load();
       const { missed, calls } = others();
       missed.loaded((run) => {
         calls.waits.forgotten(run);
@@ -499,12 +513,14 @@ function noClient(): never {
 /** Events that are handled inside the group only. */
 type InternalListener = Pick<
   EngineListener,
-  "outboxGrew" | "queueChanged" | "streamsGrew" | "endedEarly"
+  "outboxGrew" | "queueChanged" | "streamsGrew" | "endedEarly" | "clusterReleased"
 >;
 
 /** Routes those events to the parts that handle them. */
 function internalListener(
+  logger: Logger,
   parts: () => {
+    readonly engine: WorkflowEngine;
     readonly backgroundJobs: BackgroundJobs;
     readonly calls: Pick<GroupCalls, "streams" | "queries">;
   },
@@ -512,6 +528,11 @@ function internalListener(
   return {
     endedEarly: (run, cursor) => {
       parts().calls.queries.emitLastGraphEvents(run, cursor);
+    },
+    clusterReleased: () => {
+      logger.info({}, "cluster released");
+      const { backgroundJobs, engine } = parts();
+      backgroundJobs.clusterReleased(() => engine.clusterReleased());
     },
     outboxGrew: () => {
       parts().backgroundJobs.checkOutbox();

@@ -1,6 +1,6 @@
 /**
  * The cluster status as the node reports it. It is fetched when it changes, and polled every second on the cluster page and while there
- * is no leader or no quorum.
+ * is no leader, no quorum, or a hold.
  */
 import { computed, effect, signal } from "@preact/signals";
 import type { ClusterAnswer } from "../../src/server/answers.ts";
@@ -16,7 +16,10 @@ export const cluster = signal<ClusterAnswer | null>(null);
 
 const isPolled = computed(
   () =>
-    address.value.page === "cluster" || !hasQuorum.value || cluster.value?.leaderNodeId === null,
+    address.value.page === "cluster" ||
+    !hasQuorum.value ||
+    cluster.value?.leaderNodeId === null ||
+    cluster.value?.held !== undefined,
 );
 let isChecking = false;
 

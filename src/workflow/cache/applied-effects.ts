@@ -46,7 +46,7 @@ export class AppliedEffects {
   /** Handles one effect. Effects must come in log order. */
   handle(effect: Effect): void {
     // Retired runs have ended, so nothing of them is in memory.
-    if (effect.type === "retired" || effect.type === "released") return;
+    if (effect.type === "retired") return;
     if (effect.type === "membersChanged") {
       this.#dispatcher.workers.membersChanged();
       this.#listener.membersChanged(effect.members);
@@ -58,6 +58,10 @@ export class AppliedEffects {
     }
     if (effect.type === "queueChanged") {
       this.#listener.queueChanged(effect.name);
+      return;
+    }
+    if (effect.type === "released") {
+      this.#listener.clusterReleased();
       return;
     }
     const { run } = effect;

@@ -43,6 +43,8 @@ export interface EngineListener {
   outboxGrew(): void;
   /** A queue was paused or resumed, or its limits changed. */
   queueChanged(name: string): void;
+  /** The hold of a restored cluster has ended. */
+  clusterReleased(): void;
   /** Streams of a run have grown. */
   streamsGrew(run: ActiveRun, names: readonly string[]): void;
   /** `reason` is "" when none was given. */

@@ -22,6 +22,7 @@ import {
 import type { CommandResult, Effect } from "../../machine/effects.ts";
 import { Machine } from "../../machine/machine.ts";
 import { readMembers, readPublished } from "../../machine/members.ts";
+import { HOLD_CODEC } from "../../model/hold.ts";
 import { compareOperationKeys } from "../../model/operation-key.ts";
 import { allQueueStarts, allQueues } from "../../model/queue-commands.ts";
 import type {
@@ -36,6 +37,7 @@ import {
   allHeads,
   allOperations,
   allRequests,
+  HOLD_KEY,
   headKey,
   historyKey,
   MACHINE_KEY,
@@ -484,6 +486,7 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   const record = readValue(disk, MACHINE_KEY, decodeMachineRecord);
   if (record !== undefined) machine.restoreClock(record.machineTime);
   checkMembers(disk);
+  readValue(disk, HOLD_KEY, HOLD_CODEC.decode);
   machine.restoreLastId(await lastId(disk));
   for await (const page of disk.scan(runsWithStatus("running"))) {
     for (const row of page) {

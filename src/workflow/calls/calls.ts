@@ -241,6 +241,13 @@ export class GroupCalls implements WorkflowService {
     return setQueue(change, this.#options.ids, (options) => this.#propose(bounds, options));
   }
 
+  /** Ends the hold of a restored cluster. */
+  async releaseCluster(bounds: CallBounds): Promise<void> {
+    const command = encodeCommand({ type: "ClusterRelease", requestId: this.#options.ids.id16() });
+    const name = "release of the cluster";
+    await this.#propose(bounds, { encode: () => command, request: null, name, answer: () => null });
+  }
+
   describeQueue(name: string, bounds: ReadBounds): Promise<DescribedQueue> {
     return this.#read(bounds, () => describedQueue(name, this.#options));
   }

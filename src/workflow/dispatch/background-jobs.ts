@@ -1,6 +1,6 @@
 /**
  * The leader's background jobs, which belong to no single active run: admitting queued runs, upgrading schedules, removing expired runs,
- * and delivering the outbox of ended runs.
+ * and delivering the outbox of ended runs. None of them works while a restored cluster is held.
  */
 
 import { attributesOf } from "../../machine/attributes.ts";
@@ -38,8 +38,12 @@ export class BackgroundJobs {
   readonly schedules: ScheduleUpgrades;
   readonly #outbox: OutboxPump;
   readonly #retention: RetentionScan;
+  /** The term in which the jobs work; null if this node does not lead, or the cluster is held. */
+  readonly #term: () => number | null;
 
-  constructor(options: BackgroundJobsOptions) {
+  constructor(dependencies: BackgroundJobsOptions) {
+    this.#term = () => (dependencies.machine().hold === null ? dependencies.term() : null);
+    const options = { ...dependencies, term: this.#term };
     this.starts = new StartQueues(options);
     this.schedules = new ScheduleUpgrades(options);
     this.#outbox = new OutboxPump(options);
@@ -53,9 +57,26 @@ export class BackgroundJobs {
 
   /** Called when this node leads in `term` and has applied all earlier entries. */
   leads(term: number): void {
+    if (this.#term() === null) return;
     this.checkOutbox();
     this.starts.startTerm(term);
     this.schedules.check();
+  }
+
+  /**
+   * Called when the hold has ended. The leader empties the outbox before it calls `dispatch`, so that the children of a run that was
+   * terminated during the hold start no step.
+   */
+  clusterReleased(dispatch: () => void): void {
+    const term = this.#term();
+    if (term === null) return;
+    this.#outbox.onIdle = () => {
+      if (this.#term() !== term) return;
+      dispatch();
+      this.starts.startTerm(term);
+      this.schedules.check();
+    };
+    this.checkOutbox();
   }
 
   /** Called when ended runs have added rows to the outbox. */
@@ -83,6 +104,8 @@ interface OutboxPumpOptions {
 
 /** Empties the outbox of one group. */
 class OutboxPump {
+  /** Called once, when delivery next stops. */
+  onIdle: (() => void) | null = null;
   readonly #options: OutboxPumpOptions;
   readonly #tasks: TaskGroup;
   #isRunning = false;
@@ -108,6 +131,9 @@ class OutboxPump {
       } finally {
         this.#isRunning = false;
       }
+      const { onIdle } = this;
+      this.onIdle = null;
+      onIdle?.();
     });
   }
 

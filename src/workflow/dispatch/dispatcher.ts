@@ -5,6 +5,9 @@
  *
  * Invariants: one task per pending operation and term. No step starts while results wait for capacity in the log, after the leader lease
  * has expired (no majority for an election timeout), or during a drain.
+ *
+ * While a restored cluster is held, steps and calls to other runs get no task, no timer fires, and no function ends its run. Values and the
+ * results of updates are still proposed: a program may await `runtime.schedule()` before it serves the request that ends the hold.
  */
 import {
   CancelledError,
@@ -17,6 +20,7 @@ import { heldAt } from "../../machine/queues.ts";
 import { type Command, encodeCommand } from "../../model/command.ts";
 import { failureOf } from "../../model/failure.ts";
 import { type HistoryLimits, historyLimitStatus } from "../../model/limits.ts";
+import { SCHEDULE_WORKFLOW } from "../../model/names.ts";
 import { isPromiseKey } from "../../model/operation-key.ts";
 import type { ReplicatedLog } from "../../model/replicated-log.ts";
 import { decodeOperationRecord, type OperationRecord } from "../../model/run-record.ts";
@@ -75,6 +79,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(() => this.hasRunningSteps);
   readonly calledKeys: CalledKeys = new CalledKeys();
+  #isClusterHeld = false;
 
   constructor(options: DispatcherOptions) {
     this.group = options.log.group;
@@ -129,10 +134,17 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   /** Called when this node leads and has applied all entries before its term. */
-  startTerm(term: number): void {
+  startTerm(term: number, isClusterHeld: boolean): void {
     invariant(this.term === null, () => `term ${term} starts before term ${this.term} has ended`);
     this.#own.startTerm(term);
     this.workers.startTerm(term, this.#runs.activeRuns());
+    this.#isClusterHeld = isClusterHeld;
+    if (!isClusterHeld) this.#timers.arm(timersOf(this.#runs.activeRuns()));
+  }
+
+  /** Called when the hold of the cluster has ended in this term. The caller then has all runs dispatched again. */
+  clusterReleased(): void {
+    this.#isClusterHeld = false;
     this.#timers.arm(timersOf(this.#runs.activeRuns()));
   }
 
@@ -172,7 +184,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
       executor.lead.hasToCleanUp = false;
       this.#cleanUp(slot, executor);
     }
-    if (this.#ends.maybeEnd(slot, executor)) {
+    if (!(this.#isClusterHeld && endWaits(slot)) && this.#ends.maybeEnd(slot, executor)) {
       executor.lead.isLeftAlone = true;
       return;
     }
@@ -189,7 +201,8 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     executor.lead.isLive = true;
     this.#cleanUp(slot, executor);
     this.#cancelChildren(slot, executor);
-    if (this.#ends.maybeEnd(slot, executor)) executor.lead.isLeftAlone = true;
+    const mayEnd = !(this.#isClusterHeld && endWaits(slot));
+    if (mayEnd && this.#ends.maybeEnd(slot, executor)) executor.lead.isLeftAlone = true;
     else for (const operation of executor.pending()) this.#task(slot, operation);
     slot.dispatchedIn = this.term;
   }
@@ -313,6 +326,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   #task(slot: RunSlot, operation: Operation): void {
     const { type } = operation.work;
     if (this.term === null || type === "wait" || type === "child") return;
+    if (this.#isClusterHeld && (type === "step" || type === "send")) return;
     const known = slot.tasks.get(operation.key);
     if (known !== undefined) {
       known.adopt(operation);
@@ -403,6 +417,14 @@ export class Dispatcher implements TaskHost, RunEndsHost {
  * do not know StepPlaced.
  */
 const ATTEMPT_DETAILS_LEVEL = 2;
+
+/**
+ * Whether the end of a run waits while the cluster is held, because callers and event listeners act on it. A schedule ends at once: only
+ * then can it be created again, or answer updates in its next run.
+ */
+function endWaits({ run }: RunSlot): boolean {
+  return run.workflowName !== SCHEDULE_WORKFLOW;
+}
 
 /** The active runs in the state machine. */
 export interface ActiveRunSource {

@@ -29,13 +29,15 @@ export interface Served extends AsyncDisposable {
   ): Promise<Got<T>>;
 }
 
-/** Opens a node in a directory of its own, and its server. */
+/** Opens a node in a directory of its own, and its server. `prepare` may fill the directory first. */
 export async function openServed(
   workflows: readonly AnyWorkflow[],
   options: ServeOptions = {},
   logger: Logger = silentLogger,
+  prepare?: (dataDir: string) => Promise<void>,
 ): Promise<Served> {
   const dataDir = mkdtempSync(join(tmpdir(), "raftwork-server-"));
+  await prepare?.(dataDir);
   const runtime = await WorkflowRuntime.open({ dataDir, workflows, logger });
   const server = await serve(runtime, { port: 0, ...options });
   return {
