@@ -1,6 +1,7 @@
 // Goal: Prometheus parses our metrics and accepts their names. Method: `promtool check metrics` on the output of a node that has run a
-// workflow. The process metrics come from prom-client, which names some of them in its own way.
+// workflow. The process metrics come from prom-client, which names some of them in its own way. promtool also checks and tests the alert rules.
 import { execFile } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
 import { got, openServed } from "./support/served.ts";
@@ -14,9 +15,12 @@ const work = defineWorkflow({ name: 'a "quoted"\\ name', version: 1 }, async (ct
 });
 
 /** Returns the output and exit code of promtool. */
-function checked(text: string): Promise<{ readonly code: unknown; readonly said: string }> {
+function promtool(
+  args: readonly string[],
+  text = "",
+): Promise<{ readonly code: unknown; readonly said: string }> {
   return new Promise((resolve, reject) => {
-    const child = execFile("promtool", ["check", "metrics"], (error, stdout, stderr) => {
+    const child = execFile("promtool", args, (error, stdout, stderr) => {
       if (error?.code === "ENOENT") reject(new Error(MISSING));
       else resolve({ code: error?.code ?? 0, said: stdout + stderr });
     });
@@ -34,5 +38,21 @@ test("promtool finds nothing wrong with the metrics of a node", async () => {
   const { text } = await got(`${served.server.url}metrics`);
   const own = text.split("\n").filter((line) => /^(# \w+ )?raftwork_/.test(line));
   expect(own.filter((line) => line.startsWith("# TYPE")).length).toBeGreaterThan(25);
-  expect(await checked(`${own.join("\n")}\n`)).toEqual({ code: 0, said: "" });
+  expect(await promtool(["check", "metrics"], `${own.join("\n")}\n`)).toEqual({
+    code: 0,
+    said: "",
+  });
+});
+
+test("promtool accepts the six alert rules, and each fires when it should", async () => {
+  const pathOf = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
+  const rules = pathOf("../../deploy/alerts.yaml");
+  expect(await promtool(["check", "rules", rules])).toEqual({
+    code: 0,
+    said: expect.stringContaining("SUCCESS: 6 rules found"),
+  });
+  expect(await promtool(["test", "rules", pathOf("testdata/alert-cases.yaml")])).toEqual({
+    code: 0,
+    said: expect.stringContaining("SUCCESS"),
+  });
 });

@@ -1,0 +1,65 @@
+# Prometheus alert rules for Raftwork. List this file under `rule_files`, and scrape /metrics of every node.
+# The rules assume one `job` for each cluster.
+groups:
+  - name: raftwork
+    rules:
+      - alert: RaftworkNoLeader
+        expr: max by (job) (raftwork_raft_leader) == 0 or absent(raftwork_raft_leader)
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No node is the leader, so nothing runs
+          description: Start the nodes that are down, or repair the network. /health of a node names the cause.
+
+      # Blocked runs have their own rule.
+      - alert: RaftworkRunsNeedAttention
+        expr: sum by (job, reason) (raftwork_runs_needing_look{reason!="blocked"}) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Runs need attention ({{ $labels.reason }}): {{ $value }}"
+          description: The dashboard lists them under "Needs attention", with their errors.
+
+      - alert: RaftworkRunsBlocked
+        expr: sum by (job, workflow) (raftwork_runs_blocked) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Runs of {{ $labels.workflow }} are blocked: {{ $value }}"
+          description: Usually the deployed code does not match their histories. Roll it back or fix it.
+
+      # Set the limit to about 80% of your volume. deploy/kubernetes requests 10 GiB.
+      - alert: RaftworkDiskFilling
+        expr: sum by (job, instance) (raftwork_disk_bytes) > 8 * 1024 ^ 3
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The data directory of {{ $labels.instance }} has {{ $value | humanize1024 }}B"
+          description: A node stops when its disk is full. Enlarge the volume, or shorten the retention.
+
+      - alert: RaftworkTimersLate
+        expr: histogram_quantile(0.99, sum by (job, le) (rate(raftwork_timer_lateness_seconds_bucket[5m]))) > 5
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: More than 1% of the timers fire over 5 s late
+          description: The leader is overloaded, or code blocks its main thread. Run CPU-bound steps on other nodes.
+
+      # A follower that is down has no lag in an idle cluster, so the leader's connections count too.
+      - alert: RaftworkFollowerLagging
+        expr: |
+          max by (job, peer) (
+            raftwork_peer_lag_entries > 1000
+            or (raftwork_peer_connected == 0 and on (job, instance) raftwork_raft_leader == 1)
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.peer }} is far behind the leader, or down"
+          description: The cluster tolerates one failure fewer. Check that node's process, disk and network.

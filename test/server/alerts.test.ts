@@ -1,0 +1,59 @@
+// Goal: the alert rules use only metrics and labels that nodes export. Method: the names in the rules, and the series in their promtool
+// cases (metrics.slow.ts), are looked up in the samples of a real node and of the leader of three nodes with a blocked run.
+import { readFileSync } from "node:fs";
+import { defineWorkflow } from "raftwork";
+import { expect, test } from "vitest";
+import { nodeMetrics } from "../../src/server/metrics.ts";
+import { TestCluster } from "../support/cluster.ts";
+import { got, openServed } from "./support/served.ts";
+
+const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
+
+let stepName = "before";
+const changed = defineWorkflow({ name: "changed", version: 1 }, async (ctx) => {
+  await ctx.step(stepName, () => 1);
+  await ctx.waitForSignal("go");
+});
+
+/** Returns each series of a text as its name and the names of its labels, without those that Prometheus adds. */
+function seriesIn(text: string): string[] {
+  return [...text.matchAll(/(?:^|')(raftwork_\w+)(\{.*\})?/gm)].map(
+    ([, name = "", labels = ""]) => {
+      const names = [...labels.matchAll(/(\w+)="/g)].map(([, label = ""]) => label);
+      return [name, ...names.filter((label) => label !== "job" && label !== "instance")].join(" ");
+    },
+  );
+}
+
+/** A single node has no samples of peers or of blocked runs. */
+async function seriesOfLeader(): Promise<string[]> {
+  const nodes = ["n1", "n2", "n3"];
+  const execution = { idleEvictionMs: 100 };
+  const cluster = await TestCluster.open({ nodes, seed: 1, workflows: [changed], execution });
+  const leader = await cluster.waitForLeader();
+  const run = await cluster.wait(cluster.node(leader).startWorkflow(changed));
+  await cluster.advance(1000);
+  stepName = "after";
+  await cluster.wait(run.signal("go"));
+  await cluster.advance(100);
+  const series: string[] = [];
+  for (const { name, samples } of nodeMetrics(cluster.core(leader))) {
+    for (const { labels, metricName = name } of await samples()) {
+      series.push([metricName, ...Object.keys(labels)].join(" "));
+    }
+  }
+  await cluster.close();
+  return series;
+}
+
+test("every metric and label in the alert rules is one that a node exports", async () => {
+  await using served = await openServed([]);
+  const { text } = await got(`${served.server.url}metrics`);
+  const exported = new Set([...seriesIn(text), ...(await seriesOfLeader())]);
+  const tested = seriesIn(read("testdata/alert-cases.yaml"));
+  expect(tested.filter((series) => !exported.has(series))).toEqual([]);
+
+  const named = new Set(read("../../deploy/alerts.yaml").match(/raftwork_\w+/g));
+  expect(named.size).toBe(7);
+  expect(new Set(tested.map((series) => series.split(" ")[0]))).toEqual(named);
+});

@@ -1,0 +1,143 @@
+# Cases for `promtool test rules`. Samples are a minute apart.
+rule_files:
+  - ../../../deploy/alerts.yaml
+tests:
+  - name: an election is no alert; a lost quorum is, and so are nodes that are all down
+    interval: 1m
+    input_series:
+      - series: 'raftwork_raft_leader{job="shop",instance="a"}'
+        values: 1 1 0 0 0 0 0 0 0 stale
+      - series: 'raftwork_raft_leader{job="shop",instance="b"}'
+        values: 0 0 0 1 1 0 0 0 0 stale
+    alert_rule_test:
+      - { eval_time: 2m, alertname: RaftworkNoLeader, exp_alerts: [] }
+      - { eval_time: 4m, alertname: RaftworkNoLeader, exp_alerts: [] }
+      - eval_time: 7m
+        alertname: RaftworkNoLeader
+        exp_alerts:
+          - exp_labels: { job: shop, severity: critical }
+            exp_annotations:
+              summary: "No node is the leader, so nothing runs"
+              description: Start the nodes that are down, or repair the network. /health of a node names the cause.
+      - eval_time: 11m
+        alertname: RaftworkNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: "No node is the leader, so nothing runs"
+              description: Start the nodes that are down, or repair the network. /health of a node names the cause.
+
+  - name: runs that need attention for 15 minutes, except blocked ones
+    interval: 1m
+    input_series:
+      - series: 'raftwork_runs_needing_look{job="shop",instance="a",reason="failed"}'
+        values: 3x30
+      - series: 'raftwork_runs_needing_look{job="shop",instance="b",reason="failed"}'
+        values: 0x30
+      - series: 'raftwork_runs_needing_look{job="shop",instance="a",reason="retrying"}'
+        values: 1x9 0x20
+      - series: 'raftwork_runs_needing_look{job="shop",instance="a",reason="blocked"}'
+        values: 1x30
+    alert_rule_test:
+      - { eval_time: 14m, alertname: RaftworkRunsNeedAttention, exp_alerts: [] }
+      - eval_time: 16m
+        alertname: RaftworkRunsNeedAttention
+        exp_alerts:
+          - exp_labels: { job: shop, reason: failed, severity: warning }
+            exp_annotations:
+              summary: "Runs need attention (failed): 3"
+              description: The dashboard lists them under "Needs attention", with their errors.
+
+  - name: blocked runs, across a change of leader
+    interval: 1m
+    input_series:
+      - series: 'raftwork_runs_blocked{job="shop",instance="a",workflow="order"}'
+        values: 2x2 0x10
+      - series: 'raftwork_runs_blocked{job="shop",instance="b",workflow="order"}'
+        values: 0x2 2x10
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RaftworkRunsBlocked, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: RaftworkRunsBlocked
+        exp_alerts:
+          - exp_labels: { job: shop, workflow: order, severity: critical }
+            exp_annotations:
+              summary: "Runs of order are blocked: 2"
+              description: Usually the deployed code does not match their histories. Roll it back or fix it.
+
+  - name: the parts of one directory add up, and those of two nodes do not
+    interval: 1m
+    input_series:
+      - series: 'raftwork_disk_bytes{job="shop",instance="a",part="state"}'
+        values: 7516192768x20
+      - series: 'raftwork_disk_bytes{job="shop",instance="a",part="journal"}'
+        values: 2147483648x20
+      - series: 'raftwork_disk_bytes{job="shop",instance="b",part="state"}'
+        values: 7516192768x20
+    alert_rule_test:
+      - { eval_time: 9m, alertname: RaftworkDiskFilling, exp_alerts: [] }
+      - eval_time: 11m
+        alertname: RaftworkDiskFilling
+        exp_alerts:
+          - exp_labels: { job: shop, instance: a, severity: warning }
+            exp_annotations:
+              summary: "The data directory of a has 9GiB"
+              description: A node stops when its disk is full. Enlarge the volume, or shorten the retention.
+
+  - name: timers are on time for 20 minutes, then a tenth of them is late
+    interval: 1m
+    input_series:
+      - series: 'raftwork_timer_lateness_seconds_bucket{job="shop",instance="a",le="5"}'
+        values: 0+100x20 2090+90x20
+      - series: 'raftwork_timer_lateness_seconds_bucket{job="shop",instance="a",le="30"}'
+        values: 0+100x41
+      - series: 'raftwork_timer_lateness_seconds_bucket{job="shop",instance="a",le="+Inf"}'
+        values: 0+100x41
+    alert_rule_test:
+      - { eval_time: 20m, alertname: RaftworkTimersLate, exp_alerts: [] }
+      - eval_time: 35m
+        alertname: RaftworkTimersLate
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: "More than 1% of the timers fire over 5 s late"
+              description: The leader is overloaded, or code blocks its main thread. Run CPU-bound steps on other nodes.
+
+  - name: a follower that stays behind, but not one that catches up
+    interval: 1m
+    input_series:
+      - series: 'raftwork_peer_lag_entries{job="shop",instance="a",peer="birch"}'
+        values: 5000x10
+      - series: 'raftwork_peer_lag_entries{job="shop",instance="a",peer="cedar"}'
+        values: 5000x2 3x8
+    alert_rule_test:
+      - { eval_time: 4m, alertname: RaftworkFollowerLagging, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: RaftworkFollowerLagging
+        exp_alerts:
+          - exp_labels: { job: shop, peer: birch, severity: warning }
+            exp_annotations:
+              summary: "birch is far behind the leader, or down"
+              description: The cluster tolerates one failure fewer. Check that node's process, disk and network.
+
+  - name: a follower that is down, as the leader sees it
+    interval: 1m
+    input_series:
+      - series: 'raftwork_raft_leader{job="shop",instance="a"}'
+        values: 1x10
+      - series: 'raftwork_raft_leader{job="shop",instance="b"}'
+        values: 0x10
+      - series: 'raftwork_peer_lag_entries{job="shop",instance="a",peer="cedar"}'
+        values: 0x10
+      - series: 'raftwork_peer_connected{job="shop",instance="a",peer="cedar"}'
+        values: 0x10
+      - series: 'raftwork_peer_connected{job="shop",instance="b",peer="dune"}'
+        values: 0x10
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RaftworkFollowerLagging
+        exp_alerts:
+          - exp_labels: { job: shop, peer: cedar, severity: warning }
+            exp_annotations:
+              summary: "cedar is far behind the leader, or down"
+              description: The cluster tolerates one failure fewer. Check that node's process, disk and network.
