@@ -70,7 +70,12 @@ const counts = defineWorkflow(
     return count;
   },
 );
-const workflows = [plain, once, queued, sleeps, listens, hangs, retries, parent, counts];
+const lingers = defineWorkflow({ name: "lingers", version: 1 }, async (ctx) => {
+  ctx.onSignal("late", async (scoped) => {
+    await scoped.waitForSignal("never");
+  });
+});
+const workflows = [lingers, plain, once, queued, sleeps, listens, hangs, retries, parent, counts];
 
 afterEach(async () => {
   await cluster.close();
@@ -217,6 +222,15 @@ describe.each([1, 3])("a held cluster of %d", (size) => {
     expect(await statuses()).toEqual({ counts: "running" });
     await release();
     expect(await statuses()).toEqual({ counts: "completed" });
+  });
+
+  test("ends a run whose function returned during the hold, while a handler waits for a signal", async () => {
+    await restored({ size });
+    await cluster.wait(start(client(), "lingers"));
+    await cluster.wait(client().getRun("lingers").signal("late"));
+    await cluster.advance(5000);
+    await release();
+    expect(await statuses()).toEqual({ lingers: "completed" });
   });
 });
 

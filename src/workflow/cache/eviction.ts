@@ -15,6 +15,7 @@ import { ChurnSet } from "../../util/churn-map.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { areChildCancelsRequested } from "../dispatch/children.ts";
 import type { ActiveRunSource } from "../dispatch/dispatcher.ts";
+import { waitsForSignalsOnly } from "../dispatch/run-ends.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
 import { timedOperation } from "../dispatch/timers.ts";
 
@@ -174,6 +175,9 @@ export function isAnchored(
   if (executor === null || slot.closures > 0 || !executor.isIdle) return false;
   // New events wait in the history, and everything else starts when the run resumes.
   if (executor.isHeld) return [...slot.tasks.values()].every((task) => task.isIdle);
+  // The leader ends such a run without a further event, but not while the cluster is held.
+  const isClosing = run.is("closing") || executor.call.isCalledLate;
+  if (isClosing && waitsForSignalsOnly(executor)) return false;
   // No event follows an adoption.
   if (hasUnadopted(run)) return false;
   for (const { key, work } of executor.pending()) {

@@ -173,7 +173,7 @@ export class RunEnds {
 }
 
 /** Returns true if handlers are running and wait only for signals, or for conditions that only signals can change. */
-function waitsForSignalsOnly({ state, signals, operations }: RunExecutor): boolean {
+export function waitsForSignalsOnly({ state, signals, operations }: RunExecutor): boolean {
   if (state !== "idle" || signals.running === 0 || operations.awaitable === 0) return false;
   for (const { key, work, promise } of operations.pending()) {
     // An operation that lost a race is not awaited.
