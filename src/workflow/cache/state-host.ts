@@ -22,7 +22,6 @@ import {
 import type { CommandResult, Effect } from "../../machine/effects.ts";
 import { Machine } from "../../machine/machine.ts";
 import { readMembers, readPublished } from "../../machine/members.ts";
-import { HOLD_CODEC } from "../../model/hold.ts";
 import { compareOperationKeys } from "../../model/operation-key.ts";
 import { allQueueStarts, allQueues } from "../../model/queue-commands.ts";
 import type {
@@ -37,7 +36,6 @@ import {
   allHeads,
   allOperations,
   allRequests,
-  HOLD_KEY,
   headKey,
   historyKey,
   MACHINE_KEY,
@@ -486,7 +484,6 @@ export async function loadState(machine: Machine, disk: StateReader): Promise<vo
   const record = readValue(disk, MACHINE_KEY, decodeMachineRecord);
   if (record !== undefined) machine.restoreClock(record.machineTime);
   checkMembers(disk);
-  readValue(disk, HOLD_KEY, HOLD_CODEC.decode);
   machine.restoreLastId(await lastId(disk));
   for await (const page of disk.scan(runsWithStatus("running"))) {
     for (const row of page) {
