@@ -1,6 +1,7 @@
 /** Attributes of a run: values that listings can filter by. */
 import { InvalidArgumentError } from "../errors/index.ts";
-import { type Attribute, type AttributeValue, attributeProblem } from "../model/attribute.ts";
+import type { Attribute, AttributeValue } from "../model/attribute.ts";
+import { attributeProblem } from "../model/attribute-checks.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { describeValue } from "./options.ts";
 

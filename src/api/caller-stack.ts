@@ -3,7 +3,7 @@
  * shows only frames of this package.
  */
 import { RaftworkError } from "../errors/index.ts";
-import type { WorkflowService } from "./service.ts";
+import type { CallBounds, WorkflowService } from "./service.ts";
 
 /** Errors whose stack has been replaced. One error may reject many calls; it keeps the stack of the first. */
 const restacked = new WeakSet<Error>();
@@ -28,13 +28,16 @@ function captureCallerStack(error: Error): void {
   if (stack !== undefined && error.stack?.includes("\n    at ") !== true) error.stack = stack;
 }
 
-/** Wraps a service so that its errors carry the caller's stack. */
-export function calledService(service: WorkflowService): WorkflowService {
+/** Wraps a service so that its errors carry the caller's stack. A `requestId` is added to the bounds, the last argument of each call. */
+export function calledService(service: WorkflowService, requestId?: Uint8Array): WorkflowService {
   return new Proxy(service, {
     get: (target, name): unknown => {
       const member: unknown = Reflect.get(target, name);
       if (typeof member !== "function") return member;
       return (...given: unknown[]): unknown => {
+        if (requestId !== undefined && given.length > 1) {
+          given.push({ ...(given.pop() as CallBounds), requestId });
+        }
         const result: unknown = Reflect.apply(member, target, given);
         return result instanceof Promise ? withCaller(result) : result;
       };

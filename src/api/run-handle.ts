@@ -17,7 +17,6 @@ import { invariant, unreachable } from "../util/assert.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import type { DefinitionDetails } from "./definition.ts";
 import type { HistoryEvent, JsonObject, ReadOptions, RunDescription } from "./description.ts";
-import { historyEvent } from "./history-view.ts";
 import { messageInput, signalRequest } from "./message-requests.ts";
 import { checkFlag, describeValue, optionsObject } from "./options.ts";
 import {
@@ -77,7 +76,7 @@ export class RunHandle {
 
   constructor(frame: HandleDependencies, target: HandleTarget) {
     this.#dependencies = frame;
-    this.#target = { ...target, workflowName: target.workflow?.name };
+    this.#target = { ...target, workflowName: target.workflow?.name ?? target.workflowName };
     this.workflowId = target.workflowId;
     this.runNumber = target.runNumber;
     this.started = target.started;
@@ -235,7 +234,7 @@ export class RunHandle {
         // A gap means that the run is being deleted, oldest events first.
         if (event.seq !== from) throw notFound();
         from += 1;
-        yield historyEvent(event);
+        yield answer.view(event);
       }
       if (answer.isLast || (!wait && answer.events.length === 0)) return;
     }
@@ -321,7 +320,7 @@ async function* readStream<T>(
     const request = { name, from, wait };
     const { parts, isLast, ...found } = await source.service.stream(target, request, bounds);
     // Only the first read must be linearizable; later ones can be local.
-    bounds = { ...bounds, isLocal: true };
+    if (bounds.isLocal !== true) bounds = { ...bounds, isLocal: true, isContinued: true };
     // Pin this run, even if it continues as new or another run starts under its workflow id.
     const { runNumber } = found;
     target = { workflowId, runNumber, workflowName };

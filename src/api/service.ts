@@ -9,18 +9,22 @@ import type { RunQuery } from "../model/run-listing.ts";
 import type { CountRequest } from "../model/run-tally.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { StreamRowPart } from "../model/stream-commands.ts";
-import type { LookCounts, RunDescription, RunSummary } from "./description.ts";
+import type { HistoryEvent, LookCounts, RunDescription, RunSummary } from "./description.ts";
 
 /** Timeout and abort signal of a call. */
 export interface CallBounds {
   readonly timeoutMs: number;
   readonly abortSignal: AbortSignal | undefined;
+  /** Deduplicates a call that changes something, when its caller repeats it. @defaultValue a new id */
+  readonly requestId?: Uint8Array | undefined;
 }
 
 /** Bounds and consistency of a read. */
 export interface ReadBounds extends CallBounds {
   /** If true, reads this node's state, which may be stale. @defaultValue false */
   readonly isLocal?: boolean | undefined;
+  /** If true, `isLocal` is set only because an earlier read has brought the node up to date. It does not hold for another node. */
+  readonly isContinued?: boolean | undefined;
 }
 
 /** One start call. */
@@ -157,6 +161,8 @@ export interface EventsAnswer {
   readonly events: readonly RunEvent[];
   /** True when no more events will follow. */
   readonly isLast: boolean;
+  /** Returns the public form of an event. The service provides it, so that handles load no protobuf code. */
+  readonly view: (event: RunEvent) => HistoryEvent;
 }
 
 /** Selects a part of a stream. */
@@ -217,7 +223,7 @@ export interface ListAnswer {
 }
 
 /**
- * Serves run handles. Each call generates its own request id and is retried until its timeout. A call for one run rejects with
+ * Serves run handles. Each call has a request id and is retried until its timeout. A call for one run rejects with
  * WorkflowIdConflictError if the run belongs to another workflow than the target names.
  */
 export interface WorkflowService {

@@ -1,6 +1,7 @@
 /** Validates the arguments of a start, including its queue and debounce options, and builds the request. */
 import { InvalidArgumentError, PayloadTooLargeError } from "../errors/index.ts";
-import { type Attribute, searchableOf } from "../model/attribute.ts";
+import type { Attribute } from "../model/attribute.ts";
+import { searchableOf } from "../model/attribute-checks.ts";
 import type { QueueEntry } from "../model/command.ts";
 import { DEDUPE_WINDOW_MS } from "../model/limits.ts";
 import { assertWellFormed } from "../model/names.ts";

@@ -139,9 +139,13 @@ export class OutcomeUnknownError extends RaftworkError {
   readonly retryable = true;
   readonly requestId: string;
 
-  constructor({ call, requestId }: { call: string; requestId: string }) {
+  constructor(
+    { call, requestId }: { call: string; requestId: string },
+    options: RaftworkErrorOptions = {},
+  ) {
     super(
       `${call} got no response within callTimeout; it may have taken effect (request id ${requestId}). Retry a start with the same workflowId, a signal with the same signalId`,
+      options,
     );
     this.requestId = requestId;
   }

@@ -77,3 +77,6 @@ function isHigh(unit: number): boolean {
 function isLow(unit: number): boolean {
   return unit >= 0xdc00 && unit < 0xe000;
 }
+
+/** Name of the only group of an ungrouped count. */
+export const ALL_RUNS = "all";

@@ -12,7 +12,7 @@ import {
 } from "./attribute.ts";
 import type { RunStatusName } from "./history-event.ts";
 import { allWith } from "./key-parts.ts";
-import { SCHEDULE_RUN_PREFIX } from "./names.ts";
+import { ALL_RUNS, SCHEDULE_RUN_PREFIX } from "./names.ts";
 import {
   isLeftOut,
   isRequestedId,
@@ -40,9 +40,6 @@ export interface Tally {
   /** Returns the group to increment; null if the run does not match. */
   readonly groupOf: (row: StateRow) => string | null;
 }
-
-/** Name of the only group of an ungrouped count. */
-export const ALL_RUNS = "all";
 
 /** Returns the scans that count runs without looking up each one; null if that is not possible. */
 export function talliesOf(query: RunConditions, by: CountBy): readonly Tally[] | null {

@@ -48,6 +48,7 @@ import type {
   CallBounds,
   ListAnswer,
   ReadBounds,
+  RunTarget,
   SignalRequest,
   WorkflowService,
 } from "../api/service.ts";
@@ -78,10 +79,9 @@ import {
 } from "../errors/index.ts";
 import type { Outcome } from "../model/command.ts";
 import { errorOf, failureOf } from "../model/failure.ts";
-import { assertWellFormed } from "../model/names.ts";
+import { ALL_RUNS, assertWellFormed } from "../model/names.ts";
 import { decodePayload, encodeChecked, encodePayload } from "../model/payload-codec.ts";
 import type { RunQuery } from "../model/run-listing.ts";
-import { ALL_RUNS } from "../model/run-tally.ts";
 import { listSchedules, makeSchedule, scheduleOf } from "../schedules/schedule-handle.ts";
 import { parseDuration } from "../util/duration.ts";
 import type { IdSource } from "../util/ids.ts";
@@ -101,6 +101,8 @@ export interface RunClientOptions {
   readonly nodeId: string;
   /** Resolves with the ids of the members, once there are any. */
   readonly nodeIds: () => Promise<readonly string[]>;
+  /** Request id of all calls. @defaultValue each call gets a new one */
+  readonly requestId?: Uint8Array | undefined;
 }
 
 /** Starts, finds and manages runs through one node. */
@@ -243,6 +245,18 @@ export class RunClient implements WorkflowClient {
     return this.#options.payloadBytesMax;
   }
 
+  /** @internal Returns a client for one request that its sender may repeat. A start without a workflow id gets `workflowId`. */
+  forRequest(requestId: Uint8Array, workflowId: string): RunClient {
+    const ids = { id16: () => this.#options.ids.id16(), uuid: () => workflowId };
+    return new RunClient({ ...this.#options, ids, requestId });
+  }
+
+  /** @internal Returns a handle on the run that a request addresses. */
+  runAt(target: RunTarget): RunHandle {
+    assertWellFormed(target.workflowId, "getRun.workflowId");
+    return new RunHandle(this.#handleDependencies(), { ...target, started: false, workflow: null });
+  }
+
   /** @internal The log clock, in ms since 1970. */
   machineTimeNow(): number {
     return this.#options.service().now();
@@ -359,7 +373,8 @@ export class RunClient implements WorkflowClient {
 
   #service(): WorkflowService {
     const inner = this.#options.service();
-    if (this.#wrapped?.inner !== inner) this.#wrapped = { inner, outer: calledService(inner) };
+    if (this.#wrapped?.inner !== inner)
+      this.#wrapped = { inner, outer: calledService(inner, this.#options.requestId) };
     return this.#wrapped.outer;
   }
 

@@ -4,9 +4,7 @@ import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError } from "../../src/errors/index.ts";
 import {
-  ATTRIBUTES_MAX,
   type AttributeValue,
-  attributeProblem,
   decodeAttributes,
   encodeAttributes,
   keysOfAttribute,
@@ -15,8 +13,12 @@ import {
   runsWithAttribute,
   runsWithValue,
   type SingleValue,
-  searchableOf,
 } from "../../src/model/attribute.ts";
+import {
+  ATTRIBUTES_MAX,
+  attributeProblem,
+  searchableOf,
+} from "../../src/model/attribute-checks.ts";
 import type { KeyRange } from "../../src/model/state-reader.ts";
 import { cases } from "../support/suite.ts";
 import { attribute } from "./support/commands.ts";

@@ -66,6 +66,7 @@ import {
   type CallOfRun,
   checkCallResult,
   foundRun,
+  isTargetWorkflow,
   startAnswer,
   waitTimedOut,
 } from "./call-answers.ts";
@@ -140,9 +141,9 @@ export class GroupCalls implements WorkflowService {
   }
 
   signal(target: RunTarget, request: SignalRequest, bounds: CallBounds): Promise<void> {
-    const { ids, historyLimits } = this.#options;
+    const { historyLimits } = this.#options;
     const { name, payload, signalId } = request;
-    const requestId = signalId === null ? ids.id16() : signalRequestId(signalId);
+    const requestId = signalId === null ? this.#requestId(bounds) : signalRequestId(signalId);
     const keepId = signalId !== null;
     return this.#callRun(
       { type: "Signal", ...target, requestId, name, payload, ...historyLimits, keepId },
@@ -152,23 +153,29 @@ export class GroupCalls implements WorkflowService {
   }
 
   cancel(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
-    return this.#control({ type: "Cancel", ...target, requestId: this.#newId(), reason }, bounds);
+    return this.#control(
+      { type: "Cancel", ...target, requestId: this.#requestId(bounds), reason },
+      bounds,
+    );
   }
 
   terminate(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
     return this.#control(
-      { type: "Terminate", ...target, requestId: this.#newId(), reason },
+      { type: "Terminate", ...target, requestId: this.#requestId(bounds), reason },
       bounds,
     );
   }
 
   pause(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
-    return this.#control({ type: "Pause", ...target, requestId: this.#newId(), reason }, bounds);
+    return this.#control(
+      { type: "Pause", ...target, requestId: this.#requestId(bounds), reason },
+      bounds,
+    );
   }
 
   resume(target: RunTarget, bounds: CallBounds): Promise<void> {
     return this.#control(
-      { type: "Resume", ...target, requestId: this.#newId(), reason: "" },
+      { type: "Resume", ...target, requestId: this.#requestId(bounds), reason: "" },
       bounds,
     );
   }
@@ -201,9 +208,9 @@ export class GroupCalls implements WorkflowService {
     request: UpdateRequest,
     bounds: CallBounds,
   ): Promise<StartedUpdate> {
-    const { ids, historyLimits } = this.#options;
+    const { historyLimits } = this.#options;
     const { name, input: payload } = request;
-    const updateId = request.updateId ?? Buffer.from(ids.id16()).toString("hex");
+    const updateId = request.updateId ?? Buffer.from(this.#requestId(bounds)).toString("hex");
     const requestId = updateRequestId({ name, updateId });
     const keepId = request.updateId !== null;
     const message = { requestId, name, payload, ...historyLimits, keepId };
@@ -238,7 +245,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   setQueue(change: QueueChange, bounds: CallBounds): Promise<void> {
-    return setQueue(change, this.#options.ids, (options) => this.#propose(bounds, options));
+    return setQueue(change, this.#requestId(bounds), (options) => this.#propose(bounds, options));
   }
 
   /** Ends the hold of a restored cluster. */
@@ -259,7 +266,7 @@ export class GroupCalls implements WorkflowService {
   async retry(target: RunTarget, bounds: CallBounds): Promise<void> {
     await this.#caughtUp(bounds);
     if (!this.#options.engine.retry(this.#find(target))) return;
-    const requestId = this.#newId();
+    const requestId = this.#requestId(bounds);
     await this.#control(
       { type: "Resume", ...target, requestId, reason: "", onlySteps: true },
       bounds,
@@ -296,7 +303,8 @@ export class GroupCalls implements WorkflowService {
 
   workflowOf(target: RunTarget): { name: string; version: number } | undefined {
     const run = this.#options.host.machine.targetRun(target);
-    return run === undefined ? undefined : { name: run.workflowName, version: run.workflowVersion };
+    if (run === undefined || !isTargetWorkflow(run, target)) return undefined;
+    return { name: run.workflowName, version: run.workflowVersion };
   }
 
   /**
@@ -361,8 +369,8 @@ export class GroupCalls implements WorkflowService {
     );
   }
 
-  #newId(): Uint8Array {
-    return this.#options.ids.id16();
+  #requestId({ requestId }: CallBounds): Uint8Array {
+    return requestId ?? this.#options.ids.id16();
   }
 
   /** Makes a call that succeeds without effect if the run has ended. */
@@ -481,7 +489,7 @@ async function startRun(
 ): Promise<StartAnswer> {
   const { ids, host, historyLimits: limits, scheduler, propose, ended } = options;
   const { workflowId } = request;
-  const requestId = ids.id16();
+  const requestId = bounds.requestId ?? ids.id16();
   const command: RunStart = {
     type: "RunStart",
     ...request,
@@ -573,7 +581,7 @@ async function settlePromise(
   const { key, workflowId, runNumber } = promise;
   const target = { workflowId, runNumber };
   await callRun(
-    { type: "PromiseSettled", ...target, requestId: ids.id16(), key, outcome },
+    { type: "PromiseSettled", ...target, requestId: bounds.requestId ?? ids.id16(), key, outcome },
     { name: `settlement of ${key}`, target, needsRunning: true, promiseKey: key },
     { ...bounds, timeoutMs: bounds.timeoutMs - (scheduler.now() - from) },
   );
@@ -587,10 +595,9 @@ const KEYS_MAX = 100;
 /** Changes a queue. */
 async function setQueue(
   change: QueueChange,
-  ids: IdSource,
+  requestId: Uint8Array,
   propose: (options: ProposedCallOptions<CommandResult>) => Promise<CommandResult>,
 ): Promise<void> {
-  const requestId = ids.id16();
   const command = { type: "QueueSet", requestId, ...change } as const;
   await propose({
     // No field can be left out for older members.

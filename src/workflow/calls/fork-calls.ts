@@ -66,15 +66,21 @@ export async function forkRun(
 ): Promise<RunName> {
   const from = options.scheduler.now();
   await options.caughtUp();
-  const run = foundRun(options.host.machine, target);
-  const workflowId = request.workflowId ?? run.workflowId;
+  const { machine } = options.host;
+  const workflowId = request.workflowId ?? target.workflowId;
+  const requestId = bounds.requestId ?? options.ids.id16();
+  // A repeated call would find its own fork as the newest run, and refuse to fork it.
+  const first = machine.requestResult({ type: "RunStart", workflowId, requestId });
+  if (first?.type === "start" && first.outcome === "started") {
+    return { workflowId, runNumber: first.runNumber };
+  }
+  const run = foundRun(machine, target);
   const { status } = run;
   if (status === "running" && workflowId === run.workflowId) {
     throw new WorkflowAlreadyStartedError({ workflowId, status });
   }
   const { start, events } = await historyOf(run, options.reader);
   const place = forkPosition(events, request.from, run);
-  const requestId = options.ids.id16();
   const forkStart: RunFork["start"] = {
     ...startAgain(start, request, options),
     workflowId,

@@ -3,7 +3,7 @@
  * on this node.
  */
 import type { LookCounts, PendingOperation, RunSummary } from "../../api/description.ts";
-import { originOfFork } from "../../api/history-view.ts";
+import { historyEvent, originOfFork } from "../../api/history-view.ts";
 import type { DescribedRun, EventsAnswer, ListAnswer } from "../../api/service.ts";
 import { WorkflowNotFoundError } from "../../errors/index.ts";
 import { attributesOf } from "../../machine/attributes.ts";
@@ -177,7 +177,8 @@ export class RunReader {
       events.push(...page);
     }
     const next = (events.at(-1)?.seq ?? from - 1) + 1;
-    return { runNumber, runId, events, isLast: endSeq !== null && next > endSeq };
+    const isLast = endSeq !== null && next > endSeq;
+    return { runNumber, runId, events, isLast, view: historyEvent };
   }
 
   /** One page of runs. @throws {InvalidArgumentError} for a cursor of another listing. */

@@ -1,12 +1,12 @@
 /** Tracks the attributes that a run's function sets, so that a call that exceeds a limit throws at once, and does so on every node. */
 import { type AttributeChanges, checkAttributes } from "../../api/attributes.ts";
 import { InvalidArgumentError } from "../../errors/index.ts";
+import type { Attribute } from "../../model/attribute.ts";
 import {
   ATTRIBUTES_BYTES_MAX,
   ATTRIBUTES_MAX,
-  type Attribute,
   attributeBytes,
-} from "../../model/attribute.ts";
+} from "../../model/attribute-checks.ts";
 import type { RunStart } from "../../model/command.ts";
 import { decodePayload } from "../../model/payload-codec.ts";
 import { ownCopy } from "../../util/slab.ts";

@@ -169,12 +169,22 @@ export class Tracing {
   inRequest<T>(headers: Iterable<[string, string]>, fn: () => T): T {
     const chosen = this.#guarded(() => {
       const { context, propagation, trace, ROOT_CONTEXT } = this.#api;
-      const sent = propagation.extract(ROOT_CONTEXT, Object.fromEntries(headers));
+      const carrier = Object.fromEntries(headers);
+      // An instrumented `fetch` appends its own context to the one that a client has set.
+      const traceparent = carrier["traceparent"]?.split(",").at(-1)?.trim();
+      const sent = propagation.extract(ROOT_CONTEXT, { ...carrier, traceparent });
       const traceId = trace.getSpanContext(sent)?.traceId;
       const isActive = traceId === trace.getSpanContext(context.active())?.traceId;
       return traceId === undefined || isActive ? undefined : sent;
     });
     return chosen === undefined ? fn() : this.#within(chosen, fn);
+  }
+
+  /** Returns the headers that continue the active trace in a request. */
+  activeHeaders(): Record<string, string> {
+    const headers = {};
+    this.#guarded(() => this.#api.propagation.inject(this.#api.context.active(), headers));
+    return headers;
   }
 
   /** Calls `fn` without an active span. */
