@@ -4,6 +4,7 @@ import type {
   AsOf,
   ChangesEvent,
   ClusterAnswer,
+  ExactFailure,
   FiguresAnswer,
   HistoryAnswer,
   HistoryEventAnswer,
@@ -35,6 +36,21 @@ const preview = v.object({ text: v.string(), bytes: v.number() });
 const nullableText = v.nullable(v.string());
 const nullableNumber = v.nullable(v.number());
 const texts = v.array(v.string());
+
+/** Nested errors are not described again, because the document has no recursive schemas. */
+const isFailure = (given: unknown): boolean => v.is(exactFailure, given);
+const nestedFailure = v.custom<ExactFailure>(isFailure, "Expected an error with a message");
+
+/** An error with its causes. */
+export const exactFailure: v.GenericSchema<ExactFailure> = v.strictObject({
+  name: v.optional(v.string()),
+  message: v.string(),
+  code: v.optional(v.string()),
+  stack: v.optional(v.string()),
+  fields: v.optional(value),
+  cause: v.optional(nestedFailure),
+  errors: v.optional(v.array(nestedFailure)),
+});
 
 /** Roles, lowest first. */
 export const role: v.GenericSchema<Role> = v.picklist(["metrics", "read", "operate", "admin"]);
@@ -104,6 +120,8 @@ export const runsAnswer: v.GenericSchema<RunsAnswer> = v.object({
   runs: v.array(runRow),
   nextCursor: nullableText,
   counts: v.object({ running: v.number(), needsLook: v.number() }),
+  listedAt: v.number(),
+  leaderNodeId: nullableText,
 });
 
 /** `GET /run-counts`. */
@@ -160,6 +178,7 @@ export const streamAnswer: v.GenericSchema<StreamAnswer> = v.object({
   asOf,
   workflowId: v.string(),
   runNumber: v.number(),
+  startedAt: v.number(),
   parts: v.array(
     v.object({
       type: v.picklist(["chunk", "reset"]),
@@ -174,9 +193,10 @@ export const streamAnswer: v.GenericSchema<StreamAnswer> = v.object({
 
 /** `GET /runs/{id}/result`. */
 export const resultAnswer: v.GenericSchema<ResultAnswer> = v.object({
-  workflowId: v.string(),
+  ...runName,
   status,
   value: v.optional(value),
+  failure: v.optional(exactFailure),
   error: v.nullable(v.object({ name: v.string(), message: v.string(), code: nullableText })),
   areValuesHidden: v.boolean(),
 });
@@ -306,6 +326,8 @@ export const startedAnswer: v.GenericSchema<StartedAnswer> = v.object({
 /** Queries and updates. */
 export const messageAnswer: v.GenericSchema<MessageAnswer> = v.object({
   value: v.optional(value),
+  isHidden: v.optional(v.literal(true)),
+  updateId: v.optional(v.string()),
 });
 
 /** `GET /schedules/{schedule}`. */
@@ -368,4 +390,5 @@ export const problemAnswer: v.GenericSchema<ProblemAnswer> = v.object({
   issues: v.optional(v.array(v.object({ path: v.string(), message: v.string() }))),
   neededRole: v.optional(role),
   hint: v.optional(v.string()),
+  failure: v.optional(exactFailure),
 });

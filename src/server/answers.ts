@@ -98,6 +98,9 @@ export interface RunsAnswer {
   readonly nextCursor: string | null;
   /** Counts of all runs, regardless of the filter. */
   readonly counts: { readonly running: number; readonly needsLook: number };
+  /** Time of the last entry in the state that was listed. A run that is missing because it is newer started after it. */
+  readonly listedAt: number;
+  readonly leaderNodeId: string | null;
 }
 
 /** `GET /run-counts?by=`, with the filters of `GET /runs`. `by` is `status`, `workflow` or `attribute:name`. */
@@ -169,14 +172,31 @@ export interface FailureAnswer {
   readonly code: string | null;
 }
 
+/** An error with its causes, from which a client rebuilds it. */
+export interface ExactFailure {
+  /** @defaultValue "Error" */
+  readonly name?: string | undefined;
+  readonly message: string;
+  readonly code?: string | undefined;
+  readonly stack?: string | undefined;
+  /** The error's own fields, as one {@link ExactValue}. */
+  readonly fields?: Value | undefined;
+  readonly cause?: ExactFailure | undefined;
+  /** Of an AggregateError or a SagaFailedError. */
+  readonly errors?: readonly ExactFailure[] | undefined;
+}
+
 /** `GET /runs/{id}/result?run=&wait=30s`: status 200 if the run has ended, otherwise 202. */
 export interface ResultAnswer {
   readonly workflowId: string;
+  readonly runNumber: number;
   readonly status: RunStatusText;
   /** Return value of the workflow function. Absent if it returned nothing or values are hidden. */
   readonly value?: Value | undefined;
   /** Why there is no result; null if the run is still running or has completed. */
   readonly error: FailureAnswer | null;
+  /** Only with `?values=exact`: the error that ended the run, or that blocks it on this node. */
+  readonly failure?: ExactFailure | undefined;
   readonly areValuesHidden: boolean;
 }
 
@@ -252,6 +272,8 @@ export interface StartRunRequest {
     | undefined;
   readonly attributes?: Readonly<Record<string, Value>> | undefined;
   readonly memo?: Readonly<Record<string, Value>> | undefined;
+  /** Delivered atomically with the start, to the new or existing run. */
+  readonly signal?: (SignalBody & { readonly name: string }) | undefined;
 }
 
 /** `POST /runs/{id}/fork?run=`: 201. Starts a new run that continues from a position in this run's history, by default where it failed. */
@@ -278,6 +300,8 @@ export interface StartedAnswer {
 /** `POST /runs/{id}/signals/{name}`: 204. The `idempotency-key` header is the signal id: signals with the same id are delivered once. */
 export interface SignalBody {
   readonly payload?: Value | undefined;
+  /** Replaces the header, which cannot carry every string. */
+  readonly signalId?: string | undefined;
 }
 
 /**
@@ -292,6 +316,10 @@ export interface MessageBody {
 export interface MessageAnswer {
   /** Absent if the handler returned nothing. */
   readonly value?: Value | undefined;
+  /** Set if the handler returned a value that the caller may not see. */
+  readonly isHidden?: true | undefined;
+  /** Only with status 202: the run has accepted this update, and its handler has not returned within `wait`. */
+  readonly updateId?: string | undefined;
 }
 
 /** `POST /runs/{id}/cancel`, `/terminate`, `/pause`; `/resume` and `/retry` take none. All answer 204. */
@@ -315,6 +343,8 @@ export interface ProblemAnswer {
   readonly neededRole?: Role | undefined;
   /** How to read without a quorum; only with `ERR_NO_QUORUM`, from a route that accepts `consistency`. */
   readonly hint?: string | undefined;
+  /** Only with `?values=exact`: the error with its fields and causes. */
+  readonly failure?: ExactFailure | undefined;
 }
 
 // Queues of runs.
@@ -402,6 +432,8 @@ export interface StreamAnswer {
   readonly asOf: AsOf;
   readonly workflowId: string;
   readonly runNumber: number;
+  /** Start time of the run. Distinguishes it from a later run with the same workflow id and number. */
+  readonly startedAt: number;
   readonly parts: readonly StreamPartAnswer[];
   /** `from` of the next page, which may still be empty; null if the run has ended and these are the last parts. */
   readonly next: number | null;

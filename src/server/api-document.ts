@@ -4,7 +4,7 @@ import * as v from "valibot";
 import { ownVersion } from "../util/own-version.ts";
 import * as answers from "./answer-schemas.ts";
 import { API_PATH } from "./paths.ts";
-import type { Route } from "./route.ts";
+import { ONCE, type Route } from "./route.ts";
 
 /** An OpenAPI 3.1 document, as JSON. */
 export interface ApiDocument {
@@ -36,6 +36,8 @@ const PART_TEXTS: Readonly<Record<string, string>> = {
   nodeId: "Node id, percent-encoded",
   id: "Workflow id, percent-encoded; or ~ followed by the id in base64url, which `.` and `..` require",
   schedule: "Schedule id, encoded like a workflow id",
+  promiseId: "Id of the promise, as ctx.promise returns it",
+  updateId: "Id of the update, percent-encoded",
   name: "Name of the signal, query or update, percent-encoded",
 };
 
@@ -45,6 +47,14 @@ const VALUES = {
   in: "query",
   description: "exact: values in requests and responses use superjson's { json, meta }",
   schema: { enum: ["plain", "exact"], default: "plain" },
+};
+
+/** Query parameter of routes that deduplicate requests. */
+const REQUEST_ID = {
+  name: "requestId",
+  in: "query",
+  description: `${ONCE}. Unlike the header idempotency-key, it is refused by nodes that would ignore it`,
+  schema: { type: "string", pattern: "^[\\w.-]{1,64}$" },
 };
 
 const PROBLEM = {
@@ -106,7 +116,12 @@ function operationOf(route: Route, schemaOf: SchemaOf): object {
     operationId: operationIdOf(route),
     summary,
     description: role === null ? "Requires no role." : `Requires role ${role}.`,
-    parameters: [...parts, ...query, VALUES, ...(description === undefined ? [] : [key])],
+    parameters: [
+      ...parts,
+      ...query,
+      VALUES,
+      ...(description === undefined ? [] : [key, REQUEST_ID]),
+    ],
     ...(body === undefined
       ? {}
       : { requestBody: { content: { "application/json": { schema: schemaOf(body, "input") } } } }),

@@ -13,10 +13,12 @@ import {
   RaftworkError,
   ValidationError,
 } from "../errors/index.ts";
+import { failureOf } from "../model/failure.ts";
 import { scheduleRunId } from "../schedules/schedule.ts";
 import { strictText } from "../util/file-text.ts";
 import { parseJson } from "../util/json-text.ts";
 import type { Logger } from "../util/logger.ts";
+import { signalRequestId } from "../workflow/execution/send-ids.ts";
 import { activeTracing } from "../workflow/execution/tracing.ts";
 import type { RequestBindings } from "./access.ts";
 import type { LeftAnswer, ProblemAnswer, StartedAnswer, TransferredAnswer } from "./answers.ts";
@@ -31,6 +33,7 @@ import type { Metrics } from "./metrics.ts";
 import type { PageFiles } from "./page-files.ts";
 import { API_PATH, decodePart, pathBelow } from "./paths.ts";
 import type { Caller, Route, RouteAnswer, RouteParts } from "./route.ts";
+import { exactFailure } from "./values.ts";
 
 export interface ServerAppOptions extends RouteParts {
   readonly health: Health;
@@ -70,6 +73,9 @@ const BODY_EXTRA_BYTES = 64 * 1024;
 const UNAUTHENTICATED: Caller = { name: "nobody", role: "metrics", hasSession: false };
 /** Accepted form of a caller's request id. Any other id is replaced with a generated one. */
 const REQUEST_ID = /^[\w.-]{1,64}$/;
+const requestIdSchema = v.optional(
+  v.pipe(v.string(), v.regex(REQUEST_ID, "Expected 1 to 64 letters, digits, _, . or -")),
+);
 
 /** The request handler of a server. */
 export class ServerApp {
@@ -77,6 +83,8 @@ export class ServerApp {
   readonly #hono: Hono<{ Bindings: RequestBindings }>;
   /** Method and path pattern of the API route that handles a request. Other requests have no entry. */
   readonly #routes = new WeakMap<Request, string>();
+  /** Requests whose callers may see values. */
+  readonly #seesValues = new WeakSet<Request>();
 
   constructor(options: ServerAppOptions) {
     this.#options = options;
@@ -120,11 +128,15 @@ export class ServerApp {
       throw new RequestRefusedError({ status: 404, expected: "a path of the API", found });
     });
     hono.get("*", ({ req, env }) => this.#pageAnswer(req.path, req.raw, env));
-    hono.onError((error) => {
+    hono.onError((error, { req }) => {
       if (!(error instanceof RaftworkError)) {
         node.core.logger.error({ err: error }, "a request failed");
       }
-      return problemResponse(error);
+      const areHidden = !this.#seesValues.has(req.raw);
+      return problemResponse(
+        error,
+        req.query("values") === "exact" ? failureIn(error, areHidden) : {},
+      );
     });
   }
 
@@ -147,8 +159,7 @@ export class ServerApp {
     const caller = role === null ? UNAUTHENTICATED : await access.allow(request, env, role);
     if (method !== "GET") access.checkChange(request);
     const context: RequestContext = { request, env, caller, about: { workflowId: null } };
-    const isChange = method !== "GET" && (role === "operate" || role === "admin");
-    if (!isChange) return this.#answer(route, context);
+    if (!isChange(route)) return this.#answer(route, context);
     const requestId = request.headers.get("x-request-id") ?? "";
     const id = REQUEST_ID.test(requestId) ? requestId : randomUUID();
     try {
@@ -167,7 +178,12 @@ export class ServerApp {
     const { access, basePath, node } = this.#options;
     const url = new URL(request.url);
     const { values, ...given } = parametersOf(url.searchParams);
-    const query = checked(v.strictObject(route.query ?? {}), given, "the query");
+    // A change that cannot be deduplicated refuses a request id. A read is safe to repeat as it is.
+    const takesId = route.idempotencyKey !== undefined || !isChange(route);
+    const { requestId, ...others } = given;
+    const query = checked(v.strictObject(route.query ?? {}), takesId ? others : given, "the query");
+    const key =
+      checked(requestIdSchema, requestId, "requestId") ?? request.headers.get("idempotency-key");
     const exact = checked(v.optional(v.picklist(["plain", "exact"])), values, "values");
     const path = partsOf(route.path, pathBelow(basePath, request.url).slice(API_PATH.length));
     const { about } = context;
@@ -177,7 +193,22 @@ export class ServerApp {
     const limitBytes = 2 * node.core.payloadBytesMax + BODY_EXTRA_BYTES;
     const body = route.body === undefined ? {} : await bodyOf(request, route.body, limitBytes);
     const view = { isExact: exact === "exact", areHidden: access.areValuesHidden(caller) };
-    const call = { ...this.#options, caller, path, query, body: body as never, request, env, view };
+    if (!view.areHidden) this.#seesValues.add(request);
+    const client =
+      key && route.idempotencyKey !== undefined
+        ? node.runtime.forRequest(requestIdOf(route, path, key), key)
+        : node.runtime;
+    const call = {
+      ...this.#options,
+      caller,
+      client,
+      path,
+      query,
+      body: body as never,
+      request,
+      env,
+      view,
+    };
     const tracing = activeTracing(node.core.logger);
     const handle = (): ReturnType<Route["handle"]> => handleConsistently(route, call);
     const answer = await (tracing === null ? handle() : tracing.inRequest(request.headers, handle));
@@ -230,6 +261,16 @@ export class ServerApp {
   }
 }
 
+/** True if a route changes something. Queries and sign-ins are not GETs either, but need no role that may. */
+function isChange({ method, role }: Route): boolean {
+  return method !== "GET" && (role === "operate" || role === "admin");
+}
+
+/** Derives a request id, so that one key can serve different calls. Names have no control characters, so it is no signal's or update's. */
+function requestIdOf(route: Route, path: Record<string, string>, key: string): Uint8Array {
+  return signalRequestId(`\u0000\u0000${JSON.stringify([route.method, route.path, path, key])}`);
+}
+
 /** Calls a route's handler with the requested consistency. A linearizable read that finds no quorum points to the local one. */
 async function handleConsistently(
   route: Route,
@@ -243,7 +284,7 @@ async function handleConsistently(
   } catch (error) {
     if (consistency !== "linearizable" || !(error instanceof NoQuorumError)) throw error;
     const hint = "Add consistency=local to the query to read this node's state, which may be stale";
-    return problemResponse(error, { hint });
+    return problemResponse(error, { hint, ...(call.view.isExact ? failureIn(error, true) : {}) });
   }
 }
 
@@ -303,6 +344,8 @@ const STATUS_BY_CODE: ReadonlyMap<string, number> = new Map([
   ["ERR_UPDATE_NOT_FOUND", 404],
   ["ERR_MEMBER_NOT_FOUND", 404],
   ["ERR_SCHEDULE_NOT_FOUND", 404],
+  ["ERR_PROMISE_NOT_FOUND", 404],
+  ["ERR_PROMISE_SETTLED", 409],
   ["ERR_WORKFLOW_ALREADY_STARTED", 409],
   ["ERR_WORKFLOW_ID_CONFLICT", 409],
   ["ERR_RUN_ENDED", 409],
@@ -346,7 +389,15 @@ function problemOf(error: unknown): ProblemAnswer {
   return { ...known, issues: error.issues };
 }
 
-function problemResponse(error: unknown, more?: Pick<ProblemAnswer, "hint">): Response {
+/** Returns the form from which a client rebuilds an error. Its own fields contain no values, but those of its causes may. */
+function failureIn(error: unknown, areHidden: boolean): Pick<ProblemAnswer, "failure"> {
+  if (!(error instanceof RaftworkError)) return {};
+  const failure = failureOf(error);
+  const { fields } = exactFailure(failure);
+  return { failure: { ...exactFailure(failure, areHidden), fields, stack: undefined } };
+}
+
+function problemResponse(error: unknown, more?: Pick<ProblemAnswer, "hint" | "failure">): Response {
   const body = { ...problemOf(error), ...more };
   const headers = new Headers({ "content-type": "application/problem+json" });
   if (error instanceof NotSignedInError) headers.set("www-authenticate", "Bearer");

@@ -1,4 +1,5 @@
 /** Reads histories: as pages of events, as lines, and as the shape (activity strip) of a run in a list. */
+import { hash } from "node:crypto";
 import type { HistoryEvent } from "../api/description.ts";
 import { type EncodedEvent, encodedEvent, originalOf } from "../api/history-view.ts";
 import type { RunTarget } from "../api/service.ts";
@@ -101,6 +102,27 @@ export async function eventLines(node: ServedNode, lines: HistoryLines): Promise
   }
   const answerOf = (event: HistoryEvent): unknown => eventAnswer(storedEvent(event), lines);
   return jsonLinesResponse(request, events, { limit, answerOf });
+}
+
+/** Returns one page of a recording, waiting for its first event. Headers identify the run and mark its last page. */
+export async function recordingPage(
+  node: ServedNode,
+  { target, from = 0 }: Pick<HistoryPage, "target" | "from">,
+  waiting: Parameters<ServedNode["poll"]>[0],
+): Promise<Response> {
+  const { runNumber, runId, events, isLast } = await node.poll(waiting, (wait, bounds) =>
+    node.core.group.calls.events(target, { from, wait }, bounds),
+  );
+  const headers = {
+    "content-type": RECORDING_TYPE,
+    "x-run-number": `${runNumber}`,
+    "x-run-hash": hash("sha256", runId, "base64url"),
+    "x-first-index": `${events[0]?.seq ?? from}`,
+    "x-is-last": `${isLast}`,
+  };
+  return new Response(`${[RECORDING_HEADER, ...events.map(recordedLine)].join("\n")}\n`, {
+    headers,
+  });
 }
 
 function storedEvent(event: HistoryEvent): RunEvent {

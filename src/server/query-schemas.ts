@@ -1,5 +1,6 @@
 /** Schemas of query parameters. They convert strings to the types that handlers use. */
 import * as v from "valibot";
+import { type Duration, parseDuration } from "../util/duration.ts";
 import { plainName } from "../util/plain-name.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
 import { STATUSES, status } from "./answer-schemas.ts";
@@ -39,6 +40,25 @@ export function whole({ min, max }: { min: number; max: number }): Parameter<num
     ),
   );
 }
+
+/** Parameters that select a run of a workflow id. */
+export const runSelection: {
+  readonly run: Parameter<number | undefined>;
+  readonly workflow: Parameter<string | undefined>;
+  readonly continued: Parameter<boolean>;
+} = {
+  run: whole({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+  workflow: v.pipe(text, v.description("The run must belong to this workflow")),
+  continued: v.pipe(flag, v.description("true: follows the run when it continues as new")),
+};
+
+/** How long a request may wait, in ms; undefined if omitted. */
+export const wait: Parameter<number | undefined> = v.optional(
+  v.pipe(
+    v.string(),
+    v.transform((input) => (input === "0" ? 0 : parseDuration(input as Duration, "wait"))),
+  ),
+);
 
 /** A time in ms since 1970 or as an ISO string; undefined if omitted. */
 export const time: Parameter<number | undefined> = v.optional(

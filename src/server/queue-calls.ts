@@ -5,7 +5,7 @@ import type { WorkflowQueue } from "../api/queue-handle.ts";
 import { queueAnswer } from "./answer-schemas.ts";
 import type { QueueLimitsAnswer } from "./answers.ts";
 import { consistency } from "./query-schemas.ts";
-import { type Route, type RouteCall, route } from "./route.ts";
+import { ONCE, type Route, type RouteCall, route } from "./route.ts";
 
 const duration = v.union([v.number(), v.string()]);
 const limitsOfOne = {
@@ -36,6 +36,7 @@ export const queueCalls: readonly Route[] = [
     path: "/queues/{name}/pause",
     role: "operate",
     summary: "Pauses a queue; it starts no runs until it is resumed",
+    idempotencyKey: ONCE,
     body: noBody,
     answers: { 204: null },
     handle: async (call) => {
@@ -48,6 +49,7 @@ export const queueCalls: readonly Route[] = [
     path: "/queues/{name}/resume",
     role: "operate",
     summary: "Resumes a paused queue",
+    idempotencyKey: ONCE,
     body: noBody,
     answers: { 204: null },
     handle: async (call) => {
@@ -60,6 +62,7 @@ export const queueCalls: readonly Route[] = [
     path: "/queues/{name}/limits",
     role: "operate",
     summary: "Overrides the limits of a queue; null restores the limits in the code",
+    idempotencyKey: ONCE,
     body: limitsBody,
     answers: { 204: null },
     handle: async (call) => {
@@ -69,6 +72,6 @@ export const queueCalls: readonly Route[] = [
   }),
 ];
 
-function queueOf({ node, path }: RouteCall<object, unknown>): WorkflowQueue {
-  return node.runtime.getQueue(path["name"] ?? "");
+function queueOf({ client, path }: RouteCall<object, unknown>): WorkflowQueue {
+  return client.getQueue(path["name"] ?? "");
 }

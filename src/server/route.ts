@@ -1,5 +1,6 @@
 /** A route is one row of the table from which the server serves, validates and documents the API: method, path, role, schemas and handler. */
 import type * as v from "valibot";
+import type { RunClient } from "../runtime/run-client.ts";
 import type { Access, RequestBindings } from "./access.ts";
 import type { Role } from "./answers.ts";
 import type { ChangeFeed } from "./changes.ts";
@@ -29,6 +30,8 @@ export interface RouteParts {
 /** A validated request. */
 export interface RouteCall<Query, Body> extends RouteParts {
   readonly caller: Caller;
+  /** The runtime. Its calls carry the id of the request, if that has one. */
+  readonly client: RunClient;
   /** Decoded path parameters by name. */
   readonly path: Readonly<Record<string, string>>;
   readonly query: Query;
@@ -49,6 +52,10 @@ export type QueryEntries = Readonly<
   Record<string, v.GenericSchema<string | string[] | undefined, unknown>>
 >;
 
+/** The usual `idempotencyKey` of a route. */
+export const ONCE =
+  "Id of the request: a repeat within 5 minutes has no effect and gets the first response";
+
 /** A route with its specific types. */
 export interface TypedRoute<Query extends QueryEntries, Body, Answer> {
   readonly method: "GET" | "POST" | "DELETE";
@@ -58,7 +65,7 @@ export interface TypedRoute<Query extends QueryEntries, Body, Answer> {
   readonly role: Role | null;
   /** One line for the OpenAPI document. */
   readonly summary: string;
-  /** Meaning of the header `idempotency-key`, for the document; absent if the route ignores it. */
+  /** Meaning of the header `idempotency-key`, for the document; absent if the route does not deduplicate requests. */
   readonly idempotencyKey?: string | undefined;
   readonly query?: Query | undefined;
   readonly body?: v.GenericSchema<unknown, Body> | undefined;

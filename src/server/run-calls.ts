@@ -1,24 +1,28 @@
 /** Routes that start, change or query runs. They delegate to the runtime and the run's handle. */
 import * as v from "valibot";
-import type { CallOptions, StartOptions, WorkflowRun } from "../api/run.ts";
-import type { RunHandle } from "../api/run-handle.ts";
-import type { Duration } from "../util/duration.ts";
-import { messageAnswer, startedAnswer, value } from "./answer-schemas.ts";
+import type { CallOptions, StartOptions } from "../api/run.ts";
+import type { RunHandle, UpdateHandle } from "../api/run-handle.ts";
+import { withValidated } from "../api/standard-schema.ts";
+import { WaitTimeoutError, WorkflowNotFoundError } from "../errors/index.ts";
+import { errorOf } from "../model/failure.ts";
+import { exactFailure, messageAnswer, startedAnswer, value } from "./answer-schemas.ts";
 import type {
   ForkRunRequest,
+  MessageAnswer,
   MessageBody,
   ReasonBody,
   SignalBody,
   StartedAnswer,
   StartRunRequest,
 } from "./answers.ts";
-import { consistency, whole } from "./query-schemas.ts";
-import { type Route, type RouteCall, route } from "./route.ts";
-import { targetOf } from "./run-reads.ts";
-import { decodeInput, shownValue } from "./values.ts";
+import { consistency, runSelection as query, wait } from "./query-schemas.ts";
+import { ONCE, type Route, type RouteAnswer, type RouteCall, route } from "./route.ts";
+import { type RunSelection, targetOf } from "./run-reads.ts";
+import { decodeInput, failureFrom, shownValue, type ValueView } from "./values.ts";
 
 const duration = v.union([v.number(), v.string()]);
 const valuesByName = v.record(v.string(), value);
+const signalEntries = { payload: v.optional(value), signalId: v.optional(v.string()) };
 
 const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
   workflow: v.string(),
@@ -34,10 +38,9 @@ const startRun: v.GenericSchema<unknown, StartRunRequest> = v.strictObject({
   debounce: v.optional(v.strictObject({ wait: duration, maxWait: v.optional(duration) })),
   attributes: v.optional(valuesByName),
   memo: v.optional(valuesByName),
+  signal: v.optional(v.strictObject({ name: v.string(), ...signalEntries })),
 });
-const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject({
-  payload: v.optional(value),
-});
+const signalBody: v.GenericSchema<unknown, SignalBody> = v.strictObject(signalEntries);
 const messageBody: v.GenericSchema<unknown, MessageBody> = v.strictObject({
   input: v.optional(value),
 });
@@ -56,9 +59,7 @@ const forkBody: v.GenericSchema<unknown, ForkRunRequest> = v.strictObject({
   queued: v.optional(v.boolean()),
 });
 
-const query = { run: whole({ min: 1, max: Number.MAX_SAFE_INTEGER }) };
-
-type RunCall<Body> = RouteCall<{ run?: number | undefined }, Body>;
+type RunCall<Body> = RouteCall<RunSelection, Body>;
 
 /** The routes that start, change or query runs. */
 export const runCalls: readonly Route[] = [
@@ -67,28 +68,10 @@ export const runCalls: readonly Route[] = [
     path: "/runs",
     role: "operate",
     summary: "Starts a run, or returns the existing run with the same workflow id",
-    idempotencyKey: "The workflow id, unless the body has one",
+    idempotencyKey: `${ONCE}. It is also the workflow id, unless the body has one`,
     body: startRun,
     answers: { 200: startedAnswer, 201: startedAnswer },
-    handle: async ({ node, body, view, request }) => {
-      const { workflow, input, attributes, memo, runTimeout, startDelay, debounce, ...choices } =
-        body;
-      const given = (field: string, sent: typeof input): unknown =>
-        decodeInput(sent, field, view.isExact);
-      const options: StartOptions & CallOptions = {
-        workflowId: request.headers.get("idempotency-key") ?? undefined,
-        ...choices,
-        runTimeout: runTimeout as Duration | undefined,
-        startDelay: startDelay as Duration | undefined,
-        debounce: debounce as StartOptions["debounce"],
-        attributes: given("attributes", attributes) as StartOptions["attributes"],
-        memo: given("memo", memo) as StartOptions["memo"],
-      };
-      const run = await node.runtime.startWorkflow(workflow, given("input", input), options);
-      const { workflowId, runNumber, started } = run;
-      const answer = { workflowId, runNumber: runNumber ?? 0, started };
-      return { status: started ? 201 : 200, body: answer };
-    },
+    handle: start,
   }),
   route({
     method: "POST",
@@ -100,29 +83,48 @@ export const runCalls: readonly Route[] = [
     body: signalBody,
     answers: { 204: null },
     handle: async (call) => {
-      const { path, body, view, request } = call;
-      const signalId = request.headers.get("idempotency-key") ?? undefined;
+      const { node, path, body, view, request } = call;
+      const signalId = body.signalId ?? request.headers.get("idempotency-key") ?? undefined;
       const payload = decodeInput(body.payload, "payload", view.isExact);
-      await runOf(call).signal(path["name"] ?? "", payload, { signalId });
-      return { status: 204 };
+      const run = runOf(call);
+      // The run may have been started through another node. Its schemas apply only once this node knows it.
+      if (node.core.group.calls.workflowOf(targetOf(call)) === undefined) {
+        await node.find(targetOf(call)).catch((error: unknown) => {
+          if (!(error instanceof WorkflowNotFoundError)) throw error;
+        });
+      }
+      return done(run.signal(path["name"] ?? "", payload, { signalId }));
     },
   }),
   route({
     method: "POST",
     path: "/runs/{id}/updates/{name}",
     role: "operate",
-    summary: "Sends an update and waits for its result; the header idempotency-key is its id",
+    summary: "Sends an update and waits for its result, at most for `wait` if that is set",
     idempotencyKey: "Id of the update: a repeated one returns the first result",
-    query,
-    body: messageBody,
-    answers: { 200: messageAnswer },
+    query: { ...query, wait },
+    body: v.strictObject({ input: v.optional(value), updateId: v.optional(v.string()) }),
+    answers: { 200: messageAnswer, 202: messageAnswer },
     handle: async (call) => {
       const { path, body, view, request } = call;
-      const updateId = request.headers.get("idempotency-key") ?? undefined;
+      const updateId = body.updateId ?? request.headers.get("idempotency-key") ?? undefined;
       const input = decodeInput(body.input, "input", view.isExact);
       const update = await runOf(call).startUpdate(path["name"] ?? "", { input, updateId });
-      const answer = await update.result({ abortSignal: request.signal });
-      return { status: 200, body: answerBody(shownValue(answer, view)) };
+      if (call.query.wait === 0) return { status: 202, body: { updateId: update.updateId } };
+      return updateResult(update, call.query.wait, call);
+    },
+  }),
+  route({
+    method: "GET",
+    path: "/runs/{id}/updates/{name}/{updateId}",
+    role: "read",
+    summary: "Returns the result of an update, waiting up to `wait` for it, by default 10 s",
+    query: { wait },
+    answers: { 200: messageAnswer, 202: messageAnswer },
+    handle: (call) => {
+      const { id = "", name = "", updateId = "" } = call.path;
+      const run = call.client.runAt({ workflowId: id, runNumber: null });
+      return updateResult(run.getUpdate(name, updateId), call.query.wait ?? 10_000, call);
     },
   }),
   route({
@@ -136,9 +138,8 @@ export const runCalls: readonly Route[] = [
     handle: async (call) => {
       const { path, body, view } = call;
       const input = decodeInput(body.input, "input", view.isExact);
-      const run = runOf(call) as unknown as RunHandle;
-      const answer = await run.queryWith(call.query, path["name"] ?? "", input);
-      return { status: 200, body: answerBody(shownValue(answer, view)) };
+      const answer = await runOf(call).queryWith(call.query, path["name"] ?? "", input);
+      return { status: 200, body: answerBody(answer, view) };
     },
   }),
   route({
@@ -146,6 +147,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/cancel",
     role: "operate",
     summary: "Requests cancellation of a run",
+    idempotencyKey: ONCE,
     query,
     body: reasonBody,
     answers: { 204: null },
@@ -156,6 +158,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/terminate",
     role: "operate",
     summary: "Terminates a run immediately, without cleanup",
+    idempotencyKey: ONCE,
     query,
     body: reasonBody,
     answers: { 204: null },
@@ -166,6 +169,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/pause",
     role: "operate",
     summary: "Pauses a run",
+    idempotencyKey: ONCE,
     query,
     body: reasonBody,
     answers: { 204: null },
@@ -176,6 +180,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/resume",
     role: "operate",
     summary: "Resumes a paused run",
+    idempotencyKey: ONCE,
     query,
     body: noBody,
     answers: { 204: null },
@@ -187,6 +192,7 @@ export const runCalls: readonly Route[] = [
     role: "operate",
     summary:
       "Immediately retries a run's waiting steps, or the run itself if it is blocked on this node",
+    idempotencyKey: ONCE,
     query,
     body: noBody,
     answers: { 204: null },
@@ -197,6 +203,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/rerun",
     role: "operate",
     summary: "Starts an ended run again with the same id, input and options",
+    idempotencyKey: ONCE,
     query,
     body: rerunBody,
     answers: { 201: startedAnswer },
@@ -210,6 +217,7 @@ export const runCalls: readonly Route[] = [
     path: "/runs/{id}/fork",
     role: "operate",
     summary: "Starts a new run from a point in another run's history, by default its failure",
+    idempotencyKey: ONCE,
     query,
     body: forkBody,
     answers: { 201: startedAnswer },
@@ -219,18 +227,94 @@ export const runCalls: readonly Route[] = [
       return started(await runOf(call).fork({ ...choices, input: given }));
     },
   }),
+  route({
+    method: "POST",
+    path: "/promises/{promiseId}/resolve",
+    role: "operate",
+    summary: "Resolves a durable promise",
+    idempotencyKey: ONCE,
+    body: v.strictObject({ value: v.optional(value) }),
+    answers: { 204: null },
+    handle: ({ client, path, body, view }) => {
+      const given = decodeInput(body.value, "value", view.isExact);
+      return done(client.resolvePromise(path["promiseId"] ?? "", given));
+    },
+  }),
+  route({
+    method: "POST",
+    path: "/promises/{promiseId}/reject",
+    role: "operate",
+    summary: "Rejects a durable promise",
+    idempotencyKey: ONCE,
+    body: v.strictObject({ error: exactFailure }),
+    answers: { 204: null },
+    handle: ({ client, path, body }) =>
+      done(client.rejectPromise(path["promiseId"] ?? "", errorOf(failureFrom(body.error)))),
+  }),
+  route({
+    method: "POST",
+    path: "/workflows/{name}/validate",
+    role: "read",
+    summary: "Checks that the newest version of a workflow accepts an input, and starts nothing",
+    body: messageBody,
+    answers: { 204: null },
+    handle: async ({ client, path, body, view }) => {
+      const given = decodeInput(body.input, "input", view.isExact);
+      const { workflow, input } = await client.newestOf(path["name"] ?? "", given);
+      await withValidated({ schema: workflow.input, field: "input" }, input, () => null);
+      return { status: 204 };
+    },
+  }),
 ];
 
-function started({ workflowId, runNumber }: WorkflowRun): {
+async function start(
+  call: RouteCall<unknown, StartRunRequest>,
+): Promise<RouteAnswer<StartedAnswer>> {
+  const { workflow, input, attributes, memo, signal, ...choices } = call.body;
+  const given = (field: string, sent: typeof input): unknown =>
+    decodeInput(sent, field, call.view.isExact);
+  const key = call.request.headers.get("idempotency-key") ?? undefined;
+  const options = {
+    workflowId: key,
+    ...(choices as StartOptions & CallOptions),
+    attributes: given("attributes", attributes) as StartOptions["attributes"],
+    memo: given("memo", memo) as StartOptions["memo"],
+    signal: signal && { ...signal, payload: given("signal.payload", signal.payload) },
+  };
+  // With the default policies, a key that is the workflow id deduplicates as such: a repeat finds the run, and gets 200.
+  const isPlain =
+    (choices.workflowId ?? choices.ifRunning ?? choices.ifClosed ?? signal) === undefined;
+  const client = key !== undefined && isPlain ? call.node.runtime : call.client;
+  const run = await client.startWorkflow(workflow, given("input", input), options);
+  const { workflowId, runNumber, started } = run;
+  return { status: started ? 201 : 200, body: { workflowId, runNumber: runNumber ?? 0, started } };
+}
+
+/** Waits for the result of an update; without `waitMs`, until there is one. */
+async function updateResult(
+  update: UpdateHandle,
+  waitMs: number | undefined,
+  { node, view, request }: RouteCall<unknown, unknown>,
+): Promise<RouteAnswer<MessageAnswer>> {
+  const timeout = waitMs === undefined ? undefined : node.allowedWait(waitMs);
+  try {
+    const answer = await update.result({ timeout, abortSignal: request.signal });
+    return { status: 200, body: answerBody(answer, view) };
+  } catch (error) {
+    if (!(error instanceof WaitTimeoutError)) throw error;
+    return { status: 202, body: { updateId: update.updateId } };
+  }
+}
+
+function started({ workflowId, runNumber }: RunHandle): {
   readonly status: 201;
   readonly body: StartedAnswer;
 } {
   return { status: 201, body: { workflowId, runNumber: runNumber ?? 0, started: true } };
 }
 
-function runOf(call: RunCall<unknown>): WorkflowRun {
-  const { workflowId, runNumber } = targetOf(call);
-  return call.node.runtime.getRun(workflowId, runNumber === null ? undefined : { runNumber });
+function runOf(call: RunCall<unknown>): RunHandle {
+  return call.client.runAt(targetOf(call));
 }
 
 async function done(call: Promise<void>): Promise<{ readonly status: 204 }> {
@@ -238,6 +322,7 @@ async function done(call: Promise<void>): Promise<{ readonly status: 204 }> {
   return { status: 204 };
 }
 
-function answerBody(shown: ReturnType<typeof shownValue>): { value?: typeof shown } {
-  return shown === undefined ? {} : { value: shown };
+function answerBody(answer: unknown, view: ValueView): MessageAnswer {
+  if (answer === undefined) return {};
+  return view.areHidden ? { isHidden: true } : { value: shownValue(answer, view) };
 }

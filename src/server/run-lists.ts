@@ -1,16 +1,18 @@
 /** Run lists: pages of rows, counts, CSV export, and the parsing of attribute filters. */
 import type { RunFilter } from "../api/description.ts";
 import { countBy, listRequest, runConditions, shownCounts } from "../api/list-request.ts";
+import { describeValue } from "../api/options.ts";
 import type { WantedAttribute, WantedRange, WantedValue } from "../api/run-filter.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { SCHEDULE_WORKFLOW } from "../model/names.ts";
-import { ALL_RUNS, type CountBy } from "../model/run-tally.ts";
-import { isRoundedInteger } from "../util/json-text.ts";
+import { ALL_RUNS, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import type { CountBy } from "../model/run-tally.ts";
+import { isRoundedInteger, parseJson } from "../util/json-text.ts";
 import { summarizeStatus } from "../view/status.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
-import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer } from "./answers.ts";
+import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer, Value } from "./answers.ts";
 import type { RunShapes } from "./histories.ts";
 import type { ServedNode } from "./served-node.ts";
+import { decodeInput, type ValueView } from "./values.ts";
 
 /** Filter for runs. */
 interface Selection {
@@ -24,15 +26,19 @@ interface Selection {
   readonly needsLook: boolean;
   readonly startedAfter?: number | undefined;
   readonly startedBefore?: number | undefined;
+  /** A RunFilter as JSON. Unlike the other parameters it keeps the types of attributes. */
+  readonly filter?: string | undefined;
 }
 
-interface RowsRequest extends Selection {
+interface RowsRequest {
+  readonly filter: RunFilter;
   readonly limit: number;
   readonly cursor?: string | undefined;
   readonly shape: boolean;
 }
 
-interface CountsRequest extends Selection {
+interface CountsRequest {
+  readonly filter: RunFilter;
   /** `status`, `workflow`, or `attribute:` followed by a name. */
   readonly by?: string | undefined;
 }
@@ -47,7 +53,7 @@ export async function listRows(
   shapes: RunShapes,
 ): Promise<RunsAnswer> {
   const { limit, cursor } = request;
-  const query = listRequest(filterOf(request), { limit, cursor });
+  const query = listRequest(request.filter, { limit, cursor });
   const { group } = node.core;
   const page = await group.calls.list(query, node.bounds());
   const asOf = node.asOf();
@@ -64,7 +70,9 @@ export async function listRows(
   const schedules = [...group.workflowsInUse()].filter(({ name }) => name === SCHEDULE_WORKFLOW);
   const running = schedules.reduce((count, { runs: own }) => count - own, group.activeRuns);
   const counts = { running, needsLook: group.reader.countNeedsLook().all };
-  return { asOf, runs, nextCursor: page.nextCursor, counts };
+  const { nextCursor, machineTime: listedAt } = page;
+  const { leaderNodeId } = node.core.clusterAdmin.info();
+  return { asOf, runs, nextCursor, counts, listedAt, leaderNodeId };
 }
 
 /** Counts the matching runs. @throws {InvalidArgumentError} if `by` is not a known grouping. */
@@ -72,13 +80,28 @@ export async function countRows(
   node: ServedNode,
   request: CountsRequest,
 ): Promise<RunCountsAnswer> {
-  const filter = filterOf(request);
+  const { filter } = request;
   const by = groupingOf(request.by);
   const conditions = runConditions("the query", filter);
   const counts = await node.core.group.calls.count({ conditions, by }, node.bounds());
   if (by === null) return { asOf: node.asOf(), count: counts.get(ALL_RUNS) ?? 0, groups: null };
   const groups = shownCounts(counts);
   return { asOf: node.asOf(), count: null, groups };
+}
+
+/** Returns the filter of a request. @throws {InvalidArgumentError} */
+export function filterIn(selection: Selection, { isExact }: ValueView): RunFilter {
+  const others = filterOf(selection);
+  if (selection.filter === undefined) return others;
+  const field = "filter in the query";
+  const parsed = parseJson(selection.filter);
+  if (parsed.type !== "value") throw new InvalidArgumentError({ field, ...parsed });
+  const filter = decodeInput(parsed.value as Value, field, isExact);
+  if (typeof filter !== "object" || filter === null) {
+    throw new InvalidArgumentError({ field, expected: "an object", found: describeValue(filter) });
+  }
+  if (Object.values(others).every((one) => one === undefined || one === false)) return filter;
+  throw new InvalidArgumentError({ field, expected: "the only filter", found: "others too" });
 }
 
 function filterOf(selection: Selection): RunFilter {

@@ -1,12 +1,14 @@
 /** Routes that read runs: list, description, history, result. */
+import * as v from "valibot";
 import type { JsonObject } from "../api/description.ts";
+import type { RunTarget } from "../api/service.ts";
 import { InvalidArgumentError, WaitTimeoutError } from "../errors/index.ts";
 import type { Failure } from "../model/command.ts";
+import { failureOf } from "../model/failure.ts";
 import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/limits.ts";
 import { GRAPH_VENDOR } from "../model/names.ts";
 import { decodePayload } from "../model/payload-codec.ts";
 import { RECORDING_TYPE } from "../model/recorded-history.ts";
-import { type Duration, parseDuration } from "../util/duration.ts";
 import {
   historyAnswer,
   resultAnswer,
@@ -16,21 +18,34 @@ import {
 } from "./answer-schemas.ts";
 import type { FailureAnswer, ResultAnswer, RunAnswer } from "./answers.ts";
 import { RequestRefusedError } from "./errors.ts";
-import { eventLines, historyPage } from "./histories.ts";
-import { consistency, flag, statuses, text, texts, time, whole } from "./query-schemas.ts";
+import { eventLines, historyPage, recordingPage } from "./histories.ts";
+import {
+  consistency,
+  flag,
+  runSelection,
+  statuses,
+  text,
+  texts,
+  time,
+  wait,
+  whole,
+} from "./query-schemas.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
-import { countRows, csvResponse, listRows, runRow } from "./run-lists.ts";
+import { countRows, csvResponse, filterIn, listRows, runRow } from "./run-lists.ts";
 import type { ServedNode } from "./served-node.ts";
 import { acceptsLines } from "./streaming.ts";
-import { shownPayload, shownPayloads, shownValues, type ValueView } from "./values.ts";
+import {
+  exactFailure,
+  shownPayload,
+  shownPayloads,
+  shownValues,
+  type ValueView,
+} from "./values.ts";
 
 /** Maximum number of events in one response. */
 const EVENTS_MAX = 1000;
 const EVENTS_DEFAULT = 500;
-/** Maximum wait for a result, in ms. Proxies time out soon after that. */
-const WAIT_MS_MAX = 5 * 60_000;
 
-const runNumber = whole({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const index = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const byteCount = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
 
@@ -44,17 +59,23 @@ const selection = {
   needsLook: flag,
   startedAfter: time,
   startedBefore: time,
+  filter: v.pipe(
+    text,
+    v.description("The filter of listRuns as JSON, instead of the other filters"),
+  ),
 };
 
+/** The parameters of `runSelection`. */
+export interface RunSelection {
+  readonly run: number | undefined;
+  readonly workflow: string | undefined;
+  readonly continued: boolean;
+}
+
 /** Returns the run that a request addresses. */
-export function targetOf({
-  path,
-  query,
-}: Pick<RouteCall<{ run?: number | undefined }, unknown>, "path" | "query">): {
-  readonly workflowId: string;
-  readonly runNumber: number | null;
-} {
-  return { workflowId: path["id"] ?? "", runNumber: query.run ?? null };
+export function targetOf({ path, query }: RouteCall<RunSelection, unknown>): RunTarget {
+  const { run: runNumber = null, workflow: workflowName, continued } = query;
+  return { workflowId: path["id"] ?? "", runNumber, workflowName, follow: continued || undefined };
 }
 
 /** The routes that read runs. */
@@ -74,9 +95,10 @@ export const runReads: readonly Route[] = [
     answers: { 200: runsAnswer },
     handle: async (call) => {
       const { node, query, request } = call;
-      checkValueAccess(call, query.attribute !== undefined);
+      const filter = filterIn(query, call.view);
+      checkValueAccess(call, filter.attributes !== undefined);
       const limit = query.limit ?? LIST_RUNS_DEFAULT;
-      const body = await listRows(node, { ...query, limit }, call.figures.shapes);
+      const body = await listRows(node, { ...query, filter, limit }, call.figures.shapes);
       const isCsv = request.headers.get("accept")?.includes("text/csv") === true;
       return isCsv ? csvResponse(body) : { status: 200, body };
     },
@@ -90,19 +112,32 @@ export const runReads: readonly Route[] = [
     answers: { 200: runCountsAnswer },
     handle: async (call) => {
       const { node, query } = call;
+      const filter = filterIn(query, call.view);
       checkValueAccess(
         call,
-        query.attribute !== undefined || query.by?.startsWith("attribute:") === true,
+        filter.attributes !== undefined || query.by?.startsWith("attribute:") === true,
       );
-      return { status: 200, body: await countRows(node, query) };
+      return { status: 200, body: await countRows(node, { ...query, filter }) };
     },
+  }),
+  route({
+    method: "GET",
+    path: "/needs-look",
+    role: "read",
+    summary: "Counts the runs that need attention, in total and by reason",
+    query: { consistency },
+    answers: { 200: v.record(v.string(), v.number()) },
+    handle: async ({ node }) => ({
+      status: 200,
+      body: await node.core.group.calls.countNeedsLook(node.bounds()),
+    }),
   }),
   route({
     method: "GET",
     path: "/runs/{id}",
     role: "read",
     summary: "Describes the newest run of a workflow id, or the run with the given number",
-    query: { run: runNumber, valueBytesMax: byteCount, consistency },
+    query: { ...runSelection, valueBytesMax: byteCount, consistency },
     answers: { 200: runAnswer },
     handle: async (call) => ({ status: 200, body: await describe(call.node, call) }),
   }),
@@ -113,11 +148,12 @@ export const runReads: readonly Route[] = [
     summary:
       "Returns the events of a run in order; as JSON lines with accept: application/x-ndjson, as a recording with accept: text/x-raftwork-history",
     query: {
-      run: runNumber,
+      ...runSelection,
       from: index,
       last: whole({ min: 1, max: EVENTS_MAX }),
       limit: whole({ min: 1, max: EVENTS_MAX }),
       follow: flag,
+      wait,
       valueBytesMax: byteCount,
       consistency,
     },
@@ -138,6 +174,13 @@ export const runReads: readonly Route[] = [
       if (follow && !areLines) {
         refuse("follow", "false without accept: application/x-ndjson", "true");
       }
+      if (query.wait !== undefined) {
+        if (!isRecording || follow || (last ?? query.limit) !== undefined) {
+          const expected = `used with accept: ${RECORDING_TYPE}, and without follow, last and limit`;
+          refuse("wait", expected, `${query.wait} ms`);
+        }
+        return recordingPage(node, wanted, { waitMs: query.wait, signal: request.signal });
+      }
       if (areLines) {
         return eventLines(node, { ...wanted, limit: query.limit, follow, isRecording, request });
       }
@@ -149,7 +192,7 @@ export const runReads: readonly Route[] = [
     path: "/runs/{id}/result",
     role: "read",
     summary: "Returns the result of a run, waiting up to `wait` for it",
-    query: { run: runNumber, wait: text, consistency },
+    query: { ...runSelection, wait, consistency },
     answers: { 200: resultAnswer, 202: resultAnswer },
     handle: async (call) => {
       const body = await resultOf(call.node, call);
@@ -178,7 +221,7 @@ function checkValueAccess(
 }
 
 type RunCall = RouteCall<
-  { run?: number | undefined; wait?: string | undefined; valueBytesMax?: number | undefined },
+  RunSelection & { wait?: number | undefined; valueBytesMax?: number | undefined },
   unknown
 >;
 
@@ -216,33 +259,28 @@ async function describe(node: ServedNode, call: RunCall): Promise<RunAnswer> {
 
 async function resultOf(node: ServedNode, call: RunCall): Promise<ResultAnswer> {
   const { view, request, query } = call;
-  const wait = query.wait as Duration | undefined;
-  const waitMs = Math.min(parseDuration(wait ?? 0, "wait"), WAIT_MS_MAX);
   const target = targetOf(call);
-  const known = { workflowId: target.workflowId, areValuesHidden: view.areHidden };
-  const found = await node.find(target);
-  const { status } = found;
-  if (status === "running" && waitMs === 0) return { ...known, status, error: null };
+  const { workflowId, runNumber, status } = await node.find(target);
+  const known = { workflowId, runNumber, areValuesHidden: view.areHidden };
+  const exact = (failure: Failure): Pick<ResultAnswer, "failure"> =>
+    view.isExact ? { failure: exactFailure(failure, view.areHidden) } : {};
   try {
-    const { calls } = node.core.group;
-    const bounds = {
-      timeoutMs: status === "running" ? waitMs : undefined,
-      abortSignal: request.signal,
-    };
-    const ending = await calls.ending(found, bounds);
+    const timeoutMs = status === "running" ? node.allowedWait(query.wait ?? 0) : undefined;
+    const bounds = { timeoutMs, abortSignal: request.signal };
+    const ending = await node.core.group.calls.ending({ ...target, runNumber }, bounds);
     const { outcome, reason } = ending;
+    const ended = { ...known, runNumber: ending.runNumber ?? runNumber, status: ending.status };
     if (outcome?.type === "failure") {
-      return { ...known, status: ending.status, error: failureAnswer(outcome.failure) };
+      return { ...ended, error: failureAnswer(outcome.failure), ...exact(outcome.failure) };
     }
     if (outcome === null) {
-      const error = { name: "WorkflowEnded", message: reason ?? "", code: null };
-      return { ...known, status: ending.status, error };
+      return { ...ended, error: { name: "WorkflowEnded", message: reason ?? "", code: null } };
     }
-    const value = resultValue(outcome.payload, view);
-    return { ...known, status: ending.status, error: null, ...value };
+    return { ...ended, error: null, ...resultValue(outcome.payload, view) };
   } catch (error) {
-    if (error instanceof WaitTimeoutError) return { ...known, status: "running", error: null };
-    throw error;
+    if (!(error instanceof WaitTimeoutError)) throw error;
+    const blocked = error.cause === undefined ? {} : exact(failureOf(error.cause));
+    return { ...known, status: "running", error: null, ...blocked };
   }
 }
 

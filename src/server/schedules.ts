@@ -7,7 +7,7 @@ import { parseTime } from "../util/time-text.ts";
 import { scheduleAnswer, schedulesAnswer, triggeredAnswer } from "./answer-schemas.ts";
 import type { BackfillBody, ReasonBody, ScheduleAnswer } from "./answers.ts";
 import { consistency, text, whole } from "./query-schemas.ts";
-import { type Route, type RouteCall, route } from "./route.ts";
+import { ONCE, type Route, type RouteCall, route } from "./route.ts";
 import { shownValue, shownValues, type ValueView } from "./values.ts";
 
 const reasonBody: v.GenericSchema<unknown, ReasonBody> = v.strictObject({
@@ -53,6 +53,7 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules/{schedule}",
     role: "operate",
     summary: "Deletes a schedule; runs in progress continue",
+    idempotencyKey: ONCE,
     answers: { 204: null },
     handle: async (call) => done(scheduleOf(call).delete()),
   }),
@@ -61,6 +62,7 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules/{schedule}/pause",
     role: "operate",
     summary: "Pauses a schedule; it starts no runs until it is resumed",
+    idempotencyKey: ONCE,
     body: reasonBody,
     answers: { 204: null },
     handle: async (call) => done(scheduleOf(call).pause(call.body)),
@@ -70,6 +72,7 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules/{schedule}/resume",
     role: "operate",
     summary: "Resumes a paused schedule from its next scheduled time",
+    idempotencyKey: ONCE,
     body: noBody,
     answers: { 204: null },
     handle: async (call) => done(scheduleOf(call).resume()),
@@ -79,6 +82,7 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules/{schedule}/trigger",
     role: "operate",
     summary: "Starts a run of a schedule now",
+    idempotencyKey: ONCE,
     body: noBody,
     answers: { 201: triggeredAnswer },
     handle: async (call) => {
@@ -91,6 +95,7 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules/{schedule}/backfill",
     role: "operate",
     summary: "Starts a run for each past scheduled time in a range that had no run",
+    idempotencyKey: ONCE,
     body: backfillBody,
     answers: { 204: null },
     handle: async (call) => {
@@ -100,8 +105,8 @@ export const scheduleRoutes: readonly Route[] = [
   }),
 ];
 
-function scheduleOf({ node, path }: RouteCall<object, unknown>): Schedule {
-  return node.runtime.getSchedule(path["schedule"] ?? "");
+function scheduleOf({ client, path }: RouteCall<object, unknown>): Schedule {
+  return client.getSchedule(path["schedule"] ?? "");
 }
 
 function answerOf(

@@ -11,6 +11,8 @@ import type { AsOf } from "./answers.ts";
 
 /** How long a read may wait for a majority, in ms. */
 const READ_MS = 10_000;
+/** Longest wait of a request, in ms. Proxies time out soon after that. */
+const WAIT_MS_MAX = 5 * 60_000;
 /** A position after every event. */
 const END = Number.MAX_SAFE_INTEGER;
 
@@ -41,6 +43,33 @@ export class ServedNode {
   /** Returns the timeout and consistency of a read. */
   bounds(): ReadBounds {
     return { timeoutMs: READ_MS, abortSignal: undefined, isLocal: this.consistency === "local" };
+  }
+
+  /** Returns how long a request that asks for `waitMs` may wait. */
+  allowedWait(waitMs: number): number {
+    return Math.min(waitMs, WAIT_MS_MAX);
+  }
+
+  /** Reads a page of events or stream parts. If there are none yet, waits up to `waitMs` for one. */
+  async poll<T>(
+    { waitMs, signal }: { readonly waitMs: number; readonly signal: AbortSignal },
+    read: (wait: boolean, bounds: ReadBounds) => Promise<T>,
+  ): Promise<T> {
+    if (waitMs === 0) return read(false, this.bounds());
+    const { scheduler } = this.core;
+    const over = new AbortController();
+    const abort = (): void => over.abort();
+    const timer = scheduler.setTimeout(abort, this.allowedWait(waitMs));
+    signal.addEventListener("abort", abort);
+    try {
+      return await read(true, { ...this.bounds(), abortSignal: over.signal });
+    } catch (error) {
+      if (!over.signal.aborted) throw error;
+      return await read(false, this.bounds());
+    } finally {
+      scheduler.clearTimeout(timer);
+      signal.removeEventListener("abort", abort);
+    }
   }
 
   /** Returns the summary of a run. @throws {WorkflowNotFoundError} @throws {NoQuorumError} */

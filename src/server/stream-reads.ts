@@ -3,7 +3,7 @@ import type { StreamPart } from "../api/streams.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { streamAnswer } from "./answer-schemas.ts";
 import type { StreamPartAnswer } from "./answers.ts";
-import { consistency, flag, whole } from "./query-schemas.ts";
+import { consistency, flag, runSelection, wait, whole } from "./query-schemas.ts";
 import { type Route, route } from "./route.ts";
 import { targetOf } from "./run-reads.ts";
 import { acceptsLines, jsonLinesResponse } from "./streaming.ts";
@@ -21,10 +21,11 @@ export const streamReads: readonly Route[] = [
     role: "read",
     summary: "Reads a stream of a run; as JSON lines with accept: application/x-ndjson",
     query: {
-      run: whole({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+      ...runSelection,
       from: whole({ min: 0, max: Number.MAX_SAFE_INTEGER }),
       limit: whole({ min: 1, max: PARTS_MAX }),
       follow: flag,
+      wait,
       consistency,
     },
     answers: { 200: streamAnswer },
@@ -36,11 +37,20 @@ export const streamReads: readonly Route[] = [
         const expected = "false without accept: application/x-ndjson";
         throw new InvalidArgumentError({ field: "follow in the query", expected, found: "true" });
       }
+      const name = path["name"] ?? "";
+      let target = targetOf(call);
+      if (query.wait !== undefined && query.wait > 0) {
+        const waiting = { waitMs: query.wait, signal: request.signal };
+        const { runNumber } = await node.poll(waiting, (isWaiting, bounds) =>
+          node.core.group.calls.stream(target, { name, from, wait: isWaiting }, bounds),
+        );
+        target = { workflowId: target.workflowId, runNumber };
+      }
       // Look the run up first: the status reports a missing run, and is sent before the first line.
-      const { workflowId, runNumber, status } = await node.find(targetOf(call));
+      const { workflowId, runNumber, startedAt, status } = await node.find(target);
       const run = node.runtime.getRun(workflowId, { runNumber });
       const options = { from, follow, consistency: query.consistency, abortSignal: request.signal };
-      const parts = run.stream(path["name"] ?? "", options);
+      const parts = run.stream(name, options);
       const answerOf = (part: StreamPart): StreamPartAnswer => partAnswer(part, view);
       if (areLines) return jsonLinesResponse(request, parts, { limit, answerOf });
       const page: StreamPartAnswer[] = [];
@@ -51,7 +61,15 @@ export const streamReads: readonly Route[] = [
       const isLast = status !== "running" && page.length < (limit ?? PARTS_DEFAULT);
       const next = isLast ? null : from + page.length;
       const areValuesHidden = view.areHidden;
-      const body = { asOf: node.asOf(), workflowId, runNumber, parts: page, next, areValuesHidden };
+      const body = {
+        asOf: node.asOf(),
+        workflowId,
+        runNumber,
+        startedAt,
+        parts: page,
+        next,
+        areValuesHidden,
+      };
       return { status: 200, body };
     },
   }),

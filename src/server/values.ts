@@ -2,8 +2,9 @@
  * Converts between workflow values and API JSON. The default is plain JSON; with `?values=exact`, requests and responses use the superjson
  * form.
  */
+import type { Failure } from "../model/command.ts";
 import { decodePayload, encodePayload, isUndefinedPayload } from "../model/payload-codec.ts";
-import type { ExactValue, Value, ValuePreview } from "./answers.ts";
+import type { ExactFailure, ExactValue, Value, ValuePreview } from "./answers.ts";
 
 /** The value format that a caller requested, and whether values are hidden from it. */
 export interface ValueView {
@@ -106,7 +107,47 @@ export function shownValues(
  * @throws {MalformedBytesError} if `isExact` is set and superjson cannot read the value.
  */
 export function decodeInput(value: Value | undefined, field: string, isExact: boolean): unknown {
-  if (!isExact || value === undefined) return value;
-  const text = Buffer.from(JSON.stringify(value));
-  return decodePayload(Buffer.concat([Buffer.of(FORMAT_RICH), text]), field);
+  return isExact && value !== undefined ? decodePayload(payloadOf(value), field) : value;
+}
+
+/** Returns the exact form of a payload, with its notes; undefined for the payload of undefined. */
+export function exactOf(payload: Uint8Array): Value | undefined {
+  if (payload.length === 0 || isUndefinedPayload(payload)) return undefined;
+  const written = JSON.parse(decoder.decode(payload.subarray(1))) as Value;
+  return payload[0] === FORMAT_RICH ? written : { json: written };
+}
+
+/** The inverse of `exactOf`. It does not check that the payload can be decoded. */
+export function payloadOf(exact: Value | undefined): Uint8Array {
+  if (exact === undefined) return encodePayload(exact, { field: "value", limitBytes: Infinity });
+  const isPlain = Object.keys(exact ?? {}).join() === "json";
+  const text = JSON.stringify(isPlain ? (exact as unknown as ExactValue).json : exact);
+  return Buffer.from(`${isPlain ? "\u0000" : "\u0001"}${text}`);
+}
+
+/** Converts a failure to JSON. Stacks and fields may contain values, so they are hidden with them. */
+export function exactFailure(failure: Failure, areHidden = false): ExactFailure {
+  const { name, message, code, stack, fields, cause, errors } = failure;
+  return {
+    name,
+    message,
+    code: code === "" ? undefined : code,
+    ...(areHidden ? null : { stack, fields: exactOf(fields) }),
+    cause: cause === null ? undefined : exactFailure(cause, areHidden),
+    errors: errors?.map((one) => exactFailure(one, areHidden)),
+  };
+}
+
+/** The inverse of `exactFailure`. */
+export function failureFrom(exact: ExactFailure): Failure {
+  const { name = "Error", message, code = "", stack = "", fields, cause, errors } = exact;
+  return {
+    name,
+    message,
+    code,
+    stack,
+    fields: fields === undefined ? new Uint8Array(0) : payloadOf(fields),
+    cause: cause === undefined ? null : failureFrom(cause),
+    errors: errors?.map(failureFrom) ?? null,
+  };
 }

@@ -21,7 +21,7 @@ test("the document is valid OpenAPI 3.1 and has every route", async () => {
   expect(documented.toSorted()).toEqual(known.toSorted());
 });
 
-test("operations have unique ids, and name the header idempotency-key if they read it", async () => {
+test("operations have unique ids, and all that operate on runs name the header idempotency-key", async () => {
   const { paths } = await apiDocument(ROUTES);
   const operations = Object.values(paths).flatMap((methods) => Object.values(methods)) as {
     operationId: string;
@@ -31,9 +31,8 @@ test("operations have unique ids, and name the header idempotency-key if they re
   const withKey = operations.filter(({ parameters }) =>
     parameters.some((one) => one.name === "idempotency-key" && one.in === "header"),
   );
-  expect(withKey.map(({ operationId }) => operationId)).toEqual([
-    "postRuns",
-    "postRunsByIdSignalsByName",
-    "postRunsByIdUpdatesByName",
-  ]);
+  const changes = ROUTES.filter(({ role }) => role === "operate");
+  const ids = withKey.map(({ operationId }) => operationId);
+  expect(ids).toEqual(expect.arrayContaining(["postRuns", "postRunsByIdSignalsByName"]));
+  expect(ids).toHaveLength(changes.length);
 });
