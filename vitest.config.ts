@@ -58,6 +58,7 @@ export default defineConfig({
     alias: {
       // The longer name first: an alias replaces the beginning of a name.
       "raftwork/ai": fileURLToPath(new URL("./src/ai/index.ts", import.meta.url)),
+      "raftwork/client": fileURLToPath(new URL("./src/client/index.ts", import.meta.url)),
       "raftwork/config": fileURLToPath(new URL("./src/config/index.ts", import.meta.url)),
       "raftwork/server": fileURLToPath(new URL("./src/server/index.ts", import.meta.url)),
       "raftwork/testing": fileURLToPath(new URL("./src/testing/index.ts", import.meta.url)),

@@ -30,6 +30,7 @@ declarations({
     ["testing", "testing/index.d.ts"],
     ["config", "config/index.d.ts"],
     ["server", "server/index.d.ts"],
+    ["client", "client/index.d.ts"],
     ["ai", "ai/index.d.ts", ["ai"]],
   ],
 });

@@ -15,6 +15,7 @@ const BUNDLES = [
       testing: "src/testing/index.ts",
       config: "src/config/index.ts",
       server: "src/server/index.ts",
+      client: "src/client/index.ts",
       ai: "src/ai/index.ts",
       cli: "src/cli/main.ts",
     },
@@ -22,6 +23,10 @@ const BUNDLES = [
   },
   { input: { entry: "src/runtime/thread/entry.ts" }, chunk: "thread" },
 ];
+
+/** The modules that a client shares with a node. With their imports they form a file that both load, so each error class exists once. */
+const CALLS =
+  /src\/(runtime\/run-client|workflow\/execution\/tracing|util\/(ids|logger|churn-map|path-part))\.ts$/;
 
 function installed(root) {
   const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
@@ -53,13 +58,14 @@ export async function bundle(root) {
       // code gets its own file.
       codeSplitting: {
         groups: [
-          { name: chunk, minShareCount: 2, test: /src\/(?!config\/|server\/|cli\/|testing\/)/ },
+          ...(input.client === undefined ? [] : [{ name: "calls", priority: 1, test: CALLS }]),
+          { name: chunk, minShareCount: 2, test: /src\/(?!(config|server|cli|client|testing)\/)/ },
         ],
       },
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),
       // Packages are loaded by require(), because Jest has no import() in CommonJS.
       dynamicImportInCjs: false,
-      plugins: [importsOfUsers.back, late, esModules, ascii],
+      plugins: [importsOfUsers.back, late, directCalls, esModules, ascii],
     });
     await build.close();
   }
@@ -90,6 +96,20 @@ const late = {
       const uses = new RegExp(`(?<![\\w$.])${name}\\.(?=\\w)`, "g");
       return result.replace(held, "").replaceAll(uses, `(require("${name}")).`);
     }, code),
+};
+
+/** Reads the exports of the shared file once. Each step uses many of them, and would otherwise call a getter every time. */
+const directCalls = {
+  name: "direct calls",
+  renderChunk: (code, { fileName }) => {
+    if (fileName !== "raftwork.js") return code;
+    const uses = /\brequire_calls\.([\w$]+)/g;
+    const names = new Set(Array.from(code.matchAll(uses), ([, name]) => name));
+    const bound = Array.from(names, (name) => `const calls_${name} = require_calls.${name};\n`);
+    return code
+      .replaceAll(uses, "calls_$1")
+      .replace(/^const require_calls = .*\n/m, (line) => line + bound.join(""));
+  },
 };
 
 /** Packages that are ES modules: require() returns the same exports as import, so they need no interop wrapper. */

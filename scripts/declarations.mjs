@@ -94,6 +94,11 @@ class Entry {
     const imports = [...this.#imports].map(
       ([module, names]) => `import type { ${[...names].sort().join(", ")} } from "${module}";`,
     );
+    const shared = [...this.exported].filter(([key]) => this.#earlier?.exported.has(key));
+    if (shared.length > 0) {
+      const names = shared.map(([, name]) => name).join(", ");
+      imports.push(`export { ${names} } from "${this.#earlier.module}";`);
+    }
     // Without `export {}`, a declaration file exports everything.
     return `${[...imports, ...this.#texts, "export {};"].join("\n")}\n`;
   }

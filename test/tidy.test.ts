@@ -32,13 +32,13 @@ const LAYERS: Readonly<Record<string, number>> = {
   commands: 4,
   cluster: 5,
   runtime: 6,
-  client: 6,
   server: 7,
   config: 7,
   testing: 7,
   ai: 7,
-  cli: 8,
-  index: 9,
+  client: 8,
+  cli: 9,
+  index: 10,
 };
 /** Rooms of a folder, from the lowest to the highest; "" is the folder itself. */
 const ROOMS: Readonly<Record<string, readonly string[]>> = {

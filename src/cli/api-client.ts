@@ -1,11 +1,25 @@
 /** Client for the HTTP API of a node. It maps failures to exit codes. */
+import { randomUUID } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ProblemAnswer, ResultAnswer } from "../server/answers.ts";
+import {
+  foreignReply,
+  isGatewayError,
+  isOlderNode,
+  networkFailure,
+  type Outgoing,
+  type Parameters,
+  type Reply,
+  Sender,
+} from "../client/sender.ts";
+import type { ResultAnswer } from "../server/answers.ts";
 import { fileText } from "../util/file-text.ts";
 import { pathPart } from "../util/path-part.ts";
+import { systemScheduler } from "../util/scheduler.ts";
 import { CommandError, EXIT, type ExitCode } from "./command-error.ts";
 import { type AddressFlags, type ServerAddresses, serverAddresses } from "./server-address.ts";
+
+export type { Parameters };
 
 /** Flags of every command that calls a server. */
 export interface ServerFlags extends AddressFlags {
@@ -13,11 +27,6 @@ export interface ServerFlags extends AddressFlags {
   /** Undefined for a command that does not have the flag. */
   readonly consistency?: "linearizable" | "local" | undefined;
 }
-
-/** Query parameters. Undefined ones are omitted, and a list is sent as a repeated parameter. */
-export type Parameters = Readonly<
-  Record<string, string | number | boolean | readonly string[] | undefined>
->;
 
 /** Options of a request. */
 export interface ApiRequest {
@@ -47,19 +56,12 @@ export interface FollowedLines<T> {
 }
 
 const TIMEOUT_MS = 60_000;
+/** How long a change is repeated after its response was lost, in ms. */
+const REPEAT_MS = 10_000;
+/** Paths whose changes take a request id. */
+const DEDUPLICATED = /^\/(runs|schedules|queues)\b/;
 /** A command gives up after this many consecutive attempts that reach no node. */
 const RECONNECTS_MAX = 60;
-
-/** Network errors that guarantee that no server received the request. */
-const UNSENT: ReadonlyMap<string, string> = new Map([
-  ["ECONNREFUSED", "connection refused"],
-  ["ENOTFOUND", "no such host"],
-  ["EAI_AGAIN", "temporary DNS failure"],
-  ["EHOSTUNREACH", "host unreachable"],
-  ["ENETUNREACH", "network unreachable"],
-  ["UND_ERR_CONNECT_TIMEOUT", "timed out"],
-  ["ETIMEDOUT", "timed out"],
-]);
 
 const EXIT_BY_CODE: ReadonlyMap<string, ExitCode> = new Map<string, ExitCode>([
   ["ERR_INVALID_ARGUMENT", EXIT.usage],
@@ -76,20 +78,25 @@ const EXIT_BY_STATUS: ReadonlyMap<number, ExitCode> = new Map<number, ExitCode>(
 /** The connection was lost in the middle of a response. */
 class BrokenAnswerError extends CommandError {
   constructor(cause: unknown) {
-    super(`The response was interrupted: ${reasonOf(cause).text}`, EXIT.unreached);
+    super(`The response was interrupted: ${networkFailure(cause).failure}`, EXIT.unreached);
   }
 }
 
 /** Sends requests to one cluster, trying its addresses in order. */
 export class ApiClient {
   readonly #addresses: ServerAddresses;
-  readonly #token: string | null;
+  readonly #sender: Sender;
   readonly #consistency: ServerFlags["consistency"];
 
   private constructor(addresses: ServerAddresses, token: string | null, flags: ServerFlags) {
     this.#consistency = flags.consistency;
     this.#addresses = addresses;
-    this.#token = token;
+    this.#sender = new Sender({
+      urls: addresses.urls,
+      token: () => token ?? undefined,
+      fetch: (url, init) => fetch(url, init),
+      scheduler: systemScheduler,
+    });
   }
 
   /** Resolves the addresses and the token, without sending a request. @throws {CommandError} */
@@ -108,7 +115,8 @@ export class ApiClient {
 
   /** Returns the first address at which a server responds, with any status. @throws {CommandError} if none does. */
   async reached(): Promise<URL> {
-    const { url } = await this.#fetchFirst((base) => new URL("live", base), {});
+    const limits = { timeoutMs: REPEAT_MS, attemptMs: TIMEOUT_MS };
+    const { url } = await this.#reply({ method: "GET", path: "live", isChange: false, ...limits });
     return new URL(".", url);
   }
 
@@ -119,19 +127,13 @@ export class ApiClient {
 
   /** Sends a request and returns the parsed JSON response; undefined if it has no body. @throws {CommandError} */
   async request<T>(path: string, request: ApiRequest = {}): Promise<T> {
-    const response = await this.#send(path, request);
-    const text = await response.text().catch((error: unknown) => {
-      throw new BrokenAnswerError(error);
-    });
+    const { text } = await this.#send(path, request);
     return (text === "" ? undefined : JSON.parse(text)) as T;
   }
 
   /** Returns a response of the media type `accept` as text. @throws {CommandError} */
   async text(path: string, query: Parameters, accept: string): Promise<string> {
-    const response = await this.#send(path, { query, accept });
-    const text = await response.text().catch((error: unknown) => {
-      throw new BrokenAnswerError(error);
-    });
+    const { response, text } = await this.#send(path, { query, accept });
     if (response.headers.get("content-type")?.startsWith(accept) === true) return text;
     const message = "This node runs an older version that does not support the command";
     throw new CommandError(message, EXIT.refused);
@@ -140,7 +142,7 @@ export class ApiClient {
   /** Yields each line of a streamed response, parsed as JSON. @throws {CommandError} */
   async *lines<T>(path: string, query: Parameters): AsyncGenerator<T, void, undefined> {
     const accept = "application/x-ndjson; heartbeat=true";
-    const { body } = await this.#send(path, { query, accept, timeoutMs: null });
+    const { body } = (await this.#send(path, { query, accept, timeoutMs: null }, true)).response;
     let rest = "";
     const texts = (body ?? new ReadableStream<Uint8Array>()).pipeThrough(new TextDecoderStream());
     try {
@@ -185,46 +187,37 @@ export class ApiClient {
     }
   }
 
-  async #send(path: string, request: ApiRequest): Promise<Response> {
+  async #send(path: string, request: ApiRequest, isStreamed = false): Promise<Reply> {
+    const { body, isDelete, key, accept = "application/json", timeoutMs = TIMEOUT_MS } = request;
+    const method = isDelete === true ? "DELETE" : body === undefined ? "GET" : "POST";
     // The default is not sent, because older nodes refuse the parameter.
     const consistency = this.#consistency === "local" ? "local" : undefined;
-    const query = { ...request.query, consistency };
-    const response = await this.#fetchFirst((base) => urlOf(base, path, query), request);
-    return checkResponse(response, this.#consistency !== undefined);
+    const outgoing: Outgoing = {
+      method,
+      body,
+      isStreamed,
+      isChange: method !== "GET",
+      path: `api/v1${path}`,
+      query: { ...request.query, consistency },
+      headers: key === undefined ? { accept } : { accept, "idempotency-key": key },
+      timeoutMs: REPEAT_MS,
+      attemptMs: timeoutMs ?? Infinity,
+    };
+    const requestId = method !== "GET" && DEDUPLICATED.test(path) ? randomUUID() : undefined;
+    let reply = await this.#reply({ ...outgoing, requestId });
+    // An older node gets the change without a request id, so it is not repeated.
+    if (requestId !== undefined && isOlderNode(reply)) reply = await this.#reply(outgoing);
+    return checkReply(reply, this.#consistency !== undefined);
   }
 
-  /** Tries each address in order and returns the first response. */
-  async #fetchFirst(urlAt: (base: URL) => URL, request: ApiRequest): Promise<Response> {
-    const tried: string[] = [];
-    for (const base of this.#addresses.urls) {
-      try {
-        return await fetch(urlAt(base), this.#init(request));
-      } catch (error) {
-        const { text, isUnsent } = reasonOf(error);
-        tried.push(`${base.href.replace(/\/$/, "")} (${text})`);
-        // This node may have applied the change, so a retry on another node could apply it twice.
-        if (!isUnsent && (request.body !== undefined || request.isDelete === true)) {
-          const message = `${tried.join(", ")}: the outcome of the request is unknown`;
-          throw new CommandError(message, EXIT.unreached);
-        }
-      }
-    }
-    throw new CommandError(
-      `Cannot reach a node at ${tried.join(" or ")}. ${this.#origin()}`,
-      EXIT.unreached,
-    );
-  }
-
-  #init({ body, isDelete, key, accept, timeoutMs = TIMEOUT_MS }: ApiRequest): RequestInit {
-    const headers = new Headers({ accept: accept ?? "application/json" });
-    if (this.#token !== null) headers.set("authorization", `Bearer ${this.#token}`);
-    if (key !== undefined) headers.set("idempotency-key", key);
-    const init: RequestInit = { headers, redirect: "manual" };
-    if (timeoutMs !== null) init.signal = AbortSignal.timeout(timeoutMs);
-    if (isDelete === true) return { ...init, method: "DELETE" };
-    if (body === undefined) return init;
-    headers.set("content-type", "application/json");
-    return { ...init, method: "POST", body: JSON.stringify(body) };
+  async #reply(outgoing: Outgoing): Promise<Reply> {
+    const sent = await this.#sender.send(outgoing);
+    if (sent.type === "reply") return sent.reply;
+    const message =
+      sent.type === "unknown"
+        ? `${sent.failures.join(", ")}: the outcome of the request is unknown`
+        : `Cannot reach a node at ${sent.failures.join(" or ")}. ${this.#origin()}`;
+    throw new CommandError(message, EXIT.unreached);
   }
 
   #origin(): string {
@@ -256,64 +249,26 @@ function partOf(text: string): string {
   return pathPart(text);
 }
 
-function urlOf(base: URL, path: string, query: Parameters = {}): URL {
-  const url = new URL(`api/v1${path}`, base);
-  for (const [name, value] of Object.entries(query)) {
-    const values = Array.isArray(value) ? value : [value];
-    for (const one of values) if (one !== undefined) url.searchParams.append(name, `${one}`);
-  }
-  return url;
-}
-
-async function checkResponse(response: Response, hasConsistencyFlag: boolean): Promise<Response> {
+function checkReply(reply: Reply, hasConsistencyFlag: boolean): Reply {
+  const { response, problem } = reply;
   const type = response.headers.get("content-type") ?? "";
-  if (response.ok && (response.status === 204 || /json|x-raftwork/.test(type))) return response;
-  if (!type.startsWith("application/problem+json")) {
-    await response.body?.cancel();
-    throw foreignAnswer(response);
+  if (response.ok && (response.status === 204 || /json|x-raftwork/.test(type))) return reply;
+  if (problem === null) {
+    const exitCode = isGatewayError(response.status) ? EXIT.unreached : EXIT.refused;
+    throw new CommandError(foreignReply(reply, ": use that address with --url"), exitCode);
   }
-  const { code, detail, status, hint, issues = [] } = (await response.json()) as ProblemAnswer;
+  const { code, detail, status, hint, issues = [] } = problem;
   const lines = issues.map(({ path, message }) => `\n  ${path || "(root)"}: ${message}`);
   if (code === "ERR_NO_QUORUM" && hint !== undefined && hasConsistencyFlag) {
     lines.push("\nAdd --consistency local to read this node's state, which may be stale.");
   }
   // An unknown route must not be reported as a missing run.
-  const isUnknown = code === "ERR_REQUEST_REFUSED" && (status === 404 || status === 405);
+  const isUnknown = isOlderNode(reply);
   const exitCode = EXIT_BY_CODE.get(code) ?? EXIT_BY_STATUS.get(status) ?? EXIT.refused;
   const text = isUnknown
     ? "This node runs an older version that does not support the command"
     : detail;
   throw new CommandError(`${text} (${code})${lines.join("")}`, isUnknown ? EXIT.refused : exitCode);
-}
-
-/** The error for a response that is not from a node: it is from a proxy, or from another program. */
-function foreignAnswer({ url, status, headers }: Response): CommandError {
-  const { origin } = new URL(url);
-  const location = headers.get("location");
-  if (status >= 300 && status < 400 && location !== null && URL.canParse(location, url)) {
-    // Redirects are not followed, so that the token goes only where the user has sent it.
-    const { origin: to, pathname } = new URL(location, url);
-    const [base = ""] = pathname.split("/api/v1/");
-    const advice = base === pathname ? "" : ": use that address with --url";
-    const message = `${origin} redirects to ${to}${base} (status ${status})${advice}`;
-    return new CommandError(message, EXIT.refused);
-  }
-  if (EXIT_BY_STATUS.get(status) === EXIT.unreached) {
-    return new CommandError(
-      `${origin} responds, but cannot reach a node: status ${status}`,
-      EXIT.unreached,
-    );
-  }
-  const found = `status ${status}, ${headers.get("content-type") ?? "no content type"}`;
-  return new CommandError(`${origin} responds, but is not a Raftwork node: ${found}`, EXIT.refused);
-}
-
-function reasonOf(error: unknown): { readonly text: string; readonly isUnsent: boolean } {
-  const outer = error instanceof Error ? error : new Error(String(error));
-  if (outer.name === "TimeoutError") return { text: "timed out", isUnsent: false };
-  const cause = (outer.cause ?? outer) as Error & { readonly code?: string };
-  const known = UNSENT.get(cause.code ?? "");
-  return { text: known ?? (cause.message || outer.message), isUnsent: known !== undefined };
 }
 
 async function tokenOf(file: string): Promise<string> {

@@ -86,14 +86,45 @@ test("when no node responds, the error names the address and the reason", async 
   await expect(named.request("/cluster")).rejects.toThrow("The address came from --url.");
 });
 
-test("a change with an unknown outcome is not sent to another node", async () => {
+test("a change whose response is lost goes to the next node with the same request id", async () => {
+  const asked: URL[] = [];
+  vi.stubGlobal("fetch", (url: URL) => {
+    asked.push(url);
+    if (url.host === "a.test") return Promise.reject(failing("ECONNRESET"));
+    return Promise.resolve(Response.json({ started: true }));
+  });
+  const client = await ApiClient.open({ url: "a.test,b.test" });
+  expect(await client.request("/runs", { body: {} })).toEqual({ started: true });
+  expect(asked.map(({ host }) => host)).toEqual(["a.test", "b.test"]);
+  expect(asked[0]?.search).toMatch(/^\?requestId=.{36}$/);
+  expect(asked[1]?.search).toBe(asked[0]?.search);
+});
+
+test("a change of the cluster with an unknown outcome is not sent to another node", async () => {
   const fetch = vi.fn(() => Promise.reject(failing("ECONNRESET")));
   vi.stubGlobal("fetch", fetch);
   const client = await ApiClient.open({ url: "a.test,b.test" });
-  await expect(client.request("/runs", { body: {} })).rejects.toThrow(
+  await expect(client.request("/cluster/transfer", { body: {} })).rejects.toThrow(
     "the outcome of the request is unknown",
   );
   expect(fetch).toHaveBeenCalledTimes(1);
+});
+
+test("a node that refuses request ids gets a change once, without one", async () => {
+  const detail = "Expected requestId in the query to be one of run";
+  const headers = { "content-type": "application/problem+json" };
+  const refusal = JSON.stringify({ status: 400, code: "ERR_INVALID_ARGUMENT", detail });
+  const hasId: boolean[] = [];
+  vi.stubGlobal("fetch", ({ searchParams }: URL) => {
+    hasId.push(searchParams.has("requestId"));
+    if (!searchParams.has("requestId")) return Promise.reject(failing("ECONNRESET"));
+    return Promise.resolve(new Response(refusal, { status: 400, headers }));
+  });
+  const client = await ApiClient.open({ url: "a.test,b.test" });
+  await expect(client.request("/runs/r/terminate", { body: {} })).rejects.toThrow(
+    "the outcome of the request is unknown",
+  );
+  expect(hasId).toEqual([true, true, false]);
 });
 
 test("another server is not mistaken for a node", async () => {

@@ -75,6 +75,7 @@ const EXAMPLE_BEGIN = [
   'import { defineGraph, defineQueue, defineWorkflow, query, signal, update } from "raftwork"; ',
   'import { WorkflowRuntime } from "raftwork"; ',
   'import { durable, uiResponse } from "raftwork/ai"; ',
+  'import { connect } from "raftwork/client"; ',
   'import { generateText, tool } from "ai"; import { z } from "zod"; ',
   'import type { WorkflowContext, WorkflowDefinition, WorkflowRun } from "raftwork"; ',
   'import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing"; ',

@@ -214,6 +214,18 @@ test("17: each shop sends letters up to its limit, and none waits for another", 
   ]);
 });
 
+test("23: a web server that is no member takes orders, also while the node restarts", async () => {
+  expect((await example("23-web-shop.ts")).trim().split("\n")).toEqual([
+    "POST /orders/1?item=tea: 201 order taken",
+    "POST /orders/1?item=tea: 200 you have ordered this already",
+    "POST /orders/2?item=yacht: 422 we sell tea and coffee",
+    "the node is killed",
+    "POST /orders/3?item=coffee: 201 order taken",
+    "GET /orders/1: 200 tea shipped for 300 cents",
+    "GET /orders/3: 200 coffee shipped for 400 cents",
+  ]);
+});
+
 test("25: a replay names the runs that changed code would break, and its lines", async () => {
   expect((await example("25-replay.ts")).trim().split(/\n */)).toEqual([
     "5 runs in flight: 3 the same, 1 would go another way from here, 1 would be blocked",

@@ -1,11 +1,12 @@
 /**
  * The modes in which every scenario runs: M1 one node; M2 three nodes; M3 three nodes that replay a run after every event; M4 three
  * nodes whose leader is killed at a seeded random moment; M5 three nodes with the client on a follower. "M1 replay" is M1 with a
- * replay after every event.
+ * replay after every event. "client" is M5 with `raftwork/client` outside of the cluster, and "client SEED=n" is M4 with it.
  */
 import type { AnyWorkflow } from "raftwork";
 import { TestRuntime, type TestRuntimeOptions } from "raftwork/testing";
 import { expect, test } from "vitest";
+import { ClientRuntime } from "../support/client-runtime.ts";
 import { type ClusterMode, ClusterRuntime } from "../support/cluster-runtime.ts";
 import { IS_FULL, IS_SLOW, testSeed } from "../support/suite.ts";
 import { EXCEPTIONS } from "./exceptions.ts";
@@ -21,6 +22,8 @@ export interface Mode {
   readonly replay: "onEviction" | "always";
   /** Allowed delay compared with one node, in ms of virtual time: for calls between nodes and for elections. */
   readonly lateMs: number;
+  /** True if calls come from outside, over HTTP. */
+  readonly isRemote?: boolean;
 }
 
 /** Each seed kills the leader at other moments. */
@@ -40,10 +43,20 @@ const KILLED: readonly Mode[] = KILL_SEEDS.map((seed) =>
   three("M4", { client: "follower", restart: "leader", replay: "onEviction", seed, kills: true }),
 );
 
-/** The quick suite has the hardest mode of one node and of three, the slow one has all the others. */
+const REMOTE: readonly Mode[] = [...THREE_NODES.slice(-1), ...KILLED.slice(0, 2)].map((base) => ({
+  ...base,
+  mode: base.mode.replace(base.name, "client"),
+  isRemote: true,
+}));
+
+/** The quick suite has the hardest mode of one node and of three, the slow one all others inside of a cluster, the full one all. */
 export const MODES: readonly Mode[] = IS_SLOW
-  ? [ONE_NODE, ...THREE_NODES, ...KILLED]
+  ? [ONE_NODE, ...THREE_NODES, ...KILLED, ...(IS_FULL ? REMOTE : [])]
   : [REPLAYED, ...KILLED];
+
+/** For scenarios about calls, which the slow suite runs through the client too. */
+export const CALL_MODES: readonly Mode[] =
+  IS_SLOW && !IS_FULL ? [...MODES, ...REMOTE.slice(0, 1)] : MODES;
 
 function three(
   name: ModeName,
@@ -82,16 +95,20 @@ export type ScenarioRuntime = Pick<
   AsyncDisposable;
 
 export function openIn(
-  { replay, cluster }: Mode,
+  { replay, cluster, isRemote }: Mode,
   workflows: readonly AnyWorkflow[],
   options: TestRuntimeOptions = {},
 ): Promise<ScenarioRuntime> {
-  if (cluster !== null) return ClusterRuntime.open(cluster, { ...options, workflows });
-  return TestRuntime.open({ ...options, workflows, replay });
+  if (cluster === null) return TestRuntime.open({ ...options, workflows, replay });
+  return (isRemote === true ? ClientRuntime : ClusterRuntime).open(cluster, {
+    ...options,
+    workflows,
+  });
 }
 
 /** Returns the number of attempts of a step: its executions, and those lost with a killed leader. */
 export function attempts(runtime: ScenarioRuntime, stepName: string): number {
+  if (runtime instanceof ClientRuntime) return runtime.inside.attempts(stepName);
   return runtime instanceof ClusterRuntime
     ? runtime.attempts(stepName)
     : runtime.executions(stepName);
@@ -115,7 +132,8 @@ export function scenariosAreWhole(): void {
     const titles = new Set(all.map(([, title]) => title));
     for (const title of titles) {
       const modes = all.filter(([, other]) => other === title).map(([mode]) => mode);
-      expect(modes, title).toEqual(MODES.map(({ mode }) => mode));
+      const expected = modes.length > MODES.length ? CALL_MODES : MODES;
+      expect(modes, title).toEqual(expected.map(({ mode }) => mode));
     }
     expect(titles.size).toBeGreaterThan(0);
   });

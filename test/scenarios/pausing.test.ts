@@ -1,12 +1,12 @@
 /** Goal: scenarios of runs that are paused, resumed and retried. Method: one node and three, in every mode. */
 import { defineGraph, defineWorkflow } from "raftwork";
 import { describe, expect } from "vitest";
-import { eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import { CALL_MODES, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
 /** One attempt per minute. */
 const EACH_MINUTE = { initialInterval: "1m", backoffCoefficient: 1, jitter: "none" } as const;
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(CALL_MODES)("$mode", (mode) => {
   scenario(
     mode,
     "pause: a run stays paused across a crash, and resumes where it stopped",

@@ -5,9 +5,9 @@
 import { defineWorkflow, query, type WorkflowContext } from "raftwork";
 import { describe, expect } from "vitest";
 import {
+  CALL_MODES,
   errorOf,
   eventsOf,
-  MODES,
   openIn,
   type ScenarioRuntime,
   scenario,
@@ -49,7 +49,7 @@ async function idOf(
   return ids[name] ?? "";
 }
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(CALL_MODES)("$mode", (mode) => {
   scenario(
     mode,
     "scenario 64: any caller with the id can resolve a promise; the first settlement wins",

@@ -1,7 +1,7 @@
 /** Goal: scenarios of updates. Method: one node and three, in every mode. */
 import { defineWorkflow, query, update } from "raftwork";
 import { describe, expect } from "vitest";
-import { errorOf, eventsOf, MODES, openIn, scenario, scenariosAreWhole } from "./modes.ts";
+import { CALL_MODES, errorOf, eventsOf, openIn, scenario, scenariosAreWhole } from "./modes.ts";
 
 const hall = defineWorkflow(
   {
@@ -36,7 +36,7 @@ const hall = defineWorkflow(
   },
 );
 
-describe.each(MODES)("$mode", (mode) => {
+describe.each(CALL_MODES)("$mode", (mode) => {
   scenario(
     mode,
     "scenario 76: an update is answered by its handler, and a refused one leaves no trace",

@@ -1,0 +1,152 @@
+/** `connect()` gives a process that is no member of a cluster the calls of a node, over the HTTP API. */
+import type { WorkflowClient } from "../api/client.ts";
+import { describeValue, optionsObject } from "../api/options.ts";
+import { checkCallTimeout, type NewestWorkflow } from "../api/start-request.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import { assertWellFormed } from "../model/names.ts";
+import { RunClient, type RunClientOptions } from "../runtime/run-client.ts";
+import { type Duration, parseDuration } from "../util/duration.ts";
+import { secureIds } from "../util/ids.ts";
+import { systemScheduler } from "../util/scheduler.ts";
+import { RemoteService, type RemoteServiceOptions } from "./remote-service.ts";
+import { Sender } from "./sender.ts";
+
+/** Options of `connect`. */
+export interface ConnectOptions {
+  /** URLs of the nodes' servers, or of a load balancer. Any node serves the whole cluster. */
+  urls: string | readonly string[];
+  /** A token from `raftwork token create`, or a function that returns the current one for each request. @defaultValue none */
+  token?: string | (() => string | Promise<string>) | undefined;
+  /** How long a call is retried, at most 5 minutes. @defaultValue "10s" */
+  callTimeout?: Duration | undefined;
+  /** Sends the requests: for a proxy, a private certificate authority or a client certificate. @defaultValue the global `fetch` */
+  fetch?: ((url: URL, init: RequestInit) => Promise<Response>) | undefined;
+}
+
+/** The calls of a node, in a process that is no member of the cluster. */
+export interface RemoteClient extends WorkflowClient, AsyncDisposable {
+  /** Rejects the calls and waits in progress, and all later ones, with RuntimeClosedError. Runs are not affected. Idempotent. */
+  close(): Promise<void>;
+}
+
+const POLL_MS = 10_000;
+
+/**
+ * Creates a client of a cluster. It sends no request until the first call.
+ * @throws {InvalidArgumentError} for an unknown option or an invalid value.
+ *
+ * @example
+ * ```ts
+ * await using client = connect({ urls: ["https://flows.example.com"], token: process.env["RAFTWORK_TOKEN"] });
+ * const run = await client.startWorkflow(processOrder, order, { workflowId: order.id });
+ * ```
+ */
+export function connect(options: ConnectOptions): RemoteClient {
+  return new HttpClient(options, { scheduler: systemScheduler, ids: secureIds, pollMs: POLL_MS });
+}
+
+/** The implementation of RemoteClient. Tests give it virtual time. */
+export class HttpClient extends RunClient implements RemoteClient {
+  readonly #sender: Sender;
+  readonly #service: RemoteService;
+
+  constructor(
+    options: ConnectOptions,
+    parts: Pick<RemoteServiceOptions, "scheduler" | "ids" | "pollMs">,
+  ) {
+    const given = optionsObject("connect", options, {
+      known: ["urls", "token", "callTimeout", "fetch"],
+    });
+    const {
+      token,
+      callTimeout = "10s",
+      fetch = (url, init) => globalThis.fetch(url, init),
+    } = given;
+    if (typeof fetch !== "function") refuse("fetch", "a function", describeValue(fetch));
+    if (token !== undefined && typeof token !== "function") checkToken(token);
+    const callTimeoutMs = checkCallTimeout(
+      parseDuration(callTimeout, "connect.callTimeout"),
+      "connect",
+    );
+    const sender = new Sender({
+      urls: checkUrls(given.urls),
+      token: async () =>
+        token === undefined
+          ? token
+          : checkToken(typeof token === "function" ? await token() : token),
+      fetch,
+      scheduler: parts.scheduler,
+    });
+    const service = new RemoteService({ ...parts, sender, callTimeoutMs });
+    super({
+      service: () => service,
+      registry: ANY_WORKFLOW,
+      ids: parts.ids,
+      callTimeoutMs,
+      // The node checks its own limit.
+      payloadBytesMax: Infinity,
+      nodeId: "client",
+      nodeIds: () => service.nodeIds(),
+    });
+    this.#sender = sender;
+    this.#service = service;
+  }
+
+  override async newestOf(name: string, input: unknown): Promise<NewestWorkflow> {
+    assertWellFormed(name, "schedule: the workflow");
+    await this.#service.validate(name, input);
+    return super.newestOf(name, input);
+  }
+
+  close(): Promise<void> {
+    this.#sender.close();
+    return Promise.resolve();
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+}
+
+/** Answers every name with a definition that accepts every input, signal and queue option. The node has the real one. */
+const ANY_WORKFLOW = {
+  get: (name: string, version: number) => ({
+    name,
+    version,
+    input: undefined,
+    signals: null,
+    runTimeoutMs: Infinity,
+    retentionMs: null,
+    queue: { name: "" },
+  }),
+  newest: () => undefined,
+} as unknown as RunClientOptions["registry"];
+
+function checkUrls(given: unknown): URL[] {
+  const urls: unknown = typeof given === "string" ? [given] : given;
+  if (!Array.isArray(urls) || urls.length === 0) {
+    refuse("urls", "one or more URLs", Array.isArray(urls) ? "none" : describeValue(urls));
+  }
+  return urls.map((text: unknown) => {
+    const url = typeof text === "string" && URL.canParse(text) ? new URL(text) : null;
+    if (url === null || !/^https?:$/.test(url.protocol)) {
+      refuse("urls", 'URLs such as "https://flows.example.com"', describeValue(text));
+    }
+    if (url.href !== url.origin + url.pathname) {
+      refuse("urls", "URLs without credentials, query and fragment", `one for ${url.origin}`);
+    }
+    return new URL(url.href.replace(/\/?$/, "/"));
+  });
+}
+
+/** The error does not show the token. */
+function checkToken(token: unknown): string {
+  if (typeof token === "string" && /^[\x21-\x7e]+$/.test(token.trim())) return token.trim();
+  const found =
+    typeof token === "string" ? `a string of ${token.length} characters` : describeValue(token);
+  return refuse("token", "printable ASCII without spaces", found);
+}
+
+function refuse(option: string, expected: string, found: string): never {
+  throw new InvalidArgumentError({ field: `connect.${option}`, expected, found });
+}

@@ -1,0 +1,493 @@
+/**
+ * RemoteService implements the calls of a node over its HTTP API. Values travel in their exact form, so payloads are not decoded on the way.
+ * Inputs are validated by the node alone, because a schema may change a value and must run once.
+ */
+import type { LookCounts, RunSummary } from "../api/description.ts";
+import { checkLimits, type QueueLimitOptions, shownLimits } from "../api/queue.ts";
+import type * as api from "../api/service.ts";
+import {
+  OutcomeUnknownError,
+  PeerUnreachableError,
+  type RaftworkError,
+  ValidationError,
+  WaitTimeoutError,
+} from "../errors/index.ts";
+import type { Outcome } from "../model/command.ts";
+import { errorOf } from "../model/failure.ts";
+import { ALL_RUNS } from "../model/names.ts";
+import { encodePayload } from "../model/payload-codec.ts";
+import type { RunQuery } from "../model/run-listing.ts";
+import type { RunConditions } from "../model/run-query.ts";
+import type { CountRequest } from "../model/run-tally.ts";
+import type { RunName } from "../model/state-keys.ts";
+import type * as http from "../server/answers.ts";
+import * as serverErrors from "../server/errors.ts";
+import { decodeInput, exactFailure, exactOf, failureFrom, payloadOf } from "../server/values.ts";
+import type { IdSource } from "../util/ids.ts";
+import { type Logger, silentLogger } from "../util/logger.ts";
+import { pathPart } from "../util/path-part.ts";
+import type { Scheduler } from "../util/scheduler.ts";
+import { activeTracing } from "../workflow/execution/tracing.ts";
+import {
+  foreignReply,
+  isGatewayError,
+  isOlderNode,
+  type Outgoing,
+  type Reply,
+  type Sender,
+} from "./sender.ts";
+
+export interface RemoteServiceOptions {
+  readonly sender: Sender;
+  readonly ids: IdSource;
+  readonly scheduler: Scheduler;
+  readonly callTimeoutMs: number;
+  /** Longest wait of one request, in ms. A longer wait is a chain of requests, because proxies end long ones. */
+  readonly pollMs: number;
+}
+
+/** A request to the API. It is a POST if it has a body. */
+interface ApiCall extends Pick<Outgoing, "query" | "body" | "pollMs" | "requestId"> {
+  /** Path segments below `/api/v1`, not yet encoded. */
+  readonly parts: readonly string[];
+  readonly accept?: string;
+  /** For error messages. @defaultValue method and path */
+  readonly name?: string;
+}
+
+/** A cluster has one group. */
+const GROUP = 1;
+const RECORDING = "text/x-raftwork-history";
+/** Classes that `errorOf` does not restore. */
+const NOT_REVIVED = [ValidationError, ...Object.values(serverErrors)];
+/** A client has no log, so a warning about the OpenTelemetry SDK becomes a process warning. */
+const WARNINGS: Logger = {
+  ...silentLogger,
+  warn: (_fields, message) => process.emitWarning(message),
+};
+
+/** The calls of a cluster, from outside. */
+export class RemoteService implements api.WorkflowService {
+  readonly #options: RemoteServiceOptions;
+  /** The cluster's clock minus this machine's, as of the last description, in ms. */
+  #clockOffsetMs = 0;
+
+  constructor(options: RemoteServiceOptions) {
+    this.#options = options;
+  }
+
+  /** Version 0 is the newest, and an infinite run timeout is that of the definition: neither is sent. */
+  start(request: api.StartRequest, bounds: api.CallBounds): Promise<api.StartAnswer> {
+    const { workflowId, debounceKey, debounceMs, place, signal, runTimeoutMs = 0 } = request;
+    const body = {
+      workflow: request.workflowName,
+      version: request.workflowVersion || undefined,
+      workflowId: debounceKey === undefined ? workflowId : undefined,
+      input: exactOf(request.input),
+      ifRunning: request.ifRunning,
+      ifClosed: request.ifClosed,
+      runTimeout: runTimeoutMs === Infinity ? undefined : runTimeoutMs,
+      startDelay: request.startDelayMs,
+      queueKey: place?.key || undefined,
+      priority: place?.priority || undefined,
+      debounce: debounceMs && { wait: debounceMs, maxWait: request.debounceMaxMs },
+      attributes: request.attributes && exactOf(request.attributes),
+      memo: request.memo && exactOf(request.memo),
+      signal: signal && { name: signal.name, ...signalBody(signal) },
+    };
+    // A start without a workflow id gives a new run its request id.
+    const requestId = debounceKey === undefined ? undefined : workflowId;
+    return this.#change(
+      { parts: ["runs"], body, requestId, name: `start of ${JSON.stringify(workflowId)}` },
+      bounds,
+    );
+  }
+
+  async ending(target: api.RunTarget, bounds: api.WaitBounds): Promise<api.RunEnding> {
+    let { runNumber } = target;
+    for (const poll = this.#polls(bounds); ; ) {
+      const { isLast, ...wait } = poll();
+      const call = { ...runCall({ ...target, runNumber }, "result"), ...wait };
+      const answer = await this.#read<http.ResultAnswer>(call, this.#pollBounds(bounds));
+      const { workflowId, status, error } = answer;
+      const failure = answer.failure && failureFrom(answer.failure);
+      // Later requests wait for the same run, even if another one starts under its workflow id.
+      ({ runNumber } = answer);
+      if (status === "completed") {
+        const outcome = {
+          type: "value",
+          payload: valueOf(answer, answer.areValuesHidden),
+        } as const;
+        return { runNumber, status, outcome, reason: null };
+      }
+      if (status !== "running") {
+        const outcome = failure === undefined ? null : ({ type: "failure", failure } as const);
+        return { runNumber, status, outcome, reason: error?.message || null };
+      }
+      if (!isLast()) continue;
+      const standstill = failure === undefined ? null : errorOf(failure);
+      throw new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0, standstill });
+    }
+  }
+
+  async fork(
+    target: api.RunTarget,
+    request: api.ForkRequest,
+    bounds: api.CallBounds,
+  ): Promise<RunName> {
+    const body = {
+      from: request.from ?? undefined,
+      workflowId: request.workflowId ?? undefined,
+      version: request.workflowVersion ?? undefined,
+      input: request.input === null ? undefined : exactOf(request.input),
+      keepSignals: request.keepSignals,
+      queued: request.queued,
+    };
+    return this.#change<http.StartedAnswer>({ ...runCall(target, "fork"), body }, bounds);
+  }
+
+  signal(target: api.RunTarget, request: api.SignalRequest, bounds: api.CallBounds): Promise<void> {
+    const body = signalBody(request);
+    return this.#change({ ...runCall(target, "signals", request.name), body }, bounds);
+  }
+
+  cancel(target: api.RunTarget, reason: string, bounds: api.CallBounds): Promise<void> {
+    return this.#change({ ...runCall(target, "cancel"), body: { reason } }, bounds);
+  }
+
+  terminate(target: api.RunTarget, reason: string, bounds: api.CallBounds): Promise<void> {
+    return this.#change({ ...runCall(target, "terminate"), body: { reason } }, bounds);
+  }
+
+  pause(target: api.RunTarget, reason: string, bounds: api.CallBounds): Promise<void> {
+    return this.#change({ ...runCall(target, "pause"), body: { reason } }, bounds);
+  }
+
+  resume(target: api.RunTarget, bounds: api.CallBounds): Promise<void> {
+    return this.#change({ ...runCall(target, "resume"), body: {} }, bounds);
+  }
+
+  retry(target: api.RunTarget, bounds: api.CallBounds): Promise<void> {
+    return this.#change({ ...runCall(target, "retry"), body: {} }, bounds);
+  }
+
+  async query(
+    target: api.RunTarget,
+    request: api.QueryRequest,
+    bounds: api.ReadBounds,
+  ): Promise<Uint8Array> {
+    const body = { input: exactOf(request.input) };
+    const call = { ...runCall(target, "queries", request.name), body };
+    const answer = await this.#read<http.MessageAnswer>(call, bounds);
+    return valueOf(answer, answer.isHidden);
+  }
+
+  async startUpdate(
+    target: api.RunTarget,
+    { name, input, updateId }: api.UpdateRequest,
+    bounds: api.CallBounds,
+  ): Promise<api.StartedUpdate> {
+    const body = { input: exactOf(input), updateId: updateId ?? undefined };
+    const call = { ...runCall(target, "updates", name), body, pollMs: 0 };
+    return { name, ...(await this.#change<{ updateId: string }>(call, bounds)) };
+  }
+
+  /** The node reports a failed handler as UpdateFailedError, so the outcome is always a value. */
+  async updateOutcome(
+    workflowId: string,
+    update: api.StartedUpdate,
+    bounds: api.WaitBounds,
+  ): Promise<Outcome> {
+    const parts = ["runs", workflowId, "updates", update.name, update.updateId];
+    for (const poll = this.#polls(bounds); ; ) {
+      const { isLast, ...wait } = poll();
+      const answer = await this.#read<http.MessageAnswer>(
+        { parts, ...wait },
+        this.#pollBounds(bounds),
+      );
+      if (answer.updateId === undefined)
+        return { type: "value", payload: valueOf(answer, answer.isHidden) };
+      if (isLast()) throw new WaitTimeoutError({ workflowId, timeoutMs: bounds.timeoutMs ?? 0 });
+    }
+  }
+
+  settlePromise(promiseId: string, outcome: Outcome, bounds: api.CallBounds): Promise<void> {
+    const [action, body] =
+      outcome.type === "value"
+        ? ["resolve", { value: exactOf(outcome.payload) }]
+        : ["reject", { error: exactFailure(outcome.failure) }];
+    // The node refuses a malformed id. An empty or missing one would not reach it.
+    const id = typeof promiseId === "string" && /^[\w-]+$/.test(promiseId) ? promiseId : "-";
+    return this.#change(
+      { parts: ["promises", id, action], body, name: `${action}Promise` },
+      bounds,
+    );
+  }
+
+  async describe(target: api.RunTarget, bounds: api.ReadBounds): Promise<api.DescribedRun> {
+    const run = await this.#read<http.RunAnswer>(runCall(target), bounds);
+    this.#clockOffsetMs = run.asOf.time - this.#options.scheduler.wallMs();
+    const { blockedBy, queue, pendingOperations, forkedFrom, forkedTo } = run;
+    const objectOf = (values: http.RunAnswer["memo"], field: string): Uint8Array => {
+      const decoded = Object.entries(values).map(([name, one]) => [
+        name,
+        decodeInput(one, field, true),
+      ]);
+      return encodePayload(Object.fromEntries(decoded), { field, limitBytes: Infinity });
+    };
+    return {
+      blockedBy,
+      queue,
+      pendingOperations,
+      forkedFrom,
+      forkedTo,
+      summary: summaryOf(run, run.leaderNodeId),
+      variables: new Map(
+        Object.entries(run.variables).map(([name, one]) => [name, payloadOf(one)]),
+      ),
+      attributes: objectOf(run.attributes, "attributes"),
+      memo: objectOf(run.memo, "memo"),
+    };
+  }
+
+  async events(
+    target: api.RunTarget,
+    request: api.EventsRequest,
+    bounds: api.ReadBounds,
+  ): Promise<api.EventsAnswer> {
+    // Histories alone are protobuf.
+    const { historyEvent, parseRecording } = await import("./histories.ts");
+    const call = { ...this.#pageCall(runCall(target, "history"), request), accept: RECORDING };
+    const { response, text } = await this.#send(call, bounds, false);
+    const header = (name: string): string => response.headers.get(name) ?? "";
+    return {
+      runNumber: Number(header("x-run-number")),
+      runId: Buffer.from(header("x-run-hash")),
+      events: parseRecording(text, Number(header("x-first-index"))),
+      isLast: header("x-is-last") === "true",
+      view: historyEvent,
+    };
+  }
+
+  async stream(
+    target: api.RunTarget,
+    request: api.StreamRequest,
+    bounds: api.ReadBounds,
+  ): Promise<api.StreamAnswer> {
+    const call = this.#pageCall(runCall(target, "streams", request.name), request);
+    const answer = await this.#read<http.StreamAnswer>(call, bounds);
+    const parts = answer.parts.map(({ type, step, chunk }) =>
+      type === "reset"
+        ? { type, step }
+        : { type, step, payload: valueOf({ value: chunk }, answer.areValuesHidden) },
+    );
+    const runId = Buffer.from(`${answer.startedAt}`);
+    return { runNumber: answer.runNumber, runId, parts, isLast: answer.next === null };
+  }
+
+  async list(request: RunQuery, bounds: api.ReadBounds): Promise<api.ListAnswer> {
+    const query = {
+      filter: filterOf(request),
+      limit: request.limit,
+      cursor: request.cursor ?? undefined,
+    };
+    const page = await this.#read<http.RunsAnswer>({ parts: ["runs"], query }, bounds);
+    const runs = page.runs.map((row) => summaryOf(row, page.leaderNodeId));
+    return { runs, nextCursor: page.nextCursor, machineTime: page.listedAt };
+  }
+
+  async count(
+    { conditions, by }: CountRequest,
+    bounds: api.ReadBounds,
+  ): Promise<ReadonlyMap<string, number>> {
+    const grouping =
+      typeof by === "string" ? by.replace("Name", "") : by && `attribute:${by.attribute}`;
+    const query = { filter: filterOf(conditions), by: grouping ?? undefined };
+    const answer = await this.#read<http.RunCountsAnswer>({ parts: ["run-counts"], query }, bounds);
+    return new Map(Object.entries(answer.groups ?? { [ALL_RUNS]: answer.count ?? 0 }));
+  }
+
+  countNeedsLook(bounds: api.ReadBounds): Promise<LookCounts> {
+    return this.#read({ parts: ["needs-look"] }, bounds);
+  }
+
+  setQueue({ name, isPaused, limits }: api.QueueChange, bounds: api.CallBounds): Promise<void> {
+    const action = limits !== undefined ? "limits" : isPaused === true ? "pause" : "resume";
+    const body = limits === undefined ? {} : { limits: shownLimits(limits) };
+    return this.#change({ parts: ["queues", name, action], body }, bounds);
+  }
+
+  async describeQueue(name: string, bounds: api.ReadBounds): Promise<api.DescribedQueue> {
+    const queue = await this.#read<http.QueueAnswer>({ parts: ["queues", name] }, bounds);
+    const { isPaused, waiting, running, areLimitsSet } = queue;
+    const limits = queue.limits && checkLimits(queue.limits as QueueLimitOptions, "limits");
+    const keys = queue.keys?.map((one) => ({ ...one, key: one.key ?? "" })) ?? null;
+    return { isPaused, waiting, running, areLimitsSet, limits, keys };
+  }
+
+  now(): number {
+    return this.#options.scheduler.wallMs() + this.#clockOffsetMs;
+  }
+
+  workflowOf(): undefined {
+    return undefined;
+  }
+
+  /** Checks that the newest version of a workflow accepts an input. @throws {WorkflowNotRegisteredError} @throws {ValidationError} */
+  async validate(name: string, input: unknown): Promise<void> {
+    const body = { input: exactOf(encodePayload(input, { field: "input", limitBytes: Infinity })) };
+    await this.#read({ parts: ["workflows", name, "validate"], body }, this.#pollBounds());
+  }
+
+  /** Returns the ids of the members. */
+  async nodeIds(): Promise<readonly string[]> {
+    const cluster = await this.#read<http.ClusterAnswer>(
+      { parts: ["cluster"] },
+      this.#pollBounds(),
+    );
+    return cluster.members.map(({ nodeId }) => nodeId);
+  }
+
+  /** Returns a function that plans the next request of a wait. After it, `isLast` says whether the wait has timed out. */
+  #polls({
+    timeoutMs = Infinity,
+  }: api.WaitBounds): () => { pollMs: number; isLast: () => boolean } {
+    const { scheduler, pollMs } = this.#options;
+    const until = scheduler.now() + timeoutMs;
+    const leftMs = (): number => Math.max(0, until - scheduler.now());
+    return () => ({ pollMs: Math.min(pollMs, leftMs()), isLast: () => leftMs() === 0 });
+  }
+
+  #pollBounds(bounds?: api.WaitBounds): api.CallBounds {
+    return { timeoutMs: this.#options.callTimeoutMs, abortSignal: bounds?.abortSignal };
+  }
+
+  #pageCall(call: ApiCall, { from, wait }: api.EventsRequest): ApiCall {
+    return { ...call, query: { ...call.query, from }, pollMs: wait ? this.#options.pollMs : 0 };
+  }
+
+  async #change<T = void>(call: ApiCall, bounds: api.CallBounds): Promise<T> {
+    return bodyOf(await this.#send(call, bounds, true)) as T;
+  }
+
+  async #read<T>(call: ApiCall, bounds: api.ReadBounds): Promise<T> {
+    return bodyOf(await this.#send(call, bounds, false)) as T;
+  }
+
+  /** Reads carry a request id too, so that an older node refuses them instead of leaving fields out. */
+  async #send(call: ApiCall, bounds: api.ReadBounds, isChange: boolean): Promise<Reply> {
+    const { sender, ids } = this.#options;
+    const { parts, body, accept = "application/json", requestId = ids.uuid() } = call;
+    const consistency =
+      bounds.isLocal === true && bounds.isContinued !== true ? "local" : undefined;
+    const method = body === undefined ? "GET" : "POST";
+    const sent = await sender.send({
+      ...call,
+      ...bounds,
+      method,
+      isChange,
+      requestId,
+      path: `api/v1/${parts.map(pathPart).join("/")}`,
+      query: { ...call.query, consistency, values: "exact" },
+      headers: { ...activeTracing(WARNINGS)?.activeHeaders(), accept },
+    });
+    if (sent.type === "reply") return checked(sent.reply, accept);
+    const reason = "check that a node runs there and calls serve()";
+    const peer = sent.failures.join(" or ");
+    const cause = new PeerUnreachableError({
+      peer,
+      maybeDelivered: sent.type === "unknown",
+      reason,
+    });
+    if (sent.type === "unreached") throw cause;
+    const { name = `${method} /${parts.join("/")}` } = call;
+    throw new OutcomeUnknownError({ call: name, requestId }, { cause });
+  }
+}
+
+function runCall(
+  { workflowId, runNumber, workflowName, follow }: api.RunTarget,
+  ...parts: string[]
+): ApiCall {
+  const query = { run: runNumber ?? undefined, workflow: workflowName, continued: follow };
+  return { parts: ["runs", workflowId, ...parts], query };
+}
+
+function signalBody({ payload, signalId }: api.SignalRequest): http.SignalBody {
+  return { payload: exactOf(payload), signalId: signalId ?? undefined };
+}
+
+/** Converts conditions back to the filter that they were made from, as exact JSON. */
+function filterOf({ statuses, workflowId, attributes, ...others }: RunConditions): string {
+  const wanted = attributes?.map((one) => [
+    one.name,
+    "anyOf" in one ? one.anyOf : "within" in one ? one.within : null,
+  ]);
+  const filter = {
+    status: statuses,
+    workflowId: workflowId && ("id" in workflowId ? workflowId.id : workflowId),
+    workflowName: others.workflowName,
+    workflowVersion: others.workflowVersion,
+    attributes: wanted && (Object.fromEntries(wanted) as object),
+    needsLook: others.needsLook,
+    startedAfter: others.startedFrom,
+    startedBefore: others.startedBefore,
+  };
+  const given = Object.entries(filter).filter(([, one]) => one !== undefined && one !== null);
+  return JSON.stringify(
+    exactOf(encodePayload(Object.fromEntries(given), { field: "filter", limitBytes: Infinity })),
+  );
+}
+
+function summaryOf(row: http.RunRow, leaderNodeId: string | null): RunSummary {
+  const { workflowId, runNumber, workflowName, workflowVersion, status, waitingFor } = row;
+  const { pausedAt, pauseReason, needsLook, rootCause } = row;
+  const { startedAt, closedAt, historyLength, historyBytes } = row;
+  const run = { workflowId, runNumber, workflowName, workflowVersion, status, waitingFor };
+  const trouble = { pausedAt, pauseReason, needsLook, rootCause };
+  const extent = { startedAt, closedAt, historyLength, historyBytes };
+  return { ...run, ...trouble, ...extent, group: GROUP, leaderNodeId };
+}
+
+/** Returns the payload of a value. A hidden value must not pass for undefined. @throws {RoleTooLowError} */
+function valueOf({ value }: Pick<http.MessageAnswer, "value">, isHidden = false): Uint8Array {
+  if (!isHidden) return payloadOf(value);
+  const expected = 'a token with role admin, because the server has values: "hidden"';
+  throw new serverErrors.RequestRefusedError({ status: 403, expected, found: "a lower role" });
+}
+
+function bodyOf({ text }: Reply): unknown {
+  return text === "" ? undefined : JSON.parse(text);
+}
+
+/** Returns a successful reply. @throws the node's error, as an instance of its class. */
+function checked(reply: Reply, accept: string): Reply {
+  const { url, response, problem } = reply;
+  const { ok, status, headers } = response;
+  if (ok && (status === 204 || headers.get("content-type")?.startsWith(accept) === true))
+    return reply;
+  const refused = (expected: string, found: string): RaftworkError =>
+    new serverErrors.RequestRefusedError({ status, expected, found });
+  if (problem === null) {
+    const reason = foreignReply(reply, ": use that address in urls");
+    if (isGatewayError(status))
+      throw new PeerUnreachableError({ peer: url.origin, maybeDelivered: false, reason });
+    throw refused("a response from a node", `that ${reason}`);
+  }
+  if (isOlderNode(reply)) {
+    throw refused(
+      "a node as new as this client",
+      `an older one at ${url.origin}: upgrade it, or remove it from urls`,
+    );
+  }
+  const { failure, detail, issues } = problem;
+  if (failure === undefined)
+    throw refused("a result", `status ${status} from ${url.origin}: ${detail}`);
+  // A failure is cut at 16 KiB; the problem has the whole message and all issues.
+  const advice =
+    status === 401 ? "; pass one from `raftwork token create` to connect({ token })" : "";
+  const error = errorOf(failureFrom({ ...failure, message: detail + advice }));
+  const own = NOT_REVIVED.find(({ name }) => name === error.name);
+  if (own !== undefined) Object.setPrototypeOf(error, own.prototype);
+  throw Object.assign(error, issues && { issues });
+}

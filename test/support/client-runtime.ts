@@ -1,0 +1,128 @@
+/**
+ * A client outside of three nodes on virtual time, behind the interface of a test runtime. Its requests go through a balancer that takes
+ * turns between the nodes, and through their HTTP handlers. Only the sockets are left out.
+ */
+import type { AnyWorkflow } from "../../src/api/definition.ts";
+import { type ConnectOptions, HttpClient } from "../../src/client/connect.ts";
+import type { NodeCore } from "../../src/runtime/node-core.ts";
+import { Access } from "../../src/server/access.ts";
+import { ServerApp, type ServerAppOptions } from "../../src/server/app.ts";
+import { ROUTES } from "../../src/server/routes.ts";
+import { checkServeOptions } from "../../src/server/serve-options.ts";
+import { ServedNode } from "../../src/server/served-node.ts";
+import type { Duration } from "../../src/util/duration.ts";
+import { SeededIds } from "../../src/util/ids.ts";
+import { silentLogger } from "../../src/util/logger.ts";
+import { SeededRandom } from "../../src/util/random.ts";
+import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
+import { type ClusterMode, ClusterRuntime, type ClusterRuntimeOptions } from "./cluster-runtime.ts";
+import type { TestTime } from "./test-time.ts";
+
+export type Fetch = NonNullable<ConnectOptions["fetch"]>;
+
+/** Scenarios wait for years, which must not take millions of requests. */
+const POLL_MS = 30 * 86_400_000;
+
+class PatientNode extends ServedNode {
+  override allowedWait(waitMs: number): number {
+    return waitMs;
+  }
+}
+
+export class ClientRuntime extends HttpClient {
+  /** The same cluster, as its members see it. */
+  readonly inside: ClusterRuntime;
+
+  private constructor(inside: ClusterRuntime, seed: number, through: (fetch: Fetch) => Fetch) {
+    const scheduler = pumped(inside.cluster.scheduler as TestTime);
+    const ids = new SeededIds(new SeededRandom(seed + 2));
+    const options = { urls: "http://balancer.test", fetch: through(balancer(inside)) };
+    super(options, { scheduler, ids, pollMs: POLL_MS });
+    this.inside = inside;
+  }
+
+  /** `through` may disturb the requests. */
+  static async open(
+    mode: ClusterMode,
+    options: ClusterRuntimeOptions,
+    through = (fetch: Fetch): Fetch => fetch,
+  ): Promise<ClientRuntime> {
+    // A client loads this on demand, which takes real time.
+    await import("../../src/client/histories.ts");
+    return new ClientRuntime(await ClusterRuntime.open(mode, options), mode.seed, through);
+  }
+
+  get events(): ClusterRuntime["events"] {
+    return this.inside.events;
+  }
+
+  now(): number {
+    return this.inside.now();
+  }
+
+  sleep(duration: Duration): Promise<void> {
+    return this.inside.sleep(duration);
+  }
+
+  executions(stepName: string): number {
+    return this.inside.executions(stepName);
+  }
+
+  restart(options?: Parameters<ClusterRuntime["restart"]>[0]): Promise<void> {
+    return this.inside.restart(options);
+  }
+
+  registerWorkflow<W extends AnyWorkflow>(definition: W): W {
+    return this.inside.registerWorkflow(definition);
+  }
+
+  override async close(): Promise<void> {
+    await super.close();
+    await this.inside.close();
+  }
+}
+
+function balancer({ cluster }: ClusterRuntime): Fetch {
+  const apps = new WeakMap<NodeCore, ServerApp>();
+  let turn = 0;
+  return async (url, init) => {
+    turn += 1;
+    const nodeId = cluster.living[turn % cluster.living.length];
+    if (nodeId === undefined) return new Response(null, { status: 503 });
+    const core = cluster.core(nodeId);
+    const app = apps.get(core) ?? appOf(new PatientNode(cluster.node(nodeId), core));
+    apps.set(core, app);
+    const response = await app.fetch(new Request(url, init));
+    const isAlive = cluster.living.includes(nodeId) && cluster.core(nodeId) === core;
+    return isAlive ? response : new Response(null, { status: 502 });
+  };
+}
+
+/** Returns a handler without the parts that run on real time: metrics, figures and the change feed. */
+function appOf(node: ServedNode): ServerApp {
+  const checked = checkServeOptions({ listen: false, auth: { anonymous: "operate" } });
+  const access = new Access({ ...checked, tokens: null });
+  const unused = { metrics: { answered: () => {} }, figures: {}, page: null };
+  const parts = { ...unused, node, access, routes: ROUTES, audit: silentLogger, basePath: "/" };
+  return new ServerApp(parts as unknown as ServerAppOptions);
+}
+
+/** Time passes while the client has a timer, which it has during each request and each pause. */
+function pumped(time: TestTime): Scheduler {
+  const ends = new WeakMap<TimerHandle, () => void>();
+  return {
+    now: () => time.now(),
+    wallMs: () => time.wallMs(),
+    setImmediate: (callback) => time.setImmediate(callback),
+    clearImmediate: (handle) => time.clearImmediate(handle),
+    setTimeout: (callback, delayMs) => {
+      const handle = time.setTimeout(callback, delayMs);
+      void time.during(new Promise<void>((resolve) => ends.set(handle, resolve)));
+      return handle;
+    },
+    clearTimeout: (handle) => {
+      time.clearTimeout(handle);
+      ends.get(handle)?.();
+    },
+  };
+}
