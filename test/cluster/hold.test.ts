@@ -160,8 +160,10 @@ describe.each([1, 3])("a held cluster of %d", (size) => {
     }
 
     await release();
-    const first = ["hangs", "listens", "once", "parent-child", "plain", "queued", "sleeps"];
-    expect(calls.toSorted()).toEqual([...first.map((id) => `${id}#1`), "retries#2"].toSorted());
+    // As after any failover, a step that was pending before the leader's term counts as interrupted.
+    const first = ["once", "parent-child", "queued", "sleeps"].map((id) => `${id}#1`);
+    const second = ["hangs", "listens", "plain", "retries"].map((id) => `${id}#2`);
+    expect(calls.toSorted()).toEqual([...first, ...second].toSorted());
     expect(new Set(Object.values(await statuses()))).toEqual(new Set(["completed"]));
     await restartLeader();
     for (const id of cluster.living) expect(cluster.node(id).cluster.info().held).toBeUndefined();

@@ -204,7 +204,8 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     const mayEnd = !(this.#isClusterHeld && endWaits(slot));
     if (mayEnd && this.#ends.maybeEnd(slot, executor)) executor.lead.isLeftAlone = true;
     else for (const operation of executor.pending()) this.#task(slot, operation);
-    slot.dispatchedIn = this.term;
+    // Held steps get their tasks at the release, and may have started before the backup.
+    if (!this.#isClusterHeld) slot.dispatchedIn = this.term;
   }
 
   // ---- state changes
