@@ -1,6 +1,7 @@
 /** Runs one benchmark. `npm run bench -- --help` lists them. */
 import { resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { measureBackup } from "./backup.ts";
 import { measureCluster } from "./cluster.ts";
 import { measureCounts } from "./counts.ts";
 import { DISTURBANCES } from "./disturbance.ts";
@@ -30,6 +31,7 @@ Benchmarks (default: --workload L1 --nodes 1):
   --queued 100000                             that many runs in a queue
   --opening 10000                             opening a node with that many runs
   --page 50                                   opening a run of that many MiB in the dashboard
+  --backup 1000                               backing up and restoring that many MB
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
   --compare A.json B.json [--growth-max 10]   ratios of two outputs of --json; fails above that percentage
 
@@ -37,7 +39,7 @@ Options:
   --seconds 3                  duration of a workload
   --raft-host inline|thread    default: the package's, inline on one node and thread on three
   --busy-poll on|off           default: the package's
-  --encrypted                  with a workload other than L1: encrypt the data directories
+  --encrypted                  with --backup or a workload other than L1: encrypt the data directories
   --beside FOLDER              with --nodes 3: also measure the built clone in FOLDER
   --turns 1                    number of repetitions
   --json                       print one JSON line for each figure, and nothing else
@@ -58,6 +60,7 @@ const { values, positionals } = parseArgs({
     queued: { type: "string" },
     opening: { type: "string" },
     page: { type: "string" },
+    backup: { type: "string" },
     counts: { type: "boolean" },
     compare: { type: "string" },
     "growth-max": { type: "string" },
@@ -128,6 +131,7 @@ const SIZED = [
   { option: "queued", min: 2, measure: measureQueued },
   { option: "opening", min: 1, measure: measureOpening },
   { option: "page", min: 1, measure: measurePage },
+  { option: "backup", min: 1, measure: measureBackup },
 ] as const;
 
 function chosen(): Benchmark {

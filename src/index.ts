@@ -214,11 +214,13 @@ export { matchesError } from "./model/failure.ts";
 /** How steps are retried. */
 export { RetryAfter, type RetryPolicy } from "./model/retry-policy.ts";
 /** Encryption at rest. */
+export type { RestoreOptions } from "./runtime/backup.ts";
 export type { EncryptionOptions, KeyRing } from "./runtime/host/encryption-options.ts";
 /** Options of a runtime. */
 export type { RuntimeOptions } from "./runtime/options.ts";
 /** A node that runs workflows. */
 export { WorkflowRuntime } from "./runtime/workflow-runtime.ts";
+export type { BackupInfo } from "./storage/backup-file.ts";
 /** Custom transports. */
 export {
   NeverConnectedError,

@@ -40,6 +40,7 @@ export interface ApiRequest {
   readonly accept?: string | undefined;
   /** Timeout in ms; null for none. */
   readonly timeoutMs?: number | null | undefined;
+  readonly abortSignal?: AbortSignal | undefined;
 }
 
 /** JSON lines of a run to follow until the run ends. */
@@ -139,6 +140,17 @@ export class ApiClient {
     throw new CommandError(message, EXIT.refused);
   }
 
+  /** Yields the bytes of a response of any size. @throws {CommandError} */
+  async *bytes(path: string, signal: AbortSignal): AsyncGenerator<Uint8Array, void, undefined> {
+    const request = { accept: "application/octet-stream", timeoutMs: null, abortSignal: signal };
+    const { body } = (await this.#send(path, request, true)).response;
+    try {
+      yield* body?.pipeThrough(new TransformStream<Uint8Array, Uint8Array>(), { signal }) ?? [];
+    } catch (error) {
+      throw signal.aborted ? signal.reason : new BrokenAnswerError(error);
+    }
+  }
+
   /** Yields each line of a streamed response, parsed as JSON. @throws {CommandError} */
   async *lines<T>(path: string, query: Parameters): AsyncGenerator<T, void, undefined> {
     const accept = "application/x-ndjson; heartbeat=true";
@@ -202,6 +214,7 @@ export class ApiClient {
       headers: key === undefined ? { accept } : { accept, "idempotency-key": key },
       timeoutMs: REPEAT_MS,
       attemptMs: timeoutMs ?? Infinity,
+      abortSignal: request.abortSignal,
     };
     const requestId = method !== "GET" && DEDUPLICATED.test(path) ? randomUUID() : undefined;
     let reply = await this.#reply({ ...outgoing, requestId });
@@ -252,7 +265,8 @@ function partOf(text: string): string {
 function checkReply(reply: Reply, hasConsistencyFlag: boolean): Reply {
   const { response, problem } = reply;
   const type = response.headers.get("content-type") ?? "";
-  if (response.ok && (response.status === 204 || /json|x-raftwork/.test(type))) return reply;
+  if (response.ok && (response.status === 204 || /json|x-raftwork|octet-stream/.test(type)))
+    return reply;
   if (problem === null) {
     const exitCode = isGatewayError(response.status) ? EXIT.unreached : EXIT.refused;
     throw new CommandError(foreignReply(reply, ": use that address with --url"), exitCode);

@@ -442,6 +442,18 @@ function addContext(context: Command): void {
     });
 }
 
+/** Adds `backup`. */
+export function addBackupCommand(raftwork: Command): void {
+  withServerFlags(
+    raftwork.command("backup <file>").description("write the cluster's state to a new file"),
+  )
+    .addOption(consistencyOption())
+    .action(async (file: string, flags: ServerFlags & OutputFlags) => {
+      const { backup } = await import("./backup.ts");
+      await backup(file, flags);
+    });
+}
+
 /** Adds `audit verify`, which reads logs and calls no server. */
 export function addAuditCommands(raftwork: Command): void {
   raftwork

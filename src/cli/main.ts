@@ -8,6 +8,7 @@ import { asTerminalText } from "../util/terminal-text.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import {
   addAuditCommands,
+  addBackupCommand,
   addRunCommands,
   addScheduleCommands,
   addServerCommands,
@@ -21,13 +22,13 @@ export interface ConfigFlags {
   readonly flags: Readonly<Record<string, string>>;
 }
 
-/** Adds `--config` and a flag for each option. */
-function withConfig(command: Command): Command {
+/** Adds `--config` and a flag for each of these options. */
+function withConfig(command: Command, paths: Iterable<string> = OPTION_KINDS.keys()): Command {
   command.option(
     "-c, --config <file>",
     "configuration file (default: raftwork.yaml, .json … in the working directory)",
   );
-  for (const path of OPTION_KINDS.keys()) {
+  for (const path of paths) {
     command.addOption(new Option(`${flagOf(path)} <value>`, `option ${path}`));
   }
   return command;
@@ -41,6 +42,33 @@ function configFlags(command: Command): ConfigFlags {
     return value === undefined ? [] : [[path, value] as const];
   });
   return { file: values["config"], flags: Object.fromEntries(flags) };
+}
+
+/** Adds the commands that work on a stopped data directory. */
+function addDirectoryCommands(raftwork: Command): void {
+  withConfig(
+    raftwork
+      .command("restore <file>")
+      .description("create the first node of a new cluster from a backup"),
+    ["dataDir", "nodeId", "encryption.keyFile"],
+  )
+    .option("-y, --yes", "do not ask for confirmation")
+    .option("--json", "print JSON")
+    .action(async (file: string, flags: { yes?: boolean; json?: boolean }, command: Command) => {
+      const { restore } = await import("./backup.ts");
+      await restore(file, configFlags(command), flags);
+    });
+  withConfig(
+    raftwork
+      .command("check <directory>")
+      .description("check the data directory of a stopped node; exit code 1 if it is damaged"),
+    ["encryption.keyFile"],
+  )
+    .option("--json", "print JSON")
+    .action(async (directory: string, flags: { json?: boolean }, command: Command) => {
+      const { check } = await import("./backup.ts");
+      await check(directory, configFlags(command), flags);
+    });
 }
 
 function program(): Command {
@@ -86,6 +114,8 @@ function program(): Command {
       createToken(name, options);
     });
   addAuditCommands(raftwork);
+  addBackupCommand(raftwork);
+  addDirectoryCommands(raftwork);
   addRunCommands(raftwork);
   addScheduleCommands(raftwork);
   addServerCommands(raftwork);

@@ -111,3 +111,39 @@ export class SnapshotTransferError extends RaftworkError {
     this.peer = peer;
   }
 }
+
+/** A file is not a whole, unchanged backup that this version can read. Nothing was restored. */
+export class BackupInvalidError extends RaftworkError {
+  readonly code = "ERR_BACKUP_INVALID";
+  readonly retryable = false;
+  readonly reason: "foreign" | "truncated" | "damaged" | "tooNew";
+
+  constructor(invalid: {
+    file: string;
+    reason: BackupInvalidError["reason"];
+    found: string;
+    cause?: unknown;
+  }) {
+    const { file, reason, found, cause } = invalid;
+    const problem = reason === "tooNew" ? "from a newer version of Raftwork" : reason;
+    super(
+      reason === "foreign"
+        ? `${file} is not a Raftwork backup`
+        : `The backup ${file} is ${problem}: ${found}`,
+      cause === undefined ? {} : { cause },
+    );
+    this.reason = reason;
+  }
+}
+
+/** A backup file or a restored directory could not be written. */
+export class BackupFailedError extends RaftworkError {
+  readonly code = "ERR_BACKUP_FAILED";
+  readonly retryable = true;
+
+  constructor({ operation, cause }: { operation: string; cause: unknown }) {
+    let first = cause;
+    while (first instanceof Error && first.cause instanceof Error) first = first.cause;
+    super(`Cannot ${operation}: ${String(first)}`, { cause });
+  }
+}

@@ -36,7 +36,7 @@ export const HOLD_FORMS: FormsOf<ClusterRelease> = {
 
 /**
  * Returns the rows that make a restored state held. They replace the backup's rows of the same keys: `hold`, and `members`, which lists only
- * the restored node. Its replica id must be above all that the old cluster used, and its address is empty if it is not known yet. Its
+ * the restored node. Its address is empty if it is not known yet. Its
  * command level keeps older versions from joining; `RESTORED_FORMAT_VERSION` keeps them from opening the directory.
  */
 export function heldRows(

@@ -17,6 +17,8 @@ import type { HistoryLimits, Retention } from "../model/limits.ts";
 import type { HostFigures } from "../replica/host-figures.ts";
 import { checkLimits } from "../replica/options.ts";
 import { scheduleWorkflow } from "../schedules/schedule.ts";
+import type { Keys } from "../storage/encryption/cipher.ts";
+import type { GroupSnapshot } from "../storage/group/snapshot.ts";
 import type { IdSource } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
 import type { Scheduler } from "../util/scheduler.ts";
@@ -219,6 +221,12 @@ export class NodeCore {
   /** Returns the counters of the Raft host. */
   hostFigures(): Promise<HostFigures> {
     return this.#host.figures();
+  }
+
+  /** Opens a view of the state on disk, which the caller must close. Also returns the keys of an encrypted node. */
+  openSnapshot(): { readonly snapshot: GroupSnapshot; readonly keys: Keys | undefined } {
+    if (this.#closing !== null) throw this.#closedError();
+    return { snapshot: this.#host.openSnapshot(), keys: this.#host.encryption?.cipher.keys };
   }
 
   /** Returns the node id of a replica; null if it is unknown. */

@@ -12,10 +12,13 @@ import type { GraphRegistry } from "../api/graph.ts";
 import type { None } from "../api/messages.ts";
 import type { CommandHandler } from "../api/node-commands.ts";
 import { optionsObject } from "../api/options.ts";
+import type { DescribeOptions } from "../api/run.ts";
+import { readBounds } from "../api/start-request.ts";
 import type { TypedWorkflowContext } from "../api/typed-context.ts";
 import type { RemoteDefinitions } from "../cluster/remote-definitions.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { GraphNodeRegistry } from "../graph/graph-registry.ts";
+import type { BackupInfo } from "../storage/backup-file.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
 import { secureIds } from "../util/ids.ts";
 import type { Logger } from "../util/logger.ts";
@@ -23,6 +26,7 @@ import { SeededRandom } from "../util/random.ts";
 import { systemScheduler } from "../util/scheduler.ts";
 import { Registry } from "../workflow/execution/registry.ts";
 import { untraced } from "../workflow/execution/tracing.ts";
+import type { RestoreOptions } from "./backup.ts";
 import { type ClosingSignal, closeOnSignal } from "./host/closing-signals.ts";
 import { NodeCore } from "./node-core.ts";
 import { openCore, randomSeed } from "./node-parts.ts";
@@ -116,6 +120,7 @@ function checkParts(parts: Partial<RuntimeParts> | undefined): RuntimeParts {
  */
 export class WorkflowRuntime extends RunClient implements AsyncDisposable {
   readonly #core: NodeCore;
+  readonly #callTimeoutMs: number;
   #graph: GraphNodeRegistry | null = null;
   #clusterCa: string | null = null;
   #dataDir: string | null = null;
@@ -138,6 +143,7 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     const { core, calls } = checkParts(parts);
     super(calls);
     this.#core = core;
+    this.#callTimeoutMs = calls.callTimeoutMs;
     core.events.on("fatal", () => {
       this.#release();
     });
@@ -178,6 +184,24 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     runtime.#keepAlive();
     for (const signal of checked.closeOn) runtime.#closeOn(signal, checked.logger);
     return runtime;
+  }
+
+  /**
+   * Creates a data directory from a backup, as the only node of a new cluster. That cluster is held until `cluster.release()`. Stop the
+   * old cluster first. An encrypted backup needs its key in `encryption`.
+   * @throws {BackupInvalidError} if the file is truncated, damaged or not a backup.
+   * @throws {InvalidArgumentError} if the directory is not empty, or the file cannot be read.
+   * @throws {EncryptionKeyError} if the backup's key is missing or wrong.
+   * @throws {BackupFailedError} if the directory cannot be written.
+   *
+   * @example
+   * ```ts
+   * await WorkflowRuntime.restore("./nightly.rwb", { dataDir: "./restored" });
+   * ```
+   */
+  static async restore(file: string, options?: RestoreOptions): Promise<BackupInfo> {
+    const { restore } = await import("./backup.ts");
+    return restore(file, options);
   }
 
   /** Id of this node. */
@@ -278,6 +302,26 @@ export class WorkflowRuntime extends RunClient implements AsyncDisposable {
     handler: CommandHandler<Params>,
   ): () => void {
     return this.#core.commands.add(command, handler as CommandHandler);
+  }
+
+  /**
+   * Writes the state of the cluster to a new file, while workflows keep running. Any node can do that. The file is encrypted if this
+   * node is. `callTimeout` limits only the wait for the state.
+   * @throws {InvalidArgumentError} if the file exists or cannot be created.
+   * @throws {NoQuorumError} without a quorum, unless `consistency` is `local`.
+   * @throws {BackupFailedError} if the file cannot be written.
+   *
+   * @example
+   * ```ts
+   * await runtime.backup("./nightly.rwb");
+   * ```
+   */
+  async backup(file: string, options?: DescribeOptions): Promise<BackupInfo> {
+    const known = ["consistency", "callTimeout", "abortSignal"];
+    const given = optionsObject("backup", options, { known });
+    const bounds = readBounds("backup", given, this.#callTimeoutMs);
+    const { backupOf, checkedPath, saveBackup } = await import("./backup.ts");
+    return saveBackup(checkedPath(file), backupOf(this.#core, bounds), bounds.abortSignal);
   }
 
   /**

@@ -392,3 +392,6 @@ export const problemAnswer: v.GenericSchema<ProblemAnswer> = v.object({
   hint: v.optional(v.string()),
   failure: v.optional(exactFailure),
 });
+
+/** The bytes of a backup file. */
+export const backupAnswer: v.GenericSchema = v.unknown();

@@ -137,6 +137,9 @@ function operationIdOf({ method, path }: Route): string {
 }
 
 function answerOf(schema: v.GenericSchema, schemaOf: SchemaOf): object {
+  if (schema === answers.backupAnswer) {
+    return { description: "Backup file", content: { "application/octet-stream": {} } };
+  }
   const name = Object.keys(NAMED).find((one) => NAMED[one] === schema);
   const shown = name === undefined ? schemaOf(schema, "output") : refTo(name);
   const type = schema === answers.changesEvent ? "text/event-stream" : "application/json";

@@ -159,7 +159,8 @@ export class ServerApp {
     const caller = role === null ? UNAUTHENTICATED : await access.allow(request, env, role);
     if (method !== "GET") access.checkChange(request);
     const context: RequestContext = { request, env, caller, about: { workflowId: null } };
-    if (!isChange(route)) return this.#answer(route, context);
+    // A backup changes nothing, but it contains every value.
+    if (!isChange(route) && role !== "admin") return this.#answer(route, context);
     const requestId = request.headers.get("x-request-id") ?? "";
     const id = REQUEST_ID.test(requestId) ? requestId : randomUUID();
     try {

@@ -1,6 +1,7 @@
 /** The table of all routes under `/api/v1`. */
 import * as v from "valibot";
 import { apiDocument } from "./api-document.ts";
+import { backupRoute } from "./backup-route.ts";
 import { clusterCalls, clusterReads } from "./cluster-routes.ts";
 import { queueCalls } from "./queue-calls.ts";
 import { type Route, route } from "./route.ts";
@@ -20,6 +21,7 @@ export const ROUTES: readonly Route[] = [
   ...scheduleRoutes,
   ...clusterReads,
   ...clusterCalls,
+  backupRoute,
   ...queueCalls,
   ...sessionRoutes,
   route({

@@ -4,9 +4,11 @@
  * Invariants: LevelDB opens only files that have been checked, and creates a database only where there is no trace of an old one. The
  * directory is released after LevelDB has closed.
  */
+import { existsSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
 import {
   DataDirLockedError,
+  DataDirMismatchError,
   RaftworkError,
   StorageCorruptedError,
   StorageFailedError,
@@ -166,6 +168,10 @@ async function openDatabase(
 
 /** Checks the database files. A missing database is corruption if the watermark file exists. */
 async function check(directory: DataPaths): Promise<LevelState> {
+  if (existsSync(directory.restoringPath)) {
+    const found = `an interrupted one in ${directory.path}: run raftwork restore again`;
+    throw new DataDirMismatchError({ field: "restore", expected: "complete", found });
+  }
   const state = await checkLevelDirectory(directory.databasePath);
   if (state === "missing" && (await new WatermarkOnDisk(directory).read()) !== undefined) {
     throw new LevelDamage("the database is missing, but the WITNESS file exists");

@@ -101,10 +101,14 @@ async function run({ name, runs }: Program): Promise<string> {
     "raftwork/server": { ...server, serve: serveAnywhere },
     "raftwork/testing": testing,
   };
+  // A backup needs real directories.
+  const isOnDisk = runs.includes("WorkflowRuntime.restore(");
+  if (isOnDisk) modules["raftwork"] = raftwork;
+  const source = isOnDisk ? runs.replaceAll('"./', `${JSON.stringify(directory)} + "/`) : runs;
   for (const [, specifier = ""] of runs.matchAll(/ from "([^"]+)";/g)) {
     modules[specifier] ??= await import(specifier);
   }
-  const { outputText } = ts.transpileModule(runs, {
+  const { outputText } = ts.transpileModule(source, {
     compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.CommonJS },
   });
   const names = Object.keys(granted);

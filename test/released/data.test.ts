@@ -5,6 +5,7 @@
  */
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import type { EncryptionOptions } from "raftwork";
 import * as raftwork from "raftwork";
 import { durable } from "raftwork/ai";
 import { expect, onTestFailed, test } from "vitest";
@@ -60,10 +61,24 @@ function reportUnfinished(runtime: raftwork.WorkflowRuntime): void {
   });
 }
 
-const CASES = [
-  ...RELEASES.map((commit) => ({ commit, name: commit, encryption: undefined })),
-  { commit: "39a055e", name: "39a055e with encryption", encryption: { keys: () => ringOf("k") } },
-];
+/** Backs up a node that has no workflows, so that no run advances, and returns the restored directory. */
+async function restoredFrom(options: raftwork.RuntimeOptions): Promise<string> {
+  const file = join(await scratchDirectory(), "backup.rwb");
+  {
+    await using runtime = await raftwork.WorkflowRuntime.open({ ...options, workflows: [] });
+    await runtime.backup(file);
+  }
+  const dataDir = await scratchDirectory();
+  await raftwork.WorkflowRuntime.restore(file, { dataDir, nodeId: options.nodeId });
+  return dataDir;
+}
+
+const CASES: { commit: string; name: string; encryption?: EncryptionOptions; isRestored?: true }[] =
+  [
+    ...RELEASES.map((commit) => ({ commit, name: commit })),
+    { commit: "39a055e", name: "39a055e after a backup and a restore", isRestored: true },
+    { commit: "39a055e", name: "39a055e with encryption", encryption: { keys: () => ringOf("k") } },
+  ];
 
 test.each(CASES)("runs in a data directory of $name end as they do under it", async (given) => {
   const { commit, encryption } = given;
@@ -71,17 +86,13 @@ test.each(CASES)("runs in a data directory of $name end as they do under it", as
   const scenario = await loadScenario(commit, { raftwork, durable });
   const { workflows } = scenario;
   const dataDir = await unpack(commit);
-  const options = {
-    dataDir,
-    nodeId: "recorded",
-    workflows,
-    encryption,
-    logLevel: "silent",
-  } as const;
+  const old = { dataDir, nodeId: "recorded", workflows, encryption, logLevel: "silent" } as const;
+  const options = given.isRestored ? { ...old, dataDir: await restoredFrom(old) } : old;
   {
     await using runtime = await raftwork.WorkflowRuntime.open(options);
     reportUnfinished(runtime);
     const failure = blocked(runtime);
+    if (given.isRestored) await runtime.cluster.release();
     expect(await Promise.race([scenario.resume(runtime), failure])).toEqual(expected.observed);
     expect(await Promise.race([scenario.outcomes(runtime), failure])).toEqual(expected.outcomes);
   }

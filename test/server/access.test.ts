@@ -57,7 +57,7 @@ describe.each(guarded)("$method $path", ({ method, path, role: needed }) => {
     const init = { method, body, headers: { ...headers, ...bearer(role) } };
     const { status, ...response } = await fetch(url(), { ...init, signal: aborting.signal }).then(
       async (answer) => {
-        const isStream = answer.headers.get("content-type") === "text/event-stream";
+        const isStream = answer.headers.get("content-type")?.endsWith("-stream") === true;
         const text = isStream ? "{}" : await answer.text();
         return { status: answer.status, problem: JSON.parse(text || "{}") as object };
       },

@@ -21,6 +21,7 @@ import {
 import type { Replica } from "../../replica/replica.ts";
 import type { Keys } from "../../storage/encryption/cipher.ts";
 import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
+import type { GroupSnapshot } from "../../storage/group/snapshot.ts";
 import type { GroupStore } from "../../storage/group/store.ts";
 import { NodeStore } from "../../storage/node-store.ts";
 import type { StorageBackend } from "../../storage/table/key-value-store.ts";
@@ -197,6 +198,10 @@ export class NodeHost implements RaftHost {
 
   closing(): void {
     this.cluster?.closing();
+  }
+
+  openSnapshot(): GroupSnapshot {
+    return this.groupStore.openSnapshot({ chunkBytes: this.limits.snapshotChunkBytes });
   }
 
   figures(): Promise<HostFigures> {

@@ -64,8 +64,8 @@ export function expandHome(path: string): string {
 
 /** True when a node has stored something in the directory. */
 export function hasData(dataDir: string): boolean {
-  const { databasePath, watermarkPath } = new DataPaths(resolve(dataDir));
-  return existsSync(watermarkPath) || existsSync(databasePath);
+  const { databasePath, watermarkPath, restoringPath } = new DataPaths(resolve(dataDir));
+  return [watermarkPath, databasePath, restoringPath].some(existsSync);
 }
 
 /** How {@link choosePath} decides, and where it reports. */

@@ -11,6 +11,7 @@ import type { HostFigures } from "../../replica/host-figures.ts";
 import type { Limits } from "../../replica/options.ts";
 import type { Keys } from "../../storage/encryption/cipher.ts";
 import type { KeyUsage } from "../../storage/encryption/node-encryption.ts";
+import type { GroupSnapshot } from "../../storage/group/snapshot.ts";
 import type { LeaderLink } from "../../workflow/calls/leader-link.ts";
 import type { StepLink } from "../../workflow/dispatch/step-link.ts";
 
@@ -37,6 +38,7 @@ export interface LeaderNotice {
 /** The encryption of a host's storage. */
 export interface HostEncryption {
   readonly usage: KeyUsage;
+  readonly cipher: { readonly keys: Keys };
   /** Adopts keys that include all those in use. Resolves when `usage` lists the current one. One call at a time. */
   setKeys(keys: Keys): Promise<void>;
 }
@@ -68,6 +70,8 @@ export interface RaftHost {
   publish(): void;
   /** Called when the node is about to close. It starts no more work for other nodes. */
   closing(): void;
+  /** Opens a view of the state on disk, which the caller must close. */
+  openSnapshot(): GroupSnapshot;
   /** Returns the host's counters. @throws {RuntimeClosedError} if it has ended. */
   figures(): Promise<HostFigures>;
   /** Transfers leadership to another voter, preferably `to`, if that can be done quickly. */

@@ -19,7 +19,9 @@ import type { Limits } from "../../replica/options.ts";
 import type { DataDir } from "../../storage/base/data-dir.ts";
 import type { Keys } from "../../storage/encryption/cipher.ts";
 import type { DataCipher, KeyUsage } from "../../storage/encryption/node-encryption.ts";
+import { GroupSnapshot } from "../../storage/group/snapshot.ts";
 import { openShared } from "../../storage/level-backend.ts";
+import { CheckedStore } from "../../storage/table/checked-store.ts";
 import type { KeyValueStore } from "../../storage/table/key-value-store.ts";
 import { BusyPoll } from "../../util/busy-poll.ts";
 import type { Logger } from "../../util/logger.ts";
@@ -60,7 +62,7 @@ interface OpenParts {
   /** Read-only here; the host's thread writes. */
   readonly database: KeyValueStore;
   readonly opened: OpenedHost;
-  readonly encryption: HostEncryption | null;
+  readonly encryption: ThreadEncryption | null;
 }
 
 /** A Raft host in its own thread. */
@@ -196,6 +198,14 @@ export class ThreadHost implements RaftHost {
 
   closing(): void {
     this.#parts.thread.channel.post("closing", null);
+  }
+
+  openSnapshot(): GroupSnapshot {
+    const { database, encryption } = this.#parts;
+    const location = this.#options.directory.path;
+    const view = new CheckedStore(database, location, encryption?.cipher).snapshot();
+    const chunkBytes = this.limits.snapshotChunkBytes;
+    return new GroupSnapshot({ view, group: ONLY_GROUP, location, chunkBytes });
   }
 
   figures(): Promise<HostFigures> {

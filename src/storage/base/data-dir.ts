@@ -97,6 +97,11 @@ export class DataPaths {
     return join(this.path, "WITNESS");
   }
 
+  /** The directory in which a restore builds the others. It exists until the restore is complete. */
+  get restoringPath(): string {
+    return join(this.path, "restore-in-progress");
+  }
+
   /** The file with the last known addresses of the members. */
   get peersPath(): string {
     return join(this.path, "PEERS");

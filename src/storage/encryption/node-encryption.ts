@@ -144,19 +144,25 @@ export class NodeEncryption {
     this.#options.onChanged?.(this.usage);
   }
 
-  #check({ byName }: Keys): void {
-    for (const { name, check } of this.#record.keys) {
-      const key = byName.get(name);
-      if (key !== undefined && Buffer.compare(keyCheckOf(key), check) === 0) continue;
-      const problem =
-        key === undefined
-          ? `it needs the key "${name}", which is not among the keys (${[...byName.keys()].join(", ")})`
-          : `it was encrypted with a different key named "${name}"`;
-      throw new EncryptionKeyError({ dataDir: this.#options.backend.location, problem });
-    }
+  #check(keys: Keys): void {
+    expectKeys(keys, this.#record.keys, this.#options.backend.location);
   }
 }
 
-function currentOf({ current, byName }: Keys): KeyRecord {
+/** @throws {EncryptionKeyError} if one of the `needed` keys is missing or different. */
+export function expectKeys({ byName }: Keys, needed: readonly KeyRecord[], dataDir: string): void {
+  for (const { name, check } of needed) {
+    const key = byName.get(name);
+    if (key !== undefined && Buffer.compare(keyCheckOf(key), check) === 0) continue;
+    const problem =
+      key === undefined
+        ? `it needs the key "${name}", which is not among the keys (${[...byName.keys()].join(", ")})`
+        : `it was encrypted with a different key named "${name}"`;
+    throw new EncryptionKeyError({ dataDir, problem });
+  }
+}
+
+/** Returns the name and check value of the current key. */
+export function currentOf({ current, byName }: Keys): KeyRecord {
   return { name: current, check: keyCheckOf(byName.get(current) as Uint8Array) };
 }

@@ -13,7 +13,7 @@ import {
   StorageCorruptedError,
 } from "../../errors/index.ts";
 import { raftwork } from "../../gen/raftwork.js";
-import type { StateRow } from "../../model/state-reader.ts";
+import type { StateReader, StateRow } from "../../model/state-reader.ts";
 import { bytes, decodeWith, text, uint64 } from "../../model/wire.ts";
 import type { ConfState } from "../../raft/types.ts";
 import { invariant } from "../../util/assert.ts";
@@ -21,6 +21,7 @@ import { seal, unseal } from "../base/checksum.ts";
 import { groupMetaKey, prefixRange, statePrefix } from "../base/keys.ts";
 import { decodeGroupRecord, type GroupRecord } from "../journal/records.ts";
 import type { KeyValueSnapshot } from "../table/key-value-store.ts";
+import { PrefixReader } from "../table/prefix-reader.ts";
 
 interface GroupSnapshotOptions {
   /** View of the database. The snapshot takes ownership of it. */
@@ -50,6 +51,8 @@ export class GroupSnapshot {
   readonly term: number;
   /** Configuration at `index`. */
   readonly confState: ConfState;
+  /** The rows. End its scans before closing the snapshot. */
+  readonly state: StateReader;
   readonly #view: KeyValueSnapshot;
   readonly #prefix: string;
   readonly #chunkBytes: number;
@@ -69,6 +72,7 @@ export class GroupSnapshot {
     this.confState = record.confState;
     this.#view = view;
     this.#prefix = statePrefix(record);
+    this.state = new PrefixReader(view, { prefix: this.#prefix, location });
     this.#chunkBytes = chunkBytes;
   }
 

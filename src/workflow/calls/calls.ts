@@ -152,6 +152,11 @@ export class GroupCalls implements WorkflowService {
     );
   }
 
+  /** Resolves when the state that a read with these bounds would see is on disk. */
+  saved(bounds: ReadBounds): Promise<void> {
+    return this.#read(bounds, () => this.#options.log.flushed());
+  }
+
   cancel(target: RunTarget, reason: string, bounds: CallBounds): Promise<void> {
     return this.#control(
       { type: "Cancel", ...target, requestId: this.#requestId(bounds), reason },

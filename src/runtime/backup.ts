@@ -1,0 +1,224 @@
+/**
+ * Backs up a running node, restores a backup as the first node of a new cluster, and checks a stopped directory.
+ *
+ * Import this module only dynamically, and the modules of backups only through it: then the bundle keeps them in one file, which other
+ * programs do not load.
+ */
+import { randomUUID } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { describeValue, optionsObject } from "../api/options.ts";
+import type { ReadBounds } from "../api/service.ts";
+import { FIRST_REPLICA_ID, ONLY_GROUP } from "../cluster/form.ts";
+import {
+  BackupFailedError,
+  EncryptionKeyError,
+  InvalidArgumentError,
+  RaftworkError,
+  RuntimeClosedError,
+  StorageFailedError,
+} from "../errors/index.ts";
+import { COMMAND_LEVEL } from "../model/command-levels.ts";
+import { heldRows } from "../model/hold.ts";
+import { SCHEDULE_WORKFLOW } from "../model/names.ts";
+import { decodeMachineRecord, decodeRunRecord } from "../model/run-record.ts";
+import {
+  MACHINE_KEY,
+  parseStatusKey,
+  publishedKey,
+  runKey,
+  runsWithStatus,
+} from "../model/state-keys.ts";
+import type { StateReader, StateRow } from "../model/state-reader.ts";
+import { readRow, readValue } from "../model/state-rows.ts";
+import {
+  type BackupHeader,
+  type BackupInfo,
+  BackupReader,
+  encodeBackup,
+  saveBackup,
+} from "../storage/backup-file.ts";
+import { type CheckReport, checkStorage } from "../storage/check.ts";
+import type { Keys } from "../storage/encryption/cipher.ts";
+import type { DataCipher } from "../storage/encryption/data-cipher.ts";
+import { type KeyRecord, RESTORED_FORMAT_VERSION } from "../storage/journal/records.ts";
+import { LevelBackend } from "../storage/level-backend.ts";
+import { expectRestorable, restoreDirectory } from "../storage/restore.ts";
+import { hasData } from "./host/option-expansion.ts";
+import type { NodeCore } from "./node-core.ts";
+import { openKeys } from "./node-parts.ts";
+import { type CheckedOptions, checkOptions, type RuntimeOptions } from "./options.ts";
+
+export { saveBackup };
+
+/** The node that a restore creates. Open it with the same options. */
+export type RestoreOptions = Pick<RuntimeOptions, "dataDir" | "nodeId" | "encryption">;
+
+/** Minimum increase of the term in a restore, for the elections of the old cluster since the backup. */
+const TERM_MARGIN = 10_000;
+/** A restored term is also at least the seconds since this time, so that it is above the terms of earlier restores. */
+const TERM_EPOCH_MS = Date.UTC(2025, 0);
+
+/** Yields the bytes of a backup of the node's state. It holds a view of the database until it ends or is returned. */
+export async function* backupOf(
+  core: NodeCore,
+  bounds: ReadBounds,
+): AsyncGenerator<Uint8Array, void, undefined> {
+  const now = core.group.machineTimeNow();
+  await core.group.calls.saved(bounds);
+  const { snapshot, keys } = core.openSnapshot();
+  try {
+    const { index, term, state } = snapshot;
+    const { clusterId, nodeId } = core.clusterAdmin.info();
+    const changedAt = readValue(state, MACHINE_KEY, decodeMachineRecord)?.machineTime ?? 0;
+    const time = bounds.isLocal === true ? changedAt : Math.max(changedAt, Math.floor(now));
+    const workflows = await workflowsIn(state);
+    const encryptionKey = keys?.current ?? null;
+    const info = { clusterId, nodeId, time, index, term, workflows, encryptionKey };
+    const { cipher, keyCheck } = await encryptionOf(keys);
+    const pages = state.scan({ gte: "", lt: "\u{10ffff}" });
+    yield* encodeBackup({ info, commandLevel: COMMAND_LEVEL, keyCheck }, pages, cipher);
+  } catch (cause) {
+    throw core.lifecycle === "open" ? cause : new RuntimeClosedError({ cause });
+  } finally {
+    await snapshot.close();
+  }
+}
+
+/** Restores a backup. `confirm` is called before anything is written, and throws to prevent that. */
+export async function restore(
+  file: string,
+  options: RestoreOptions | undefined,
+  confirm?: (info: BackupInfo, node: Pick<CheckedOptions, "dataDir" | "nodeId">) => Promise<void>,
+): Promise<BackupInfo> {
+  const known = ["dataDir", "nodeId", "encryption"];
+  const checked = checkOptions(optionsObject("restore", options, { known }), process.env);
+  const { dataDir, nodeId, logger } = checked;
+  const chunks = chunksOf(checkedPath(file));
+  try {
+    const reader = new BackupReader(chunks, file);
+    const header = await reader.header();
+    const { info } = header;
+    await expectRestorable(dataDir);
+    const { keys } = await openKeys(checked);
+    const pages = reader.rows(header, await decryptionOf(header, keys, dataDir));
+    await confirm?.(info, checked);
+    // Nodes that join take the first replica for the founder of their cluster.
+    const node = { nodeId, replicaId: FIRST_REPLICA_ID, incarnation: 1, address: "" };
+    const identity = { nodeId, incarnation: node.incarnation, clusterId: randomUUID() };
+    await restoreDirectory(dataDir, {
+      identity: { ...identity, formatVersion: RESTORED_FORMAT_VERSION },
+      group: ONLY_GROUP,
+      replicaId: node.replicaId,
+      // Never the index of a new log, so that nodes that join get the state as a snapshot.
+      index: info.index + 1,
+      // Fencing tokens contain the term.
+      term: Math.max(info.term + TERM_MARGIN, Math.floor((Date.now() - TERM_EPOCH_MS) / 1000)),
+      rows: restoredRows(pages, heldRows({ backupTime: info.time }, node)),
+      encryption: keys && { keys, logger },
+    }).catch((cause: unknown) => {
+      if (cause instanceof RaftworkError && !(cause instanceof StorageFailedError)) throw cause;
+      throw new BackupFailedError({ operation: `restore into ${dataDir}`, cause });
+    });
+    return info;
+  } finally {
+    await chunks.return();
+  }
+}
+
+/** Checks a stopped directory. @throws {StorageCorruptedError} for the first damage. */
+export async function check(options: RestoreOptions): Promise<CheckReport> {
+  const checked = checkOptions(options, process.env);
+  const { dataDir } = checked;
+  const refuse = (): never => {
+    const found = `${JSON.stringify(dataDir)}, which has no data`;
+    throw new InvalidArgumentError({ field: "dataDir", expected: "a node's directory", found });
+  };
+  if (!hasData(dataDir)) refuse();
+  const backend = await LevelBackend.open({ dataDir, lockTimeoutMs: 0 });
+  try {
+    const report = await checkStorage(backend, async ({ keys: needed, hasPlaintext }) => {
+      const { keys } = await openKeys(checked);
+      const cipher = keys && (await cipherFor(keys, needed, backend.location));
+      if (cipher !== undefined) cipher.acceptsPlaintext = hasPlaintext;
+      return cipher;
+    });
+    return report ?? refuse();
+  } finally {
+    await backend.close();
+  }
+}
+
+/** @throws {InvalidArgumentError} unless `file` can be a path. */
+export function checkedPath(file: unknown): string {
+  if (typeof file === "string" && file !== "" && !file.includes("\0")) return file;
+  throw new InvalidArgumentError({ field: "file", expected: "a path", found: describeValue(file) });
+}
+
+async function* chunksOf(file: string): AsyncGenerator<Uint8Array, void, undefined> {
+  try {
+    yield* createReadStream(file, { highWaterMark: 1024 * 1024 });
+  } catch (cause) {
+    const found = `${JSON.stringify(file)}: ${(cause as NodeJS.ErrnoException).code}`;
+    throw new InvalidArgumentError(
+      { field: "file", expected: "a readable file", found },
+      { cause },
+    );
+  }
+}
+
+/** Replaces the rows about the nodes of the old cluster. */
+async function* restoredRows(
+  pages: AsyncIterable<readonly StateRow[]>,
+  held: readonly StateRow[],
+): AsyncGenerator<readonly StateRow[]> {
+  const published = publishedKey("");
+  for await (const page of pages) yield page.filter(({ key }) => !key.startsWith(published));
+  yield held;
+}
+
+/** Counts the running runs of each workflow. As in listings, those of schedules are omitted. */
+async function workflowsIn(state: StateReader): Promise<BackupInfo["workflows"]> {
+  const found = new Map<string, BackupInfo["workflows"][number]>();
+  for await (const page of state.scan(runsWithStatus("running"))) {
+    for (const row of page) {
+      const run = readRow(state, row, ({ key }) => parseStatusKey(key));
+      const record = readValue(state, runKey(run), decodeRunRecord);
+      if (record === undefined || record.workflowName === SCHEDULE_WORKFLOW) continue;
+      const { workflowName: name, workflowVersion: version } = record;
+      const id = `${name}@${version}`;
+      found.set(id, { name, version, runs: (found.get(id)?.runs ?? 0) + 1 });
+    }
+  }
+  return [...found.values()];
+}
+
+async function encryptionOf(
+  keys: Keys | undefined,
+): Promise<{ readonly cipher: DataCipher | null; readonly keyCheck: string }> {
+  if (keys === undefined) return { cipher: null, keyCheck: "" };
+  const { DataCipher, currentOf } = await import("../storage/encryption/node-encryption.ts");
+  const keyCheck = Buffer.from(currentOf(keys).check).toString("hex");
+  return { cipher: new DataCipher(keys, "a backup"), keyCheck };
+}
+
+async function decryptionOf(
+  { info: { encryptionKey: name }, keyCheck }: BackupHeader,
+  keys: Keys | undefined,
+  dataDir: string,
+): Promise<DataCipher | null> {
+  if (name === null) return null;
+  if (keys) return cipherFor(keys, [{ name, check: Buffer.from(keyCheck, "hex") }], dataDir);
+  const problem = `the backup is encrypted with "${name}", but the option encryption is not set`;
+  throw new EncryptionKeyError({ dataDir, problem });
+}
+
+/** @throws {EncryptionKeyError} if one of the `needed` keys is missing or different. */
+async function cipherFor(
+  keys: Keys,
+  needed: readonly KeyRecord[],
+  dataDir: string,
+): Promise<DataCipher> {
+  const { DataCipher, expectKeys } = await import("../storage/encryption/node-encryption.ts");
+  expectKeys(keys, needed, dataDir);
+  return new DataCipher(keys, dataDir);
+}
