@@ -54,12 +54,16 @@ export async function bundle(root) {
       comments: false,
       minify: false,
       entryFileNames: "[name].js",
-      // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server, commands or test tools. Lazily loaded
-      // code gets its own file.
+      // Code that several entries share goes into one file, except code that pulls in a YAML parser, a server, commands, test tools or
+      // a transport. Lazily loaded code gets its own file.
       codeSplitting: {
         groups: [
           ...(input.client === undefined ? [] : [{ name: "calls", priority: 1, test: CALLS }]),
-          { name: chunk, minShareCount: 2, test: /src\/(?!(config|server|cli|client|testing)\/)/ },
+          {
+            name: chunk,
+            minShareCount: 2,
+            test: /src\/(?!(config|server|cli|client|testing|transport)\/|storage\/memory-disk)/,
+          },
         ],
       },
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),

@@ -9,6 +9,7 @@ import {
   WorkflowTerminatedError,
   WorkflowTimedOutError,
 } from "../errors/index.ts";
+import type { Outcome } from "../model/command.ts";
 import { errorOf } from "../model/failure.ts";
 import { assertWellFormed } from "../model/names.ts";
 import { decodePayload } from "../model/payload-codec.ts";
@@ -402,11 +403,16 @@ export class UpdateHandle implements UpdateRun {
       abortSignal: checkedSignal("result.abortSignal", abortSignal),
     };
     const outcome = await this.#service.updateOutcome(workflowId, { name, updateId }, bounds);
-    if (outcome.type === "value") {
-      return decodePayload(outcome.payload, `answer of update ${JSON.stringify(name)}`);
-    }
-    throw new UpdateFailedError({ workflowId, updateName: name, cause: errorOf(outcome.failure) });
+    return updateResultOf(workflowId, name, outcome);
   }
+}
+
+/** Returns the result of an update. @throws {UpdateFailedError} */
+export function updateResultOf(workflowId: string, name: string, outcome: Outcome): unknown {
+  if (outcome.type === "value") {
+    return decodePayload(outcome.payload, `answer of update ${JSON.stringify(name)}`);
+  }
+  throw new UpdateFailedError({ workflowId, updateName: name, cause: errorOf(outcome.failure) });
 }
 
 /** Returns the result of a completed run. For any other ending, throws the corresponding error. */

@@ -113,6 +113,11 @@ export class MemoryDisk {
     return this.#lastPoint;
   }
 
+  /** True while a write is in flight. */
+  get isWriting(): boolean {
+    return this.#inFlight.size > 0;
+  }
+
   /** True when a process has the disk open. */
   get isOpen(): boolean {
     return this.#process !== null;

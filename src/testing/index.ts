@@ -8,6 +8,8 @@ export {
   replayHistory,
   type ShownHistory,
 } from "./replay-history.ts";
+/** Several nodes on virtual time, with crashes, partitions and disk faults. */
+export { type RestartOptions, TestCluster, type TestClusterOptions } from "./test-cluster.ts";
 /** A whole node on virtual time. */
 export { TestRuntime, type TestRuntimeOptions } from "./test-runtime.ts";
 /** Conformance tests for a custom transport. */

@@ -85,6 +85,15 @@ export class TestPump {
     return withCaller(done);
   }
 
+  /** Advances time by `delayMs`. */
+  sleep(delayMs: number): Promise<void> {
+    return this.during(
+      new Promise<void>((resolve) => {
+        this.#options.clock.ofTest.setTimeout(resolve, delayMs);
+      }),
+    );
+  }
+
   #ended(awaiting: Awaiting): void {
     this.#calls += 1;
     this.#awaiting.delete(awaiting);
@@ -209,7 +218,10 @@ export function pumpedService(current: () => WorkflowService, pump: TestPump): W
 }
 
 /** Wraps an event source, so that time advances while `once` is awaited. */
-export function pumpedEvents<E>(events: EventSource<E>, pump: TestPump): EventSource<E> {
+export function pumpedEvents<E>(
+  events: EventSource<E>,
+  pump: Pick<TestPump, "during">,
+): EventSource<E> {
   return {
     on: (event, listener) => events.on(event, listener),
     once: (event, options) => pump.during(events.once(event, options)),

@@ -14,7 +14,7 @@ import { CommandHandlers } from "../commands/command-handlers.ts";
 import { InvalidArgumentError, RuntimeClosedError } from "../errors/index.ts";
 import { GraphNodeRegistry } from "../graph/graph-registry.ts";
 import { PAYLOAD_BYTES_MAX, RETENTION } from "../model/limits.ts";
-import { assertWellFormed } from "../model/names.ts";
+import type { TimingOptions } from "../replica/options.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../runtime/node-events.ts";
 import { checkExecution, type RuntimeOptions } from "../runtime/options.ts";
@@ -60,7 +60,8 @@ export interface TestRuntimeOptions
   logger?: Logger | undefined;
 }
 
-const KEYS = {
+/** Names of the options. */
+export const TEST_OPTIONS: { readonly known: readonly string[] } = {
   known: [
     "workflows",
     "replay",
@@ -88,7 +89,7 @@ const WAITING_MAX = 10;
  * Ticks cost real time, so a test runtime has fewer. An election still fits into the time for
  * housekeeping.
  */
-const TIMING = { tickMs: 25, electionTicks: 8 };
+export const TEST_TIMING: TimingOptions = { tickMs: 25, electionTicks: 8 };
 
 /** The parts that are replaced when the node restarts. */
 interface Instance {
@@ -145,7 +146,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
       clock,
       steps,
       realTimeMs: parseDuration(options.stepGrace ?? "100ms", "stepGrace"),
-      waiting: () => waitingIn(instance),
+      waiting: () => waitingIn(instance.core),
       logger: world.logger,
     });
     const service = pumpedService(() => nodeOf(instance).group.calls, pump);
@@ -178,15 +179,9 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * ```
    */
   static async open(options?: TestRuntimeOptions): Promise<TestRuntime> {
-    const parsed = optionsObject("TestRuntime.open", options, KEYS);
-    const { seed = 1, logger = silentLogger } = parsed;
-    if (!Number.isSafeInteger(seed)) {
-      throw new InvalidArgumentError({
-        field: "seed",
-        expected: "a whole number",
-        found: describeValue(seed),
-      });
-    }
+    const parsed = optionsObject("TestRuntime.open", options, TEST_OPTIONS);
+    const { logger = silentLogger } = parsed;
+    const seed = seedOf(parsed);
     const clock = new TestClock(startMs(parsed.startTime));
     const runtime = new TestRuntime({
       options: parsed,
@@ -210,14 +205,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
 
   /** Registers individual graph nodes and starts runs of them. */
   get graph(): GraphRegistry {
-    this.#graph ??= new GraphNodeRegistry({
-      register: (definition) => {
-        this.registerWorkflow(definition);
-      },
-      versionOf: (name) => this.#instance.registry.newest(name)?.version ?? 0,
-      start: (graph, input, options) => this.startWorkflow(graph, input, options),
-      getRun: (workflowId) => this.getRun(workflowId),
-    });
+    this.#graph ??= graphOf(this, (name) => this.#instance.registry.newest(name)?.version ?? 0);
     return this.#graph;
   }
 
@@ -235,13 +223,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * ```
    */
   sleep(duration: Duration): Promise<void> {
-    const { ofTest } = this.#parts.clock;
-    const delayMs = parseTimeLeft(duration, "sleep: duration");
-    return this.#pump.during(
-      new Promise<void>((resolve) => {
-        ofTest.setTimeout(resolve, delayMs);
-      }),
-    );
+    return this.#pump.sleep(parseTimeLeft(duration, "sleep: duration"));
   }
 
   /**
@@ -255,13 +237,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
    * ```
    */
   mockStep(name: string, fn: StepFn<unknown>): () => void {
-    assertWellFormed(name, "mockStep: name");
-    if (typeof fn === "function") return this.#parts.steps.mock(name, fn);
-    throw new InvalidArgumentError({
-      field: "mockStep: fn",
-      expected: "a function",
-      found: describeValue(fn),
-    });
+    return this.#parts.steps.mock(name, fn);
   }
 
   /** Returns how often a step's function or its mock was called, across all runs, attempts and restarts. */
@@ -292,7 +268,7 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
     this.#instance.core = null;
     disk.crash();
     clock.clear();
-    steps.reset();
+    steps.crashed(this.#instance.registry);
     clock.pass(downtimeMs);
     this.#workflows = workflows ?? this.#workflows;
     await this.#open();
@@ -343,9 +319,12 @@ export class TestRuntime extends RunClient implements AsyncDisposable {
         scheduler: clock.scheduler,
         housekeeping: clock.housekeeping,
         // Code in tests is checked as strictly as possible, whatever NODE_ENV says.
-        execution: { ...checkExecution(options, false), interceptStep: steps.intercept },
+        execution: {
+          ...checkExecution(options, false),
+          interceptStep: steps.interceptor(registry),
+        },
         retention: RETENTION,
-        timing: TIMING,
+        timing: TEST_TIMING,
       }),
     );
     this.#instance.core = await this.#pump.during(opening);
@@ -358,7 +337,7 @@ function nodeOf({ core }: Instance): NodeCore {
 }
 
 /** Describes what the runs wait for. */
-function waitingIn({ core }: Instance): string {
+export function waitingIn(core: NodeCore | null): string {
   const runs = core?.group.waitingRuns(WAITING_MAX) ?? [];
   if (runs.length === 0) return "There is no active run.";
   const descriptions = runs.map((run) => `${JSON.stringify(run.workflowId)} ${describeWait(run)}`);
@@ -372,7 +351,30 @@ function describeWait({ waitingFor, standstill, keys }: WaitingRun): string {
   return `waits for ${keys.length === 0 ? "no pending operation" : keys.join(", ")}`;
 }
 
-function startMs(startTime: Date | number | undefined): number {
+/** Returns the graph registry of a test runtime. `versionOf` returns the newest registered version of a workflow, or 0. */
+export function graphOf(
+  runtime: RunClient & Pick<TestRuntime, "registerWorkflow">,
+  versionOf: (name: string) => number,
+): GraphNodeRegistry {
+  return new GraphNodeRegistry({
+    register: (definition) => {
+      runtime.registerWorkflow(definition);
+    },
+    versionOf,
+    start: (graph, input, options) => runtime.startWorkflow(graph, input, options),
+    getRun: (workflowId) => runtime.getRun(workflowId),
+  });
+}
+
+/** Validates the option `seed`. */
+export function seedOf({ seed = 1 }: TestRuntimeOptions): number {
+  if (Number.isSafeInteger(seed)) return seed;
+  const found = describeValue(seed);
+  throw new InvalidArgumentError({ field: "seed", expected: "a whole number", found });
+}
+
+/** Validates the option `startTime`. */
+export function startMs(startTime: Date | number | undefined): number {
   if (startTime === undefined) return START_DEFAULT_MS;
   const ms: unknown = timeToMs(startTime);
   if (typeof ms === "number" && Number.isSafeInteger(ms) && ms >= 0) return ms;

@@ -1,5 +1,8 @@
 /** Counts the calls of step functions in a test runtime, calls mocks in their place, and detects whether running steps have pending I/O. */
 import type { StepFn } from "../api/context.ts";
+import { describeValue } from "../api/options.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import { assertWellFormed } from "../model/names.ts";
 import { isThenable } from "../util/thenable.ts";
 import type { StepInterceptor } from "../workflow/execution/executor-host.ts";
 import type { StepsInFlight } from "./test-pump.ts";
@@ -8,14 +11,14 @@ import type { StepsInFlight } from "./test-pump.ts";
 export class TestSteps implements StepsInFlight {
   readonly #mocks = new Map<string, StepFn<unknown>>();
   readonly #executions = new Map<string, number>();
-  #count = 0;
+  /** The process of each call in progress. */
+  readonly #running = new Map<object, object>();
   #changes = 0;
   readonly #resources = new ActiveResources();
-  /** Number of restarts. Steps left unfinished before a restart do not count. */
-  #restarts = 0;
+  readonly #deadProcesses = new WeakSet<object>();
 
   get count(): number {
-    return this.#count;
+    return this.#running.size;
   }
 
   get changes(): number {
@@ -28,6 +31,11 @@ export class TestSteps implements StepsInFlight {
 
   /** Replaces the function of all steps with this name. Returns a function that removes the mock. */
   mock(name: string, fn: StepFn<unknown>): () => void {
+    assertWellFormed(name, "mockStep: name");
+    if (typeof fn !== "function") {
+      const found = describeValue(fn);
+      throw new InvalidArgumentError({ field: "mockStep: fn", expected: "a function", found });
+    }
     this.#mocks.set(name, fn);
     return () => {
       if (this.#mocks.get(name) === fn) this.#mocks.delete(name);
@@ -39,32 +47,32 @@ export class TestSteps implements StepsInFlight {
     return this.#executions.get(name) ?? 0;
   }
 
-  /** Counts a call, and calls the mock if there is one. */
-  readonly intercept: StepInterceptor = (name, fn) => (step) => {
-    this.#executions.set(name, this.executions(name) + 1);
-    if (this.#count === 0) this.#resources.setBaseline();
-    return this.#counted(() => (this.#mocks.get(name) ?? fn)(step));
-  };
-
-  /** Called when the node has crashed: none of its steps counts as running any more. */
-  reset(): void {
-    this.#restarts += 1;
-    this.#changes += 1;
-    this.#count = 0;
+  /** Returns the interceptor of one process. It counts each call, and calls the mock if there is one. */
+  interceptor(owner: object): StepInterceptor {
+    return (name, fn) => (step) => {
+      this.#executions.set(name, this.executions(name) + 1);
+      if (this.count === 0) this.#resources.setBaseline();
+      return this.#counted((this.#mocks.get(name) ?? fn)(step), owner);
+    };
   }
 
-  #counted(call: () => unknown): unknown {
-    const returned = call();
-    if (!isThenable(returned)) return returned;
+  /** Called when a process has crashed: none of its steps counts as running any more. */
+  crashed(owner: object): void {
+    this.#deadProcesses.add(owner);
+    this.#changes += 1;
+    for (const [call, of] of this.#running) if (of === owner) this.#running.delete(call);
+  }
+
+  #counted(returned: unknown, owner: object): unknown {
+    // A step may have killed its own node.
+    if (!isThenable(returned) || this.#deadProcesses.has(owner)) return returned;
     // Create the promise once, here: a query builder runs its query each time it is awaited.
     const result = Promise.resolve(returned);
-    const restarts = this.#restarts;
-    this.#count += 1;
+    const call = {};
+    this.#running.set(call, owner);
     this.#changes += 1;
     const ended = (): void => {
-      if (restarts !== this.#restarts) return;
-      this.#count -= 1;
-      this.#changes += 1;
+      if (this.#running.delete(call)) this.#changes += 1;
     };
     result.then(ended, ended);
     return result;

@@ -4,12 +4,12 @@ import { afterEach, describe, expect, test } from "vitest";
 import { HostWatch, type HostWatchOptions } from "../../src/cluster/host-watch.ts";
 import type { Status } from "../../src/raft/status.ts";
 import type { Replica } from "../../src/replica/replica.ts";
+import { PausableScheduler } from "../../src/testing/pausable-scheduler.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { SnapshotCluster } from "../replica/snapshot-cluster.ts";
 import { GROUP } from "../support/log-node.ts";
-import { PausableScheduler } from "../support/pausable-scheduler.ts";
 import { type LogLine, recordingLogger } from "../support/recording-logger.ts";
 import { slowTest, some } from "../support/suite.ts";
 
@@ -377,7 +377,7 @@ describe("the watch", () => {
       paused.get(id)?.stop();
     }
     await at.advance(60_000);
-    for (const id of IDS) paused.get(id)?.endDrain();
+    for (const id of IDS) paused.get(id)?.resume();
     // The watch was faster than the host.
     await at.advance(CHECK_INTERVAL_MS / 2);
     for (const id of IDS) at.host(id).alive();
@@ -388,7 +388,7 @@ describe("the watch", () => {
     paused.get(leader)?.stop();
     at.host(leader).silent();
     await at.advance(60_000);
-    paused.get(leader)?.endDrain();
+    paused.get(leader)?.resume();
     expect(await at.until(() => !at.leads(leader))).toBeLessThan(2 * CHECK_INTERVAL_MS);
   });
 

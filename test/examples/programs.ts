@@ -78,7 +78,7 @@ const EXAMPLE_BEGIN = [
   'import { connect } from "raftwork/client"; ',
   'import { generateText, tool } from "ai"; import { z } from "zod"; ',
   'import type { WorkflowContext, WorkflowDefinition, WorkflowRun } from "raftwork"; ',
-  'import { recordHistory, replayHistory, TestRuntime } from "raftwork/testing"; ',
+  'import { recordHistory, replayHistory, TestCluster, TestRuntime } from "raftwork/testing"; ',
   'import { expect } from "vitest"; ',
   "declare const processOrder: WorkflowDefinition<Order, string>; ",
   "declare const run: WorkflowRun; ",

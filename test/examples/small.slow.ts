@@ -236,3 +236,7 @@ test("25: a replay names the runs that changed code would break, and its lines",
     "exit code 1",
   ]);
 });
+
+test("26: the test on a cluster passes with each seed", async () => {
+  expect(await example("26-crash-test.ts")).toMatch(/\bpass 2\n/);
+});

@@ -17,15 +17,15 @@ afterAll(async () => {
   await project.remove();
 });
 
-/** A test of a user's; `result` is what the workflow returns and the test expects. */
-function userTest(imports: string, result: string, check: string): string {
+/** A test of a user's; `result` is what the workflow returns and the test expects. `before` starts its test of a cluster. */
+function userTest(imports: string, result: string, check: string, before = ""): string {
   return `
 ${imports}
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineWorkflow, WorkflowRuntime } from "raftwork";
-import { TestRuntime } from "raftwork/testing";
+import { TestCluster, TestRuntime } from "raftwork/testing";
 
 const hello = defineWorkflow({ name: "hello", version: 1 }, async (ctx) => ctx.step("ask", () => (${result})));
 
@@ -42,6 +42,27 @@ test("a run ends", async () => {
     }
   }
 });
+
+test("a run survives its leader", async () => {
+  ${before}
+  const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) => {
+    const answer = await ctx.step("ask", () => (${result}));
+    await ctx.sleep("2h");
+    return answer;
+  });
+  const cluster = await TestCluster.open({ nodes: 3, seed: 7, workflows: [slow] });
+  try {
+    const run = await cluster.startWorkflow(slow);
+    await cluster.sleep("1h");
+    await cluster.restart(await cluster.kill("leader"));
+    await cluster.partition(["leader"]);
+    await cluster.slowDisk("follower", "200ms");
+    const found = [await run.waitForCompletion(), cluster.executions("ask")];
+    ${check}(found${check === "expect" ? ").toEqual(" : ", "}[${result}, 1]);
+  } finally {
+    await cluster.close();
+  }
+});
 `;
 }
 
@@ -50,7 +71,7 @@ const RICH = 'new Map([["since", new Date(0)], ["cents", 100n]])';
 test("Jest with CommonJS needs no configuration while values are plain JSON", async () => {
   await project.write({
     "plain/jest.config.cjs": 'module.exports = { transform: { "\\\\.ts$": "@swc/jest" } };',
-    "plain/plain.test.ts": userTest("", '{ name: "Ada" }', "expect"),
+    "plain/plain.test.ts": userTest("", '{ name: "Ada" }', "expect", "jest.useFakeTimers();"),
   });
   await project.run("jest", "--rootDir", "plain", "--config", "plain/jest.config.cjs");
 }, 120_000);

@@ -4,9 +4,9 @@
 import { expect, test } from "vitest";
 import { type Message, type MessageInit, makeMessage } from "../../src/raft/types.ts";
 import { MemoryDisk } from "../../src/storage/memory-disk.ts";
+import { PausableScheduler } from "../../src/testing/pausable-scheduler.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { finish, GROUP, type LogNode, openLogNode } from "../support/log-node.ts";
-import { PausableScheduler } from "../support/pausable-scheduler.ts";
 
 const SEED = 41;
 const TICK_MS = 15;
@@ -67,10 +67,10 @@ class Stalling {
     this.#socket = [];
   }
 
-  endDrain(): void {
+  resume(): void {
     const messages = this.#socket ?? [];
     this.#socket = null;
-    this.#process.endDrain();
+    this.#process.resume();
     for (const message of messages) this.#node?.host.replica(GROUP).receive(message);
   }
 
@@ -102,7 +102,7 @@ test(`a stalled leader processes pending responses before it checks its quorum (
   };
   await virtual.run({ until: () => isStopped });
   await virtual.run({ untilMs: virtual.now() + (ELECTION_TICKS + 1) * TICK_MS });
-  stalling.endDrain();
+  stalling.resume();
   await virtual.run({ untilMs: virtual.now() + 5 });
   expect(node.sink.term).toBe(term);
   expect(replica.status()).toMatchObject({ role: "leader", term });
@@ -126,7 +126,7 @@ test(`a stalled follower processes its leader's pending messages before it campa
     stalling.stop();
     heartbeat();
     await virtual.run({ untilMs: virtual.now() + 3 * TICK_MS });
-    stalling.endDrain();
+    stalling.resume();
     await virtual.run({ untilMs: virtual.now() + 1 });
     stalls += 1;
     expect(sent.filter(({ type }) => type === "preVote")).toEqual([]);

@@ -100,10 +100,8 @@ export function openIn(
   options: TestRuntimeOptions = {},
 ): Promise<ScenarioRuntime> {
   if (cluster === null) return TestRuntime.open({ ...options, workflows, replay });
-  return (isRemote === true ? ClientRuntime : ClusterRuntime).open(cluster, {
-    ...options,
-    workflows,
-  });
+  if (isRemote === true) return ClientRuntime.open(cluster, { ...options, workflows });
+  return ClusterRuntime.openIn(cluster, { ...options, workflows });
 }
 
 /** Returns the number of attempts of a step: its executions, and those lost with a killed leader. */

@@ -16,7 +16,6 @@ import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import type { Scheduler, TimerHandle } from "../../src/util/scheduler.ts";
 import { type ClusterMode, ClusterRuntime, type ClusterRuntimeOptions } from "./cluster-runtime.ts";
-import type { TestTime } from "./test-time.ts";
 
 export type Fetch = NonNullable<ConnectOptions["fetch"]>;
 
@@ -34,7 +33,7 @@ export class ClientRuntime extends HttpClient {
   readonly inside: ClusterRuntime;
 
   private constructor(inside: ClusterRuntime, seed: number, through: (fetch: Fetch) => Fetch) {
-    const scheduler = pumped(inside.cluster.scheduler as TestTime);
+    const scheduler = pumped(inside);
     const ids = new SeededIds(new SeededRandom(seed + 2));
     const options = { urls: "http://balancer.test", fetch: through(balancer(inside)) };
     super(options, { scheduler, ids, pollMs: POLL_MS });
@@ -49,7 +48,7 @@ export class ClientRuntime extends HttpClient {
   ): Promise<ClientRuntime> {
     // A client loads this on demand, which takes real time.
     await import("../../src/client/histories.ts");
-    return new ClientRuntime(await ClusterRuntime.open(mode, options), mode.seed, through);
+    return new ClientRuntime(await ClusterRuntime.openIn(mode, options), mode.seed, through);
   }
 
   get events(): ClusterRuntime["events"] {
@@ -82,7 +81,8 @@ export class ClientRuntime extends HttpClient {
   }
 }
 
-function balancer({ cluster }: ClusterRuntime): Fetch {
+function balancer(inside: ClusterRuntime): Fetch {
+  const cluster = inside.cluster.nodes;
   const apps = new WeakMap<NodeCore, ServerApp>();
   let turn = 0;
   return async (url, init) => {
@@ -108,7 +108,8 @@ function appOf(node: ServedNode): ServerApp {
 }
 
 /** Time passes while the client has a timer, which it has during each request and each pause. */
-function pumped(time: TestTime): Scheduler {
+function pumped({ cluster }: ClusterRuntime): Scheduler {
+  const time = cluster.clock.scheduler;
   const ends = new WeakMap<TimerHandle, () => void>();
   return {
     now: () => time.now(),
@@ -117,7 +118,7 @@ function pumped(time: TestTime): Scheduler {
     clearImmediate: (handle) => time.clearImmediate(handle),
     setTimeout: (callback, delayMs) => {
       const handle = time.setTimeout(callback, delayMs);
-      void time.during(new Promise<void>((resolve) => ends.set(handle, resolve)));
+      void cluster.during(new Promise<void>((resolve) => ends.set(handle, resolve)));
       return handle;
     },
     clearTimeout: (handle) => {

@@ -1,27 +1,16 @@
 /**
- * Three nodes behind the interface of a test runtime: real runtimes on virtual time, with the in-memory network and disks that lose
- * unsynced writes. The same scenario can thus run on one node and on three, with the client on the leader or on a follower.
+ * A `TestCluster` in the modes of the scenarios: with the client on the leader or on a follower, and with leaders that die at random.
  *
  * On close the nodes must agree: each has the same runs with the same histories, none has stopped, and no step was started again after any
  * node had its checkpoint.
  */
-import type { AnyWorkflow } from "../../src/api/definition.ts";
-import type { EventSource, RuntimeEvents } from "../../src/api/events.ts";
-import { PAYLOAD_BYTES_MAX } from "../../src/model/limits.ts";
-import { EVENT_NAMES, EventHub } from "../../src/runtime/node-events.ts";
-import { checkExecution } from "../../src/runtime/options.ts";
-import { RunClient } from "../../src/runtime/run-client.ts";
-import { pumpedEvents, pumpedService } from "../../src/testing/test-pump.ts";
+import type { MemoryNodeOptions } from "../../src/testing/memory-nodes.ts";
+import { SimulatedCluster } from "../../src/testing/simulated-cluster.ts";
+import { type RestartOptions, TestCluster } from "../../src/testing/test-cluster.ts";
 import type { TestRuntimeOptions } from "../../src/testing/test-runtime.ts";
-import { TestSteps } from "../../src/testing/test-steps.ts";
-import { type Duration, parseDuration } from "../../src/util/duration.ts";
-import { SeededIds } from "../../src/util/ids.ts";
 import { silentLogger } from "../../src/util/logger.ts";
-import { SeededRandom } from "../../src/util/random.ts";
-import type { StepInterceptor } from "../../src/workflow/execution/executor-host.ts";
-import { TestCluster } from "./cluster.ts";
+import { STEP_PLACEMENT } from "./cluster.ts";
 import { StepCalls } from "./step-calls.ts";
-import { TestTime } from "./test-time.ts";
 
 /** How the three nodes are used. */
 export interface ClusterMode {
@@ -38,14 +27,7 @@ export interface ClusterMode {
 export type ClusterRuntimeOptions = Omit<TestRuntimeOptions, "seed" | "callTimeout">;
 
 const NODES = ["n1", "n2", "n3"];
-const WALL_START_MS = Date.UTC(2026, 0, 1);
-const CALL_TIMEOUT_MS = 10_000;
-const BOUNDS = { timeoutMs: CALL_TIMEOUT_MS, abortSignal: undefined };
-/** Fewer ticks, because each costs real time. */
-const TIMING = { tickMs: 25, electionTicks: 8 };
-/** Interval for checking whether the cluster has settled, and the time that it may take to settle. */
-const WATCH_MS = 50;
-const UNREST_MAX_MS = 60_000;
+const BOUNDS = { timeoutMs: 10_000, abortSignal: undefined };
 /** Probabilities of killing the leader at each opportunity. The seed picks one, so some leaders die early and some late. */
 const KILL_CHANCES = [0.7, 0.3, 0.1];
 const KILL_AFTER_MAX_MS = 3;
@@ -57,255 +39,145 @@ const MOMENTS = [
   "workflowFailed",
 ] as const;
 
-interface World {
-  readonly mode: ClusterMode;
-  readonly time: TestTime;
-  readonly steps: TestSteps;
-  readonly calls: StepCalls;
-  readonly events: EventHub<RuntimeEvents>;
-  readonly cluster: TestCluster;
-}
-
-export class ClusterRuntime extends RunClient implements AsyncDisposable {
-  readonly cluster: TestCluster;
-  readonly #world: World;
-  readonly #dice: SeededRandom;
-  readonly #events: EventSource<RuntimeEvents>;
-  /** Event hubs of the live processes. */
-  readonly #hubs = new Map<string, EventHub<RuntimeEvents>>();
+export class ClusterRuntime extends TestCluster {
+  readonly cluster: SimulatedCluster;
+  readonly #mode: ClusterMode;
+  readonly #calls: StepCalls;
   readonly #fatal: string[] = [];
-  #workflows: readonly AnyWorkflow[];
   /** The node that the client stays on when the leader is killed. */
   #client = "";
   #hasKilled = false;
   #reviving: Promise<void> = Promise.resolve();
-  #unrestMs = 0;
   #closing: Promise<void> | null = null;
 
-  private constructor(world: World, workflows: readonly AnyWorkflow[]) {
-    const { mode, time, cluster, events } = world;
-    const attached = (): string => this.#attached();
-    const service = pumpedService(() => cluster.core(attached()).group.calls, time.pump);
-    super({
-      service: () => service,
-      registry: {
-        get: (name, version) => cluster.core(attached()).registry.get(name, version),
-        newest: (name) => cluster.core(attached()).registry.newest(name),
+  private constructor(mode: ClusterMode, options: ClusterRuntimeOptions) {
+    const calls = new StepCalls();
+    const logger = calls.logger(options.logger ?? silentLogger);
+    const cluster = new SimulatedCluster(
+      NODES,
+      { ...options, logger, seed: mode.seed, replay: mode.replay },
+      {
+        hidesSeed: true,
+        entryNode: () => this.#entryNode(),
+        nodeOptions: (nodeId, given) => this.#observed(nodeId, given),
       },
-      ids: new SeededIds(new SeededRandom(mode.seed + 1)),
-      callTimeoutMs: CALL_TIMEOUT_MS,
-      payloadBytesMax: PAYLOAD_BYTES_MAX,
-    });
-    this.#world = world;
+    );
+    super(cluster);
     this.cluster = cluster;
-    this.#workflows = workflows;
-    this.#dice = new SeededRandom(mode.seed);
-    this.#events = pumpedEvents(events, time.pump);
+    this.#mode = mode;
+    this.#calls = calls;
   }
 
   /** Opens three nodes and waits until all of them know the leader. */
-  static async open(
+  static async openIn(
     mode: ClusterMode,
     options: ClusterRuntimeOptions = {},
   ): Promise<ClusterRuntime> {
-    const { workflows = [], stepGrace = "100ms", logger = silentLogger } = options;
-    const steps = new TestSteps();
-    const calls = new StepCalls();
-    const time: TestTime = new TestTime({
-      wallStartMs: Number(options.startTime ?? WALL_START_MS),
-      steps,
-      stepGraceMs: parseDuration(stepGrace, "stepGrace"),
-      waiting: () => runtime.#waiting(),
-    });
-    const cluster = new TestCluster({
-      nodes: NODES,
-      seed: mode.seed,
-      workflows,
-      timing: TIMING,
-      time,
-      logger: calls.logger(logger),
-      execution: checkExecution({ ...options, replay: mode.replay }, false),
-      interceptStep: (nodeId) => interceptor(nodeId, steps, calls),
-      onOpening: (nodeId, hub) => {
-        calls.listen(hub);
-        runtime.#listen(nodeId, hub);
-      },
-    });
-    const events = new EventHub<RuntimeEvents>(EVENT_NAMES, silentLogger);
-    const world: World = { mode, time, steps, calls, events, cluster };
-    const runtime: ClusterRuntime = new ClusterRuntime(world, workflows);
-    await runtime.#start(NODES);
-    runtime.#client = NODES.find((id) => id !== cluster.leader) ?? "";
-    runtime.#watch();
+    const runtime = new ClusterRuntime(mode, options);
+    await runtime.cluster.open();
+    runtime.#client = NODES.find((id) => id !== runtime.cluster.leader) ?? "";
     return runtime;
   }
 
-  /** Events of the node that the client is attached to. */
-  get events(): EventSource<RuntimeEvents> {
-    return this.#events;
-  }
-
-  /** Virtual time in ms since 1970. */
-  now(): number {
-    return this.#world.time.wallMs();
-  }
-
-  /** Lets virtual time pass. */
-  sleep(duration: Duration): Promise<void> {
-    const { time } = this.#world;
-    const delayMs = parseDuration(duration, "sleep: duration");
-    return time.during(
-      new Promise<void>((resolve) => {
-        time.setTimeout(resolve, delayMs);
-      }),
-    );
-  }
-
   /** Calls of a step's function, except those whose outcome was lost with a randomly killed leader. */
-  executions(stepName: string): number {
-    const { mode, steps, calls } = this.#world;
-    return mode.kills ? calls.lastingCalls(stepName) : steps.executions(stepName);
+  override executions(stepName: string): number {
+    return this.#mode.kills ? this.#calls.lastingCalls(stepName) : super.executions(stepName);
   }
 
   /** Attempts of a step, including those that a killed leader was running. */
   attempts(stepName: string): number {
-    return this.#world.calls.attempts(stepName);
+    return this.#calls.attempts(stepName);
   }
 
   /** Kills and restarts the nodes that the mode selects, or all nodes if their workflows change or time must pass. */
-  async restart(
-    options: { workflows?: readonly AnyWorkflow[]; downtime?: Duration } = {},
-  ): Promise<void> {
-    const { cluster, mode, time } = this.#world;
-    const { downtime } = options;
-    const isWhole =
-      options.workflows !== undefined || downtime !== undefined || mode.restart === "all";
-    this.#workflows = options.workflows ?? this.#workflows;
-    await this.#world.time.during(this.#reviving);
-    const victims = isWhole ? NODES : [await cluster.waitForLeader()];
-    for (const nodeId of victims) this.#kill(nodeId);
-    time.pass(parseDuration(downtime ?? 0, "restart: downtime"));
-    if (!isWhole) await cluster.waitForLeader();
-    await this.#start(victims);
-  }
-
-  /** Registers a workflow on all nodes, now and after restarts. */
-  registerWorkflow<W extends AnyWorkflow>(definition: W): W {
-    const { cluster } = this.#world;
-    for (const nodeId of cluster.living) cluster.node(nodeId).registerWorkflow(definition);
-    this.#workflows = [...this.#workflows, definition];
-    return definition;
+  override async restart(options: RestartOptions | string = {}): Promise<void> {
+    if (typeof options === "string") throw new Error("the mode selects the nodes");
+    await this.cluster.during(this.#reviving);
+    const isWhole = (options.workflows ?? options.downtime) !== undefined;
+    if (isWhole || this.#mode.restart === "all") await super.restart(options);
+    else await this.#replaceLeader();
+    await this.#settled();
   }
 
   /** Closes all nodes after they have been compared. Idempotent. @throws when they do not agree. */
-  close(): Promise<void> {
+  override close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.close();
-  }
-
   // ---- inside
 
-  #attached(): string {
-    const { cluster, mode } = this.#world;
-    const { leader, living } = cluster;
-    if (mode.client === "leader") return leader ?? living[0] ?? "";
-    if (mode.kills && living.includes(this.#client)) return this.#client;
-    return living.find((nodeId) => nodeId !== leader) ?? living[0] ?? "";
+  #entryNode(): string | undefined {
+    const { leader, reachable } = this.cluster;
+    if (this.#mode.client === "leader") return leader ?? reachable[0];
+    if (this.#mode.kills && reachable.includes(this.#client)) return this.#client;
+    return reachable.find((nodeId) => nodeId !== leader) ?? reachable[0];
   }
 
-  #listen(nodeId: string, hub: EventHub<RuntimeEvents>): void {
-    const { events } = this.#world;
-    this.#hubs.set(nodeId, hub);
-    // Events of a dead process are ignored.
-    const isAlive = (): boolean => this.#hubs.get(nodeId) === hub;
-    for (const name of EVENT_NAMES) {
-      hub.on(name, (event) => {
-        if (isAlive() && nodeId === this.#attached()) events.emit(name, event);
-      });
-    }
-    for (const name of MOMENTS) hub.on(name, () => this.#moment(nodeId));
-    hub.on("fatal", ({ error }) => {
-      if (isAlive()) this.#fatal.push(`${nodeId} stopped: ${error.message}`);
+  /** Listens to the events and the step calls of a new process. */
+  #observed(nodeId: string, options: MemoryNodeOptions): MemoryNodeOptions {
+    const { events, execution } = options;
+    const life = {};
+    if (events !== undefined) this.#calls.listen(events);
+    for (const name of MOMENTS) events?.on(name, () => this.#moment(nodeId));
+    events?.on("fatal", ({ error }) => {
+      this.#fatal.push(`${nodeId} stopped: ${error.message}`);
     });
+    const interceptStep: typeof execution.interceptStep = (name, fn) => (step) => {
+      this.#calls.begin({ name, step, nodeId, life });
+      return execution.interceptStep?.(name, fn)(step);
+    };
+    return {
+      ...options,
+      execution: { ...execution, interceptStep, stepPlacement: STEP_PLACEMENT },
+    };
   }
 
   /** Called when a leader reaches a point at which it may be killed. */
   #moment(nodeId: string): void {
-    const { mode, cluster, time } = this.#world;
-    if (!mode.kills || this.#hasKilled || this.#closing !== null) return;
-    if (nodeId !== cluster.leader || nodeId === this.#attached()) return;
-    if (this.#dice.next() > (KILL_CHANCES[mode.seed % KILL_CHANCES.length] ?? 0)) return;
+    const { leader, random, clock } = this.cluster;
+    if (!this.#mode.kills || this.#hasKilled || this.#closing !== null) return;
+    if (nodeId !== leader || nodeId === this.#entryNode()) return;
+    if (random.next() > (KILL_CHANCES[this.#mode.seed % KILL_CHANCES.length] ?? 0)) return;
     this.#hasKilled = true;
     this.#reviving = new Promise((resolve, reject) => {
-      time.setTimeout(() => {
+      clock.scheduler.setTimeout(() => {
         this.#killForAWhile(nodeId).then(resolve, reject);
-      }, this.#dice.next() * KILL_AFTER_MAX_MS);
+      }, random.next() * KILL_AFTER_MAX_MS);
     });
   }
 
   async #killForAWhile(nodeId: string): Promise<void> {
-    const { time } = this.#world;
-    if (!this.cluster.living.includes(nodeId)) return;
-    this.#kill(nodeId);
+    const { cluster } = this;
+    if (!cluster.reachable.includes(nodeId)) return;
+    cluster.kill(nodeId);
+    // No call of the cluster here: time must pass only while the scenario waits.
     await new Promise<void>((resolve) => {
-      time.setTimeout(resolve, this.#dice.next() * AWAY_MAX_MS);
+      cluster.clock.scheduler.setTimeout(resolve, cluster.random.next() * AWAY_MAX_MS);
     });
-    await this.cluster.start(nodeId, { workflows: this.#workflows });
+    await cluster.start(nodeId);
   }
 
-  #kill(nodeId: string): void {
-    this.#hubs.delete(nodeId);
-    this.cluster.kill(nodeId);
-    this.#world.steps.reset();
+  async #replaceLeader(): Promise<void> {
+    const killed = await this.kill("leader");
+    await this.leader();
+    await super.restart(killed);
   }
 
-  async #start(nodes: readonly string[]): Promise<void> {
-    const { time, cluster } = this.#world;
-    const options = { workflows: this.#workflows };
-    await time.during(Promise.all(nodes.map((nodeId) => cluster.start(nodeId, options))));
-    await cluster.until(() => this.#isAtRest());
-  }
-
-  /** Whether all nodes are alive, vote, follow one leader and have applied the same entries. */
-  #isAtRest(): boolean {
-    const { cluster } = this.#world;
-    if (cluster.living.length < NODES.length || cluster.leader === null) return false;
-    const groups = NODES.map((nodeId) => cluster.core(nodeId).group);
-    const applied = new Set(groups.map(({ appliedIndex }) => appliedIndex));
-    return (
-      applied.size === 1 &&
-      groups.every(({ leaderReplicaId }) => leaderReplicaId !== 0) &&
-      NODES.every((nodeId) => cluster.voters(nodeId).length === NODES.length)
-    );
-  }
-
-  /** Keeps time from jumping until the cluster has settled. */
-  #watch(): void {
-    const { time } = this.#world;
-    this.#unrestMs = this.#closing === null && this.#isAtRest() ? 0 : this.#unrestMs + WATCH_MS;
-    if (this.#unrestMs > 0 && this.#unrestMs < UNREST_MAX_MS) time.touch();
-    if (this.#closing === null) time.housekeeping.setTimeout(() => this.#watch(), WATCH_MS);
+  #settled(): Promise<void> {
+    return this.cluster.until(() => this.cluster.isSettled);
   }
 
   async #close(): Promise<void> {
-    const { cluster, mode, time, calls } = this.#world;
-    await time.during(this.#reviving);
-    if (mode.kills && !this.#hasKilled) {
-      const leader = await cluster.waitForLeader();
-      this.#kill(leader);
-      await cluster.waitForLeader();
-      await this.#start([leader]);
-    }
-    await cluster.until(() => this.#isAtRest());
-    const wrong = await time.during(this.#disagreements());
-    await time.during(
-      Promise.all(NODES.map((nodeId) => cluster.core(nodeId).close({ drainMs: 0 }))),
-    );
-    wrong.push(...calls.wrong, ...this.#fatal);
+    const { cluster } = this;
+    await cluster.during(this.#reviving);
+    if (this.#mode.kills && !this.#hasKilled) await this.#replaceLeader();
+    await this.#settled();
+    const wrong = await cluster.during(this.#disagreements());
+    const cores = NODES.map((nodeId) => cluster.nodes.core(nodeId));
+    cluster.stopWatching();
+    await cluster.during(Promise.all(cores.map((core) => core.close({ drainMs: 0 }))));
+    wrong.push(...this.#calls.wrong, ...this.#fatal);
     if (wrong.length > 0) throw new Error(`the nodes broke a promise:\n${wrong.join("\n")}`);
   }
 
@@ -324,9 +196,9 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
 
   async #histories(nodeId: string): Promise<Map<string, string>> {
     const histories = new Map<string, string>();
-    const { time, cluster } = this.#world;
-    const { calls } = cluster.core(nodeId).group;
-    const node = cluster.node(nodeId);
+    const { clock, nodes } = this.cluster;
+    const { calls } = nodes.core(nodeId).group;
+    const node = nodes.node(nodeId);
     for (let cursor: string | undefined; ; ) {
       const { runs, nextCursor } = await node.listRuns({}, { cursor });
       for (const { workflowId, runNumber, status } of runs) {
@@ -334,7 +206,7 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
         for (let from = 0; ; ) {
           const request = { from, wait: false };
           // Only this loop is waiting, so time would otherwise jump past its calls.
-          time.touch();
+          clock.touch();
           const answer = await calls.events({ workflowId, runNumber }, request, BOUNDS);
           for (const event of answer.events) parts.push(JSON.stringify(event, bytesAsText));
           from += answer.events.length;
@@ -346,27 +218,6 @@ export class ClusterRuntime extends RunClient implements AsyncDisposable {
       cursor = nextCursor;
     }
   }
-
-  /** Describes what the runs wait for, as readable text. */
-  #waiting(): string {
-    const { cluster } = this.#world;
-    const told = cluster.living.flatMap((nodeId) =>
-      cluster
-        .core(nodeId)
-        .group.waitingRuns(10)
-        .map(({ workflowId, keys }) => `${nodeId}: ${workflowId} waits for ${keys.join(", ")}`),
-    );
-    return `Leader ${cluster.leader ?? "none"}. ${told.join("; ")}`;
-  }
-}
-
-function interceptor(nodeId: string, steps: TestSteps, calls: StepCalls): StepInterceptor {
-  const life = {};
-  return (name, fn) =>
-    steps.intercept(name, (step) => {
-      calls.begin({ name, step, nodeId, life });
-      return fn(step);
-    });
 }
 
 /** Makes equal values give equal texts: v8.serialize writes a number in two ways, depending on how the engine stores it. */

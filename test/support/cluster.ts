@@ -1,6 +1,7 @@
 /**
  * A cluster of whole nodes in one process: real runtimes on virtual time, with the in-memory network and disks that lose unsynced writes
- * when their node is killed. Await promises through `wait`, which advances time.
+ * when their node is killed. It has the nodes of `TestCluster` in `raftwork/testing`, with access to their internals and no jumps in time.
+ * Await promises through `wait`, which advances time.
  */
 import type { AnyWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeEvents } from "../../src/api/events.ts";
@@ -8,20 +9,14 @@ import type { MembershipPolicy } from "../../src/cluster/cluster-node.ts";
 import type { CandidateSource } from "../../src/cluster/discovery/discoveries.ts";
 import type { CommandLevels } from "../../src/model/command-levels.ts";
 import { HISTORY_LIMITS, RETENTION, type Retention } from "../../src/model/limits.ts";
-import { checkLimits, type ReplicaLimits, type TimingOptions } from "../../src/replica/options.ts";
-import type { ExecutionOptions, NodeCore } from "../../src/runtime/node-core.ts";
+import { type ReplicaLimits, type TimingOptions } from "../../src/replica/options.ts";
+import type { ExecutionOptions } from "../../src/runtime/node-core.ts";
 import { EVENT_NAMES, EventHub } from "../../src/runtime/node-events.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
-import { MemoryDisk } from "../../src/storage/memory-disk.ts";
-import { openNode } from "../../src/testing/custom-runtime.ts";
-import { MemoryNetwork } from "../../src/testing/memory-network.ts";
+import { MemoryNodes } from "../../src/testing/memory-nodes.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
-import { SeededIds } from "../../src/util/ids.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
-import { SeededRandom } from "../../src/util/random.ts";
-import type { Scheduler } from "../../src/util/scheduler.ts";
 import type { StepInterceptor } from "../../src/workflow/execution/executor-host.ts";
-import { PausableScheduler } from "./pausable-scheduler.ts";
 import { type LogLine, recordingLogger } from "./recording-logger.ts";
 
 /** How nodes of a test are opened. */
@@ -60,42 +55,23 @@ export interface TestClusterOptions extends TestNodeOptions {
   readonly logger?: Logger;
   /** Called before each start of a node. */
   readonly onOpening?: (nodeId: string, events: EventHub<RuntimeEvents>) => void;
-  /** A clock with separate housekeeping timers, which are not waited for. @defaultValue all timers are waited for */
-  readonly time?: VirtualScheduler & { readonly housekeeping: Scheduler };
 }
 
 /** With RAFTWORK_STEPS=others no step runs on its leader while another node can run it. */
-const STEPS_ELSEWHERE = process.env["RAFTWORK_STEPS"] === "others";
+export const STEP_PLACEMENT = process.env["RAFTWORK_STEPS"] === "others" ? "others" : "any";
 
-type Opened = Awaited<ReturnType<typeof openNode>>;
-
-interface Lives {
-  readonly disk: MemoryDisk;
-  life: number;
-  opened: Opened | null;
-  /** Aborts the wait for a cluster when the process dies. */
-  dying: AbortController;
-  scheduler: PausableScheduler;
-  housekeeping: PausableScheduler;
-}
-
-export class TestCluster {
+export class TestCluster extends MemoryNodes {
   readonly scheduler: VirtualScheduler;
-  readonly network: MemoryNetwork;
   readonly events: string[] = [];
   /** The nodes' log lines. */
   readonly lines: LogLine[] = [];
   readonly #options: TestClusterOptions;
-  readonly #random: SeededRandom;
-  readonly #housekeeping: Scheduler;
-  readonly #nodes = new Map<string, Lives>();
 
   constructor(options: TestClusterOptions) {
+    const scheduler = new VirtualScheduler();
+    super({ seed: options.seed, scheduler, housekeeping: scheduler });
     this.#options = options;
-    this.#random = new SeededRandom(options.seed);
-    this.scheduler = options.time ?? new VirtualScheduler();
-    this.#housekeeping = options.time?.housekeeping ?? this.scheduler;
-    this.network = new MemoryNetwork({ scheduler: this.#housekeeping, seed: options.seed });
+    this.scheduler = scheduler;
   }
 
   /** Opens all nodes and waits until each knows that all of them vote. */
@@ -111,25 +87,10 @@ export class TestCluster {
 
   /** Opens a node. The caller must advance time while it awaits the result. */
   async start(nodeId: string, options: TestNodeOptions = this.#options): Promise<WorkflowRuntime> {
-    const { network } = this;
-    const node = this.#node(nodeId);
-    const scheduler = new PausableScheduler(this.scheduler);
-    const housekeeping =
-      this.#housekeeping === this.scheduler ? scheduler : new PausableScheduler(this.#housekeeping);
-    node.scheduler = scheduler;
-    node.housekeeping = housekeeping;
-    node.life += 1;
-    const { life } = node;
-    node.dying = new AbortController();
-    const abortSignal = node.dying.signal;
     const { timing, trailingEntries, retention = RETENTION } = this.#options;
     const limits = this.#options.limitsOf?.(nodeId) ?? this.#options.limits;
-    const { frameBytesMax } = checkLimits(limits);
     const { onStep, interceptStep } = this.#options;
     const intercepted = interceptStep?.(nodeId);
-    // Nodes with the same random numbers would split every vote.
-    const random = new SeededRandom(this.#random.below(2 ** 31));
-    const ids = new SeededIds(new SeededRandom(this.#random.below(2 ** 31)));
     const all = options.bootstrapExpect === undefined ? this.#options.nodes : [];
     const listed = options.initialNodes ?? all;
     const events = new EventHub<RuntimeEvents>(EVENT_NAMES, silentLogger);
@@ -137,14 +98,8 @@ export class TestCluster {
     this.#options.onOpening?.(nodeId, events);
     const addressOf = options.addressOf ?? this.#options.addressOf ?? defaultAddressOf;
     const [host = "", port] = addressOf(nodeId).split(":");
-    const opened = await openNode({
-      scheduler,
-      housekeeping,
-      random,
-      ids,
+    return this.open(nodeId, {
       events,
-      backend: await node.disk.open(),
-      nodeId,
       workflows: options.workflows ?? this.#options.workflows ?? [],
       logger: this.#options.logger?.child({ nodeId }) ?? recordingLogger(this.lines, { nodeId }),
       execution: {
@@ -154,7 +109,7 @@ export class TestCluster {
         idleEvictionMs: 60_000,
         maxResidentRuns: 10_000,
         historyLimits: HISTORY_LIMITS,
-        stepPlacement: STEPS_ELSEWHERE ? "others" : "any",
+        stepPlacement: STEP_PLACEMENT,
         interceptStep: (name, fn) => {
           const inner = intercepted?.(name, fn) ?? fn;
           return (step) => {
@@ -169,10 +124,8 @@ export class TestCluster {
       limits,
       trailingEntries,
       callTimeoutMs: 10_000,
-      abortSignal,
       commandLevels: options.commandLevels,
       cluster: {
-        transport: network.transport({ nodeId, settings: { frameBytesMax } }),
         options: {
           listen: { host, port: Number(port) },
           initialNodes: listed.map((id) => ({ nodeId: id, address: addressOf(id) })),
@@ -183,83 +136,38 @@ export class TestCluster {
         candidates: options.candidates,
       },
     });
-    if (node.life !== life || abortSignal.aborted) {
-      opened.core.abandon();
-      throw new Error(`${nodeId} died while it was opened`);
-    }
-    node.opened = opened;
-    return opened.runtime;
-  }
-
-  /** The runtime of a live node. */
-  node(nodeId: string): WorkflowRuntime {
-    return this.#opened(nodeId).runtime;
-  }
-
-  /** The internals of a live node. */
-  core(nodeId: string): NodeCore {
-    return this.#opened(nodeId).core;
-  }
-
-  /** The live nodes. */
-  get living(): string[] {
-    return [...this.#nodes].filter(([, { opened }]) => opened !== null).map(([nodeId]) => nodeId);
-  }
-
-  /** Kills a node's process: unsynced writes are lost, and it sends nothing more. */
-  kill(nodeId: string): void {
-    const node = this.#node(nodeId);
-    this.network.crash(nodeId);
-    node.disk.crash();
-    node.dying.abort(new Error(`${nodeId} died`));
-    node.opened?.core.abandon();
-    node.opened = null;
-    // Nothing of a dead process runs: neither its ticks nor its scheduled callbacks.
-    node.scheduler.stop();
-    node.housekeeping.stop();
   }
 
   /** Pauses a process, as by SIGSTOP: none of its code runs, and incoming messages wait. */
   pause(nodeId: string): void {
     this.network.pause(nodeId);
-    const { scheduler, housekeeping } = this.#node(nodeId);
+    const { scheduler, housekeeping } = this.host(nodeId);
     scheduler.stop();
     housekeeping.stop();
   }
 
   /** Resumes a process. As in Node, due timers run before incoming messages are read. */
   resume(nodeId: string): void {
-    const { scheduler, housekeeping } = this.#node(nodeId);
-    scheduler.endDrain();
-    if (housekeeping !== scheduler) housekeeping.endDrain();
+    const { scheduler, housekeeping } = this.host(nodeId);
+    scheduler.resume();
+    if (housekeeping !== scheduler) housekeeping.resume();
     this.network.resume(nodeId);
   }
 
   /** Replaces the disk of a dead node with an empty one. */
   wipe(nodeId: string): void {
-    this.#nodes.delete(nodeId);
-  }
-
-  /** A node's disk, whose contents outlive the node. */
-  disk(nodeId: string): MemoryDisk {
-    return this.#node(nodeId).disk;
+    this.hosts.delete(nodeId);
   }
 
   /** The cluster id of a live node; "" while it has none. */
   clusterId(nodeId: string): string {
-    return this.#node(nodeId).opened?.core.cluster?.info().clusterId ?? "";
-  }
-
-  /** Ids of the members that vote, as a node knows them. */
-  voters(nodeId: string): string[] {
-    const members = this.#node(nodeId).opened?.core.cluster?.info().members ?? [];
-    return members.filter(({ role }) => role === "voter").map((member) => member.nodeId);
+    return this.host(nodeId).opened?.core.cluster?.info().clusterId ?? "";
   }
 
   /** Ids of the members as a node knows them. */
   members(nodeId: string): string[] {
     return (
-      this.#node(nodeId)
+      this.host(nodeId)
         .opened?.core.group.members()
         .members.map((one) => one.nodeId) ?? []
     );
@@ -324,13 +232,13 @@ export class TestCluster {
 
   /** Forgets a node that has closed by itself, so that it gets no more calls. */
   forget(nodeId: string): void {
-    this.#node(nodeId).opened = null;
+    this.host(nodeId).opened = null;
   }
 
   /** Closes one node cleanly. */
   async stop(nodeId: string): Promise<void> {
-    const { core } = this.#opened(nodeId);
-    this.#node(nodeId).opened = null;
+    const core = this.core(nodeId);
+    this.host(nodeId).opened = null;
     await this.wait(core.close({ drainMs: 0 }));
   }
 
@@ -339,12 +247,6 @@ export class TestCluster {
     await this.wait(
       Promise.all(this.living.map((nodeId) => this.core(nodeId).close({ drainMs: 0 }))),
     );
-  }
-
-  #opened(nodeId: string): Opened {
-    const { opened } = this.#node(nodeId);
-    if (opened === null) throw new Error(`${nodeId} is not open`);
-    return opened;
   }
 
   #listen(nodeId: string, events: EventHub<RuntimeEvents>): void {
@@ -360,25 +262,6 @@ export class TestCluster {
     events.on("fatal", ({ error }) => {
       this.events.push(`${nodeId}: fatal ${error.message}`);
     });
-  }
-
-  #node(nodeId: string): Lives {
-    let node = this.#nodes.get(nodeId);
-    if (node === undefined) {
-      const scheduler = this.#housekeeping;
-      const seed = this.#random.below(2 ** 31);
-      const disk = new MemoryDisk({ name: nodeId, scheduler, seed, faults: { writeDelayMs: 0.2 } });
-      node = {
-        disk,
-        life: 0,
-        opened: null,
-        dying: new AbortController(),
-        scheduler: new PausableScheduler(this.scheduler),
-        housekeeping: new PausableScheduler(scheduler),
-      };
-      this.#nodes.set(nodeId, node);
-    }
-    return node;
   }
 }
 

@@ -2,7 +2,7 @@
 import { createServer, type Http2Server } from "node:http2";
 import { afterEach, expect, test } from "vitest";
 import { openGrpcTransport } from "../../src/transport/grpc-transport.ts";
-import { HoldableTimers } from "../support/pausable-scheduler.ts";
+import { HoldableTimers } from "../support/holdable-timers.ts";
 
 const servers: Http2Server[] = [];
 
@@ -16,7 +16,7 @@ test("a call that the server has started is not reported as undelivered after GO
   // The dial timeout may fire only after the client has answered the GOAWAY with its own.
   const scheduler = new HoldableTimers();
   scheduler.stop();
-  server.on("session", (session) => session.once("goaway", () => scheduler.endDrain()));
+  server.on("session", (session) => session.once("goaway", () => scheduler.resume()));
   let bytes = 0;
   server.on("stream", (stream) => {
     stream.on("error", () => {});

@@ -20,7 +20,7 @@ import type {
 import type { Wire } from "../../src/transport/wire.ts";
 import { type Logger, silentLogger } from "../../src/util/logger.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
-import { HoldableTimers } from "../support/pausable-scheduler.ts";
+import { HoldableTimers } from "../support/holdable-timers.ts";
 import { LONG_TIMEOUTS } from "../support/waiting.ts";
 
 export const CLUSTER = "cluster-1";
@@ -350,7 +350,7 @@ class GrpcNet implements Net {
   async untilBeforeTimeouts({ transport }: TestNode, condition: () => boolean): Promise<void> {
     this.#timers.get(transport)?.stop();
     await this.until(condition);
-    this.#timers.get(transport)?.endDrain();
+    this.#timers.get(transport)?.resume();
   }
 
   changed(): void {

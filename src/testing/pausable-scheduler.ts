@@ -1,5 +1,5 @@
 /** The scheduler of one process among several. While it is paused, as by SIGSTOP, none of its callbacks run. */
-import { type Scheduler, systemScheduler, type TimerHandle } from "../../src/util/scheduler.ts";
+import type { Scheduler, TimerHandle } from "../util/scheduler.ts";
 
 /** One timer; without a callback when it was cancelled. */
 interface Own {
@@ -7,6 +7,7 @@ interface Own {
   inner: TimerHandle | null;
 }
 
+/** Passes timers on to another scheduler. */
 export class PausableScheduler implements Scheduler {
   readonly #inner: Scheduler;
   #held: Own[] | null = null;
@@ -61,7 +62,7 @@ export class PausableScheduler implements Scheduler {
   }
 
   /** Runs the callbacks that became due meanwhile, in order. */
-  endDrain(): void {
+  resume(): void {
     const held = this.#held ?? [];
     this.#held = null;
     for (const own of held) own.callback?.();
@@ -70,20 +71,5 @@ export class PausableScheduler implements Scheduler {
   #run(own: Own): void {
     if (this.#held === null) own.callback?.();
     else this.#held.push(own);
-  }
-}
-
-/** The real clock with timers that a test can hold, so that a short timeout cannot overtake I/O. Immediates always run. */
-export class HoldableTimers extends PausableScheduler {
-  constructor() {
-    super(systemScheduler);
-  }
-
-  override setImmediate(callback: () => void): TimerHandle {
-    return systemScheduler.setImmediate(callback);
-  }
-
-  override clearImmediate(handle: TimerHandle): void {
-    systemScheduler.clearImmediate(handle);
   }
 }

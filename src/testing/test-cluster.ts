@@ -1,0 +1,284 @@
+/**
+ * A cluster for tests: complete nodes with in-memory disks and an in-memory network, on virtual time.
+ *
+ * Invariant: with the same seed and the same calls, everything happens in the same order and with the same ids.
+ */
+import type { StepFn } from "../api/context.ts";
+import type { AnyWorkflow } from "../api/definition.ts";
+import type { EventSource, RuntimeEvents } from "../api/events.ts";
+import type { GraphRegistry } from "../api/graph.ts";
+import type { CommandHandler } from "../api/node-commands.ts";
+import { describeValue, optionsObject } from "../api/options.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import { PAYLOAD_BYTES_MAX } from "../model/limits.ts";
+import { RunClient } from "../runtime/run-client.ts";
+import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts";
+import type { SimulatedCluster } from "./simulated-cluster.ts";
+import { pumpedEvents } from "./test-pump.ts";
+import { graphOf, TEST_OPTIONS, type TestRuntimeOptions } from "./test-runtime.ts";
+
+/** Options of a test cluster. Those of a test runtime apply to every node. */
+export interface TestClusterOptions extends TestRuntimeOptions {
+  /** Number of nodes, 1 to 7. Their ids are `a`, `b`, `c` and so on. @defaultValue 3 */
+  nodes?: number | undefined;
+}
+
+const NODE_IDS = ["a", "b", "c", "d", "e", "f", "g"];
+/** Time does not jump while a disk writes, so a slower one would cost much real time. */
+const WRITE_DELAY_MAX_MS = 60_000;
+
+/**
+ * A cluster for tests. Where a method takes a node, pass its id, `"leader"`, or `"follower"` for one that the seed picks.
+ *
+ * @example
+ * ```ts
+ * await using cluster = await TestCluster.open({ workflows: [processOrder], seed: 7 });
+ * const run = await cluster.startWorkflow(processOrder, order);
+ * await cluster.kill("leader");
+ * await run.waitForCompletion();
+ * ```
+ */
+export class TestCluster extends RunClient implements AsyncDisposable {
+  readonly #cluster: SimulatedCluster;
+  #graph: GraphRegistry | null = null;
+
+  /** @internal */
+  protected constructor(cluster: SimulatedCluster) {
+    // Untyped programs can call the constructor.
+    if ((cluster as Partial<SimulatedCluster> | undefined)?.clock === undefined) {
+      refuse("new TestCluster()", "await TestCluster.open(options)", "a call of the constructor");
+    }
+    super({
+      service: () => cluster.service,
+      registry: cluster.registry,
+      ids: cluster.ids,
+      callTimeoutMs: cluster.callTimeoutMs,
+      payloadBytesMax: PAYLOAD_BYTES_MAX,
+      get nodeId() {
+        return cluster.entry.nodeId;
+      },
+      nodeIds: () => Promise.resolve(cluster.nodeIds),
+    });
+    this.#cluster = cluster;
+  }
+
+  /**
+   * Opens the nodes on empty disks, and waits until they have formed a cluster.
+   *
+   * @throws {InvalidArgumentError} for an unknown option or a value out of range.
+   * @example
+   * ```ts
+   * await using cluster = await TestCluster.open({ nodes: 5, workflows: [processOrder] });
+   * ```
+   */
+  static async open(options?: TestClusterOptions): Promise<TestCluster> {
+    const known = [...TEST_OPTIONS.known, "nodes"];
+    const { nodes = 3, ...others } = optionsObject("TestCluster.open", options, { known });
+    if (!Number.isInteger(nodes) || nodes < 1 || nodes > NODE_IDS.length) {
+      refuse("nodes", `a whole number from 1 to ${NODE_IDS.length}`, describeValue(nodes));
+    }
+    const { SimulatedCluster } = await import("./simulated-cluster.ts");
+    const cluster = new SimulatedCluster(NODE_IDS.slice(0, nodes), others);
+    await cluster.open();
+    return new TestCluster(cluster);
+  }
+
+  /** Ids of all nodes, up or down. */
+  get nodeIds(): readonly string[] {
+    return [...this.#cluster.nodeIds];
+  }
+
+  /** Events of the node that takes the test's calls, and `fatal` of any node. Virtual time passes while `once` is awaited. */
+  get events(): EventSource<RuntimeEvents> {
+    return pumpedEvents(this.#cluster.events, this.#cluster);
+  }
+
+  /** Registers individual graph nodes and starts runs of them. */
+  get graph(): GraphRegistry {
+    this.#graph ??= graphOf(this, (name) => this.#cluster.registry.newest(name)?.version ?? 0);
+    return this.#graph;
+  }
+
+  /** Virtual time in whole ms since 1970. */
+  now(): number {
+    return Math.floor(this.#cluster.clock.wallMs);
+  }
+
+  /** Advances virtual time, and runs everything that is due meanwhile. */
+  sleep(duration: Duration): Promise<void> {
+    return this.#cluster.pump.sleep(parseTimeLeft(duration, "sleep: duration"));
+  }
+
+  /** Replaces the function of all steps with this name on all nodes, from their next attempt on. Returns a function that removes the mock. */
+  mockStep(name: string, fn: StepFn<unknown>): () => void {
+    return this.#cluster.steps.mock(name, fn);
+  }
+
+  /** Returns how often a step's function or its mock was called, across all nodes, runs, attempts and restarts. */
+  executions(stepName: string): number {
+    return this.#cluster.steps.executions(stepName);
+  }
+
+  /** Waits for a leader that can reach a majority, and returns its id. @throws {TestStalledError} if there is none within a minute. */
+  async leader(): Promise<string> {
+    const cluster = this.#cluster;
+    for (;;) {
+      const { leader } = cluster;
+      if (leader !== undefined) return leader;
+      await cluster.until(() => cluster.leader !== undefined);
+    }
+  }
+
+  /**
+   * Kills a node like `kill -9`, and returns its id. Its unsynced writes may be lost. With an id, the node is dead before the call returns,
+   * so a step can kill its own node.
+   *
+   * @example
+   * ```ts
+   * await using cluster = await TestCluster.open();
+   * const killed = await cluster.kill("leader");
+   * await cluster.restart(killed);
+   * ```
+   */
+  kill(node: string): Promise<string> {
+    return this.#withNode("kill", node, (nodeId) => this.#cluster.kill(nodeId));
+  }
+
+  /**
+   * Restarts one node, or all nodes, on the same disks. Nodes that are up are killed first. `workflows` replaces the workflows of the
+   * restarted nodes; `downtime` is the virtual time until they are back.
+   */
+  restart(options?: RestartOptions): Promise<void>;
+  restart(node: string, options?: RestartOptions): Promise<void>;
+  async restart(first?: string | RestartOptions, second?: RestartOptions): Promise<void> {
+    const cluster = this.#cluster;
+    const isOne = typeof first === "string";
+    const { workflows, downtime = 0 } = optionsObject("restart", isOne ? second : first, {
+      known: ["workflows", "downtime"],
+    });
+    const downtimeMs = parseDuration(downtime, "restart.downtime");
+    const nodeIds = isOne ? [await this.#withNode("restart", first, () => {})] : cluster.nodeIds;
+    for (const nodeId of nodeIds) cluster.kill(nodeId);
+    if (downtimeMs > 0) await cluster.pump.sleep(downtimeMs);
+    await cluster.startAll(nodeIds, workflows);
+  }
+
+  /**
+   * Splits the network: nodes reach only those of their own group. Nodes that are not listed form one more group. Replaces an earlier
+   * partition.
+   *
+   * @example
+   * ```ts
+   * await using cluster = await TestCluster.open();
+   * await cluster.partition(["leader"]);
+   * await cluster.heal();
+   * ```
+   */
+  async partition(...groups: readonly (readonly string[])[]): Promise<void> {
+    const rest = new Set(this.#cluster.nodeIds);
+    const sides: string[][] = [];
+    if (groups.length === 0 || !groups.every((group) => Array.isArray(group))) {
+      refuse(
+        "partition",
+        "one or more arrays of nodes",
+        describeValue(groups.find((group) => !Array.isArray(group))),
+      );
+    }
+    for (const group of groups) {
+      const side: string[] = [];
+      for (const node of group) {
+        const nodeId = await this.#withNode("partition", node, (id) => side.push(id), rest);
+        if (!rest.delete(nodeId)) refuse("partition", "each node at most once", `${nodeId} twice`);
+      }
+      sides.push(side);
+    }
+    this.#cluster.partition([...sides, [...rest]].filter((side) => side.length > 0));
+  }
+
+  /** Ends all partitions and disk faults. Nodes that are down stay down. */
+  async heal(): Promise<void> {
+    this.#cluster.heal();
+  }
+
+  /** Makes each write to a node's disk take `delay`, at most a minute, until `heal`. Returns the node's id. */
+  async slowDisk(node: string, delay: Duration): Promise<string> {
+    const writeDelayMs = parseDuration(delay, "slowDisk: delay");
+    if (writeDelayMs > WRITE_DELAY_MAX_MS) {
+      refuse("slowDisk: delay", `at most ${WRITE_DELAY_MAX_MS} ms`, `${writeDelayMs} ms`);
+    }
+    const { nodes } = this.#cluster;
+    return this.#withNode("slowDisk", node, (id) => nodes.disk(id).setFaults({ writeDelayMs }));
+  }
+
+  /** Makes each write to a node's disk fail, until `heal`. The node stops at its next write, and stays down until `restart`. Returns its id. */
+  failDisk(node: string): Promise<string> {
+    const { nodes } = this.#cluster;
+    return this.#withNode("failDisk", node, (id) => nodes.disk(id).setFaults({ failSyncRatio: 1 }));
+  }
+
+  /** Registers a workflow on all nodes. It stays registered across restarts. @throws {WorkflowAlreadyRegisteredError} */
+  registerWorkflow<W extends AnyWorkflow>(definition: W): W {
+    const { nodes, members, entry } = this.#cluster;
+    // The entry node goes first: if it refuses the definition, no node has changed.
+    for (const nodeId of new Set([entry.nodeId, ...nodes.living])) {
+      nodes.node(nodeId).registerWorkflow(definition);
+    }
+    for (const member of members.values()) member.workflows = [...member.workflows, definition];
+    return definition;
+  }
+
+  /** Registers the handler of a broadcast command on all nodes. It stays registered across restarts. */
+  registerCommandHandler<Params = unknown>(
+    command: string,
+    handler: CommandHandler<Params>,
+  ): () => void {
+    const removers = Array.from(this.#cluster.members.values(), ({ commands }) =>
+      commands.add(command, handler as CommandHandler),
+    );
+    return () => {
+      for (const remove of removers) remove();
+    };
+  }
+
+  /** Stops all nodes. Running steps are aborted. Idempotent. */
+  async close(): Promise<void> {
+    this.#cluster.close();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close();
+  }
+
+  /** Calls `act` with the id of a node, at once if `node` is an id. A follower is picked from `among`, if that has one. */
+  async #withNode(
+    call: string,
+    node: string,
+    act: (nodeId: string) => unknown,
+    among?: ReadonlySet<string>,
+  ): Promise<string> {
+    const cluster = this.#cluster;
+    let nodeId: string | undefined = node;
+    if (node === "leader" || node === "follower") nodeId = cluster.leader ?? (await this.leader());
+    if (node === "follower") {
+      const followers = cluster.reachable.filter((id) => id !== nodeId && among?.has(id) !== false);
+      nodeId = followers[cluster.random.below(Math.max(1, followers.length))];
+      if (nodeId === undefined) refuse(`${call}: node`, "a follower that is up", "none");
+    }
+    if (!cluster.nodeIds.includes(nodeId)) {
+      const expected = `"leader", "follower" or one of ${cluster.nodeIds.join(", ")}`;
+      refuse(`${call}: node`, expected, describeValue(node));
+    }
+    act(nodeId);
+    return nodeId;
+  }
+}
+
+/** Options of {@link TestCluster.restart}. */
+export interface RestartOptions {
+  workflows?: readonly AnyWorkflow[] | undefined;
+  downtime?: Duration | undefined;
+}
+
+function refuse(field: string, expected: string, found: string): never {
+  throw new InvalidArgumentError({ field, expected, found });
+}
