@@ -125,6 +125,12 @@ const dataDir = mkdtempSync(join(tmpdir(), "raftwork-replay-"));
 type Results = Map<string, ReplayResult>;
 const found = {} as Record<"node" | "stopped", Record<"before" | "after", Results>>;
 let stepCallsOfNode = 0;
+let lengthsBefore: number[] = [];
+
+async function historyLengths(runtime: WorkflowRuntime): Promise<number[]> {
+  const runs = await Promise.all(CASES.map(({ name }) => runtime.getRun(name).describe()));
+  return runs.map(({ historyLength }) => historyLength);
+}
 
 async function results(side: "before" | "after", flags: SourceFlags): Promise<Results> {
   const registry = new Registry();
@@ -156,6 +162,7 @@ beforeAll(async () => {
   // Seven cases sleep; "busy" has three timers, and its child and the delayed run have one each.
   await vi.waitFor(async () => expect(await timers()).toBe(12), EVENTUALLY);
   stepCallsOfNode = stepCalls;
+  lengthsBefore = await historyLengths(runtime);
   const { url } = await serve(runtime, { port: 0 });
   found.node = {
     before: await results("before", { url }),
@@ -184,6 +191,7 @@ test.each(["node", "stopped"] as const)("unchanged code is the same for every ru
   );
 });
 
-test("no step runs", () => {
-  expect(stepCalls).toBe(stepCallsOfNode);
+test("no step runs, and no history changes", async () => {
+  await using runtime = await WorkflowRuntime.open({ dataDir, logLevel: "silent" });
+  expect([stepCalls, await historyLengths(runtime)]).toEqual([stepCallsOfNode, lengthsBefore]);
 });
