@@ -10,7 +10,7 @@ import { TestCluster } from "raftwork/testing";
 
 for (const seed of [1, 2]) {
   await test(`a customer is charged once (seed ${seed})`, async () => {
-    await using cluster = await TestCluster.open({ nodes: 5, seed });
+    await using cluster = await TestCluster.open({ seed });
     const charges = new Map<string, number>();
     const charge = (key: string, cents: number): unknown => charges.set(key, cents);
     const pay = cluster.registerWorkflow(
@@ -26,6 +26,7 @@ for (const seed of [1, 2]) {
 
     const run = await cluster.startWorkflow(pay, 4200);
     await cluster.sleep("1h");
+    await cluster.restart();
     await cluster.partition(["leader"]);
     await run.waitForCompletion();
 
