@@ -268,6 +268,7 @@ function checkReply(reply: Reply, hasConsistencyFlag: boolean): Reply {
   if (response.ok && (response.status === 204 || /json|x-raftwork|octet-stream/.test(type)))
     return reply;
   if (problem === null) {
+    if (!response.bodyUsed) void response.body?.cancel().catch(() => {});
     const exitCode = isGatewayError(response.status) ? EXIT.unreached : EXIT.refused;
     throw new CommandError(foreignReply(reply, ": use that address with --url"), exitCode);
   }

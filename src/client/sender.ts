@@ -74,6 +74,7 @@ const ATTEMPT_MS_MAX = 15_000;
 const PAUSE_MS_MIN = 20;
 const PAUSE_MS_MAX = 1000;
 const OLDER = "older version";
+const TIMEOUT = new Error("timed out");
 const TIMED_OUT: Attempt = { reply: null, failure: "timed out", isLost: true };
 
 /** Errors of a connection attempt. */
@@ -121,9 +122,8 @@ export class Sender {
         const limitMs = attemptMs ?? waitMs + Math.min(shareMs, ATTEMPT_MS_MAX);
         const { reply, failure, isLost } = await this.#attempt(url, request, { limitMs, waitMs });
         const isRepeatable = !isChange || requestId !== undefined;
-        // A node that does not let the caller in cannot report what an earlier attempt did.
-        const isDenied = isUnknown && [401, 403].includes(reply?.response.status ?? 0);
-        if (reply !== null && !isDenied && (failure === null || !isRepeatable)) {
+        const isFinal = failure === null && reply !== null && !(isUnknown && isTurnedAway(reply));
+        if (reply !== null && (isFinal || !isRepeatable)) {
           return { type: "reply", reply };
         }
         failures.set(url.href.replace(/\/$/, ""), failure ?? `status ${reply?.response.status}`);
@@ -177,11 +177,7 @@ export class Sender {
       try {
         const response = await fetch(url, { ...init, redirect: "manual" });
         const text = request.isStreamed === true && response.ok ? "" : await response.text();
-        const isProblem = response.headers
-          .get("content-type")
-          ?.startsWith("application/problem+json");
-        const problem = isProblem === true ? (JSON.parse(text) as ProblemAnswer) : null;
-        return attemptOf({ url, response, text, problem });
+        return attemptOf({ url, response, text, problem: problemIn(response, text) });
       } catch (error) {
         return networkFailure(error);
       }
@@ -197,7 +193,6 @@ export class Sender {
     if (this.#isClosed) throw new RuntimeClosedError();
     const { scheduler } = this.#options;
     const controller = new AbortController();
-    const timeout = new Error("timed out");
     const bounds = { timeoutMs: limitMs === Infinity ? undefined : limitMs, abortSignal };
     try {
       return await callWithin<Attempt>(bounds, {
@@ -205,12 +200,12 @@ export class Sender {
         calls: this.#calls,
         start: (call) => {
           work(controller.signal).then(call.resolve.bind(call), call.reject.bind(call));
-          return { timedOut: () => timeout, ended: () => {} };
+          return { timedOut: () => TIMEOUT, ended: () => {} };
         },
       });
     } catch (error) {
       controller.abort();
-      if (error === timeout) return TIMED_OUT;
+      if (error === TIMEOUT) return TIMED_OUT;
       throw error;
     }
   }
@@ -220,13 +215,24 @@ function failed(type: "unreached" | "unknown", failures: ReadonlyMap<string, str
   return { type, failures: Array.from(failures, ([url, failure]) => `${url} (${failure})`) };
 }
 
+/** A gateway may send problems of its own, which have no code of ours. */
+function problemIn({ headers }: Response, text: string): ProblemAnswer | null {
+  const isProblem = headers.get("content-type")?.startsWith("application/problem+json") === true;
+  return isProblem && text.includes('"code":"ERR_') ? (JSON.parse(text) as ProblemAnswer) : null;
+}
+
 function attemptOf(reply: Reply): Attempt {
   const { problem, response } = reply;
   if (isOlderNode(reply)) return { reply, failure: OLDER, isLost: false };
   const { status } = response;
-  const isLost = problem === null ? status > 500 : UNDECIDED.includes(problem.code);
-  const isTemporary = [429, 502, 503].includes(status) || (status === 504 && isLost);
+  const isLost = problem === null ? status >= 500 : UNDECIDED.includes(problem.code);
+  const isTemporary = isLost || status === 429 || status === 503;
   return { reply, failure: isTemporary ? (problem?.code ?? `status ${status}`) : null, isLost };
+}
+
+/** True if a request did not get as far as its call, so the reply says nothing about an earlier attempt. */
+function isTurnedAway({ response, problem }: Reply): boolean {
+  return problem === null ? !response.ok : problem.status === 401 || problem.status === 403;
 }
 
 /** Describes an error of `fetch`, and says whether a server may have received the request. */
