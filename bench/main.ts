@@ -11,6 +11,7 @@ import { runHistory } from "./history.ts";
 import { runL1 } from "./l1.ts";
 import { measureLeaders } from "./leaders.ts";
 import { measureListing } from "./listing.ts";
+import { measureLoading } from "./loading.ts";
 import { withNode } from "./node.ts";
 import { measureOpening } from "./opening.ts";
 import { measurePage } from "./page.ts";
@@ -30,6 +31,7 @@ Benchmarks (default: --workload L1 --nodes 1):
   --runs 100000                               listing that many runs
   --queued 100000                             that many runs in a queue
   --opening 10000                             opening a node with that many runs
+  --loading 21                                loading raftwork and raftwork/client, that many times
   --page 50                                   opening a run of that many MiB in the dashboard
   --backup 1000                               backing up and restoring that many MB
   --counts [--nodes 3]                        bytes allocated and functions called, a step and a run
@@ -59,6 +61,7 @@ const { values, positionals } = parseArgs({
     runs: { type: "string" },
     queued: { type: "string" },
     opening: { type: "string" },
+    loading: { type: "string" },
     page: { type: "string" },
     backup: { type: "string" },
     counts: { type: "boolean" },
@@ -130,6 +133,7 @@ const SIZED = [
   { option: "runs", min: 1000, measure: measureListing },
   { option: "queued", min: 2, measure: measureQueued },
   { option: "opening", min: 1, measure: measureOpening },
+  { option: "loading", min: 1, measure: measureLoading },
   { option: "page", min: 1, measure: measurePage },
   { option: "backup", min: 1, measure: measureBackup },
 ] as const;

@@ -49,3 +49,40 @@ test("agents use the SDK's types, and load none of its code", async () => {
   const own = await packagesWith("index.js");
   expect(await packagesWith("ai.js")).toEqual(own);
 });
+
+test("a client loads no package, and protobufjs only to read a history", async () => {
+  const use = (call: string): string => `async ({ connect }) => {
+    const fetch = async (_url, { headers }) =>
+      new Response(headers.get("accept") === "application/json" ? '{"workflowId":"w"}' : "raftwork history 1", {
+        headers: { "content-type": headers.get("accept"), "x-is-last": "true" },
+      });
+    const run = await connect({ urls: "http://a.test", fetch }).startWorkflow("greet", { to: "Ada" });
+    await ${call};
+  }`;
+  expect(await packagesWith("client.js", use('run.signal("go")'))).toEqual([]);
+  const loaded = await packagesWith("client.js", use("run.history().next()"));
+  expect(loaded).toContain("protobufjs");
+  expect(loaded.filter((name) => /level|grpc/.test(name))).toEqual([]);
+});
+
+test("a client loads a fifth of the code of a node at most, and shares its error classes", async () => {
+  const code = `
+    import { statSync } from "node:fs";
+    import { createRequire } from "node:module";
+    const require = createRequire(import.meta.url);
+    const bytes = () => Object.keys(require.cache).reduce((sum, path) => sum + statSync(path).size, 0);
+    const client = await import("raftwork/client");
+    const clientBytes = bytes();
+    const node = require("raftwork");
+    const share = clientBytes / bytes();
+    const all = { ...node, ...require("raftwork/server") };
+    const errors = Object.keys(client).filter((name) => name.endsWith("Error"));
+    const others = errors.filter((name) => client[name] !== all[name]);
+    console.log(JSON.stringify({ share, errors: errors.length, others }));`;
+  const args = ["--input-type=module", "--eval", code];
+  const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: new URL("..", lib) });
+  const { share, errors, others } = JSON.parse(stdout);
+  expect(share).toBeLessThan(0.2);
+  expect(errors).toBeGreaterThan(60);
+  expect(others).toEqual([]);
+});

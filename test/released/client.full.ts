@@ -1,0 +1,50 @@
+// Goal: a client says what to do about a node of 39a055e, and commands still work with one. Method: that release's `raftwork start`.
+import { writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { connect } from "raftwork/client";
+import { expect, onTestFinished, test } from "vitest";
+import { ApiClient } from "../../src/cli/api-client.ts";
+import { freePorts, StartedNodes } from "../processes/started-node.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
+import { buildRelease, scratchDirectory } from "./releases.ts";
+
+test("a client refuses a released node with advice, and a command falls back to what it knows", async () => {
+  const release = await buildRelease("39a055e");
+  const module = join(await scratchDirectory(), "workflows.mjs");
+  await writeFile(
+    module,
+    `import { defineWorkflow } from "${pathToFileURL(join(release, "lib/index.js")).href}";
+    export const wait = defineWorkflow({ name: "wait", version: 1 }, async (ctx) => ctx.sleep("1d"));`,
+  );
+  const [port = 0, serverPort] = await freePorts(2);
+  const nodes = await StartedNodes.open();
+  onTestFinished(() => nodes.close());
+  const environment = {
+    RAFTWORK_SERVER_PORT: `${serverPort}`,
+    RAFTWORK_LISTEN_HOST: "127.0.0.1",
+    RAFTWORK_LOG_LEVEL: "silent",
+  };
+  void nodes.start("amber", port, environment, { command: join(release, "lib/cli.js"), module });
+  const url = `http://127.0.0.1:${serverPort}`;
+  await expect.poll(async () => (await fetch(`${url}/ready`)).status, EVENTUALLY).toBe(200);
+
+  await using client = connect({ urls: url, callTimeout: "2m" });
+  const calls = [
+    () => client.startWorkflow("wait"),
+    () => client.getRun("w").terminate(),
+    () => client.getRun("w").waitForCompletion(),
+    () => client.resolvePromise("rwp_1"),
+    () => client.listRuns(),
+  ];
+  for (const call of calls) {
+    await expect(call()).rejects.toThrow(
+      `an older one at ${url}: upgrade it, or remove it from urls`,
+    );
+  }
+
+  const command = await ApiClient.open({ url });
+  await command.request("/runs", { body: { workflow: "wait", workflowId: "w" } });
+  await command.request("/runs/w/terminate", { body: {} });
+  expect(await command.request("/runs")).toMatchObject({ runs: [{ status: "terminated" }] });
+});
