@@ -127,7 +127,7 @@ test("a run timeout of 0 overrides that of the definition", async () => {
   const timeoutOf = async (runTimeout: 0 | undefined): Promise<unknown> => {
     const run = await client.startWorkflow(limited, undefined, { runTimeout });
     const [start] = parseRecording(await recordHistory(run.history()));
-    return (start?.command as RunStart).runTimeoutMs ?? 0;
+    return (start?.command as RunStart | undefined)?.runTimeoutMs ?? 0;
   };
   expect([await timeoutOf(0), await timeoutOf(undefined)]).toEqual([0, 3_600_000]);
 });
@@ -196,7 +196,7 @@ test.each<{ name: string; call: (one: WorkflowClient) => Promise<unknown> }>([
       error instanceof Error && [
         error instanceof raftwork.RaftworkError && error.constructor,
         error.message,
-        { ...error },
+        Object.fromEntries(Object.entries(error)),
         matchesError(error, CardDeclined),
         partsOf(error.cause),
       ];

@@ -115,7 +115,7 @@ test.each([
 ] as const)("a change is retried for callTimeout, then fails with $error: $text", async (row) => {
   const { run, settled, scheduler } = scripted(row.answers);
   const error = await errorOf(settled(run.cancel()));
-  expect(error).toBeInstanceOf(client[row.error]);
+  expect(error).toBeInstanceOf(Reflect.get(client, row.error));
   expect(error.message).toContain(row.text);
   expect(scheduler.now()).toBeGreaterThanOrEqual(9000);
   expect(scheduler.now()).toBeLessThanOrEqual(10_000);

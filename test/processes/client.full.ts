@@ -37,7 +37,7 @@ test("a minute of leader kills fails no call and doubles none", async () => {
   await Promise.all(NODE_IDS.map(start));
 
   const requests = { all: 0, ids: new Set<string | null>() };
-  let isKilling = true;
+  const over = new AbortController();
   async function call(caller: number): Promise<number> {
     // Each client begins at another node, and is replaced for each run, so that the leader always has some.
     const open = (first: number) =>
@@ -51,7 +51,7 @@ test("a minute of leader kills fails no call and doubles none", async () => {
         },
       });
     for (let runs = 0; ; runs += 1) {
-      if (!isKilling) return runs;
+      if (over.signal.aborted) return runs;
       await using client = open(caller + runs);
       const options = {
         workflowId: `tally-${caller}`,
@@ -83,7 +83,7 @@ test("a minute of leader kills fails no call and doubles none", async () => {
   async function kill(): Promise<number> {
     const until = performance.now() + KILLING_MS;
     let kills = 0;
-    for (; isKilling && (performance.now() < until || kills < KILLS_MIN); kills += 1) {
+    for (; !over.signal.aborted && (performance.now() < until || kills < KILLS_MIN); kills += 1) {
       await delay(LOAD_MS);
       const nodeId = await leader();
       await nodes.kill(nodeId);
@@ -92,9 +92,7 @@ test("a minute of leader kills fails no call and doubles none", async () => {
     return kills;
   }
 
-  const stop = (): void => {
-    isKilling = false;
-  };
+  const stop = (): void => over.abort();
   const callers = Promise.all(Array.from({ length: 8 }, (_, caller) => call(caller)));
   const [kills, counts] = await Promise.all([kill().finally(stop), callers.finally(stop)]);
   const runs = counts.reduce((sum, count) => sum + count);
