@@ -62,7 +62,7 @@ export async function bundle(root) {
           {
             name: chunk,
             minShareCount: 2,
-            test: /src\/(?!(config|server|cli|client|testing|transport)\/|storage\/memory-disk)/,
+            test: /src\/(?!(config|server|cli|client|testing)\/|transport\/(?!wire\.ts)|storage\/memory-disk)/,
           },
         ],
       },
