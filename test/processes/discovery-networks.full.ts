@@ -11,6 +11,8 @@ import { HANG_MS } from "../support/waiting.ts";
 import { built, type Installed, StartedNodes } from "./started-node.ts";
 
 const NODES = ["amber", "birch", "cedar"];
+/** What each version logs while it has no cluster. */
+const WAITING = { released: "waits for its cluster", current: "waiting to join or bootstrap" };
 
 /** Null on a machine that cannot make network namespaces. */
 let network: TestNetwork | null;
@@ -72,7 +74,7 @@ test.each([
   if (network === null) return;
   const versions = { released: await released(), current: built };
   const early = [start(order[0], versions[first]), start(order[1], versions[first])];
-  await nodes.says("birch", "waiting to join or bootstrap");
+  await nodes.says("birch", WAITING[first]);
   const voters = await Promise.all([...early, start(order[2], versions[last])]);
   expect(voters).toEqual(NODES.map(() => NODES.join()));
 });
@@ -93,7 +95,7 @@ test("a member whose interface gets another address is reached there", async () 
 test("a node that gets another address while it waits for its cluster is found there", async () => {
   if (network === null) return;
   const waiting = start(2);
-  await nodes.says("cedar", "waiting to join or bootstrap");
+  await nodes.says("cedar", WAITING.current);
   renumber(2);
   const voters = await Promise.all([start(0), start(1), waiting]);
   expect(voters).toEqual(NODES.map(() => NODES.join()));
