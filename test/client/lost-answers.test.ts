@@ -8,7 +8,6 @@ import { RemoteService } from "../../src/client/remote-service.ts";
 import { scheduleRunId } from "../../src/schedules/schedule.ts";
 import { ROUTES } from "../../src/server/routes.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
-import type { TestTime } from "../support/test-time.ts";
 
 const open = defineWorkflow(
   {
@@ -64,7 +63,7 @@ async function http(method: string, path: string, body: object = {}): Promise<un
   const url = new URL(`http://balancer.test/api/v1${path}`);
   const headers = { "content-type": "application/json", "idempotency-key": "key" };
   const send = (): Promise<Response> => lossy(url, { method, headers, body: JSON.stringify(body) });
-  const response = await (client.inside.cluster.scheduler as TestTime).during(send().catch(send));
+  const response = await client.inside.cluster.pump.during(send().catch(send));
   return [response.status, await response.text()];
 }
 
@@ -381,7 +380,7 @@ const CHANGES: readonly Case[] = [
     routes: [START, "GET /cluster", ...UPDATE],
     call: () => {
       let calls = 0;
-      const { cluster } = client.inside;
+      const cluster = client.inside.cluster.nodes;
       for (const nodeId of cluster.living) {
         cluster.node(nodeId).registerCommandHandler("count", () => void (calls += 1));
       }

@@ -9,6 +9,7 @@ import {
 } from "raftwork";
 import { TestRuntime } from "raftwork/testing";
 import { describe, expect, test } from "vitest";
+import { historyEvent } from "../../src/api/history-view.ts";
 import { RunHandle } from "../../src/api/run-handle.ts";
 import type { EventsAnswer, WorkflowService } from "../../src/api/service.ts";
 import type { RunEvent } from "../../src/model/history-event.ts";
@@ -192,9 +193,9 @@ describe("history", () => {
   });
 
   /** The handle of a run whose events `read` gives. */
-  function handleOver(read: (from: number) => EventsAnswer): RunHandle {
+  function handleOver(read: (from: number) => Omit<EventsAnswer, "view">): RunHandle {
     const service: Pick<WorkflowService, "events"> = {
-      events: (_target, { from }) => Promise.resolve(read(from)),
+      events: (_target, { from }) => Promise.resolve({ ...read(from), view: historyEvent }),
     };
     const again = (): Promise<null> => Promise.resolve(null);
     const definition = (): undefined => undefined;
