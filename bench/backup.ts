@@ -18,8 +18,8 @@ const COMMAND = fileURLToPath(new URL("../lib/cli.js", import.meta.url));
 const PACKAGE = new URL("../lib/index.js", import.meta.url).href;
 const STEPS = 10;
 const VALUE_BYTES = 20_000;
-/** Makes a process print its peak resident size, in KiB. */
-const PRINT_PEAK = `data:text/javascript,process.on("exit",()=>console.log(process.resourceUsage().maxRSS))`;
+/** Makes a process print its use of resources. */
+const PRINT_USAGE = `data:text/javascript,process.on("exit",()=>console.log(JSON.stringify(process.resourceUsage())))`;
 
 const fill = defineWorkflow({ name: "fill", version: 1 }, async (ctx) => {
   for (let step = 0; step < STEPS; step += 1) {
@@ -29,7 +29,12 @@ const fill = defineWorkflow({ name: "fill", version: 1 }, async (ctx) => {
 
 async function fillNode(dataDir: string, runs: number, keyFile?: string): Promise<void> {
   const encryption = keyFile === undefined ? undefined : { keyFile };
-  await using runtime = await WorkflowRuntime.open({ dataDir, encryption, workflows: [fill] });
+  await using runtime = await WorkflowRuntime.open({
+    dataDir,
+    encryption,
+    workflows: [fill],
+    logLevel: "error",
+  });
   let started = 0;
   const worker = async (): Promise<void> => {
     while (started < runs) {
@@ -41,12 +46,16 @@ async function fillNode(dataDir: string, runs: number, keyFile?: string): Promis
   await Promise.all(Array.from({ length: 32 }, worker));
 }
 
-async function timed(args: readonly string[]): Promise<{ seconds: number; peakMB: number }> {
+async function timed(
+  args: readonly string[],
+): Promise<Record<"seconds" | "cpu" | "peakMB", number>> {
   const startedAt = performance.now();
-  const all = ["--import", PRINT_PEAK, COMMAND, ...args];
+  const all = ["--import", PRINT_USAGE, COMMAND, ...args];
   const { stdout } = await promisify(execFile)(process.execPath, all);
-  const peakMB = (Number(stdout.trim().split("\n").at(-1)) * 1024) / 1e6;
-  return { seconds: (performance.now() - startedAt) / 1000, peakMB };
+  const seconds = (performance.now() - startedAt) / 1000;
+  const usage = JSON.parse(stdout.trim().split("\n").at(-1) ?? "") as NodeJS.ResourceUsage;
+  const cpu = (usage.userCPUTime + usage.systemCPUTime) / 1e6;
+  return { seconds, cpu, peakMB: (usage.maxRSS * 1024) / 1e6 };
 }
 
 function statusMB(pid: number | undefined, field: string): number {
@@ -96,16 +105,22 @@ export async function measureBackup(megabytes: number): Promise<Figure[]> {
       ...keyFlags,
     ]);
     const encryption = keyFile === undefined ? undefined : { keyFile };
-    await using restored = await WorkflowRuntime.open({ dataDir: at("new"), encryption });
+    await using restored = await WorkflowRuntime.open({
+      dataDir: at("new"),
+      encryption,
+      logLevel: "error",
+    });
     const found = await restored.countRuns({ status: "completed" });
     if (found !== runs) throw new Error(`Expected ${runs} restored runs, found ${found}`);
     const figures = [
       ["file_size", (await stat(at("b.rwb"))).size / 1e6, "MB"],
       ["backup_rate", megabytes / backup.seconds, "MB/s"],
+      ["backup_command_cpu", backup.cpu, "s"],
       ["backup_command_memory", backup.peakMB, "MB"],
       ["backup_node_memory", memory.own, "MB"],
       ["backup_node_with_mapped_files", memory.resident, "MB"],
       ["restore_rate", megabytes / restore.seconds, "MB/s"],
+      ["restore_cpu", restore.cpu, "s"],
       ["restore_memory", restore.peakMB, "MB"],
     ] as const;
     return figures.map(([metric, value, unit]) => {
