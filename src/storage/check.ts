@@ -1,5 +1,5 @@
 /**
- * Checks a stopped data directory: everything that a node checks when it opens, and then every row and log entry.
+ * Checks a stopped data directory: its files, as a node does when it opens, and then every row and log entry.
  *
  * Invariant: no row or entry is written. LevelDB may reorganize its files, after they have passed their check.
  */
