@@ -15,6 +15,7 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import type { ClusterAnswer, RunsAnswer } from "../../src/server/answers.ts";
 import { temporaryDirectory } from "../storage/support.ts";
 import { filesWith, keyFileOf } from "../support/encrypted-files.ts";
+import { IS_FULL } from "../support/suite.ts";
 import { EVENTUALLY } from "../support/waiting.ts";
 import { built, freePorts, StartedNodes } from "./started-node.ts";
 
@@ -191,7 +192,9 @@ async function stallingProxy(port: number): Promise<{ url: string; resume(): voi
   return { url: urlOf((server.address() as AddressInfo).port), resume: () => resume() };
 }
 
-test.each(["plain", "encrypted"])("SIGKILL leaves nothing half done (%s)", async (mode) => {
+const MODES = IS_FULL ? ["plain", "encrypted"] : ["encrypted"];
+
+test.each(MODES)("SIGKILL leaves nothing half done (%s)", async (mode) => {
   const [root, nodes, backups] = [temporaryDirectory(), await openNodes(), temporaryDirectory()];
   const keyFile = mode === "plain" ? undefined : join(root, "keys");
   if (keyFile !== undefined) writeFileSync(keyFile, keyFileOf("k1"));
@@ -213,11 +216,9 @@ test.each(["plain", "encrypted"])("SIGKILL leaves nothing half done (%s)", async
   const [killed, killedEnd] = await halfBackup("killed");
   killed.kill("SIGKILL");
   await killedEnd;
-  if (keyFile === undefined) {
-    const [stopped, stoppedEnd] = await halfBackup("stopped");
-    stopped.kill("SIGTERM");
-    expect(await stoppedEnd).toEqual(ended(1, "Interrupted."));
-  }
+  const [stopped, stoppedEnd] = await halfBackup("stopped");
+  stopped.kill("SIGTERM");
+  expect(await stoppedEnd).toEqual(ended(1, "Interrupted."));
   const file = join(backups, "whole");
   const whole = await raftwork(["backup", file, "--url", urlOf(port)]);
   expect(whole).toEqual(ended(0, keyFile === undefined ? "MiB\n" : "encrypted with key k1"));
@@ -251,7 +252,6 @@ test.each(["plain", "encrypted"])("SIGKILL leaves nothing half done (%s)", async
   }
   if (keyFile !== undefined) {
     expect(await raftwork(["check", dataDir])).toEqual(ended(0, "Encryption keys in use: k1."));
-    return;
   }
   const [table = ""] = filesWith(dataDir, "history/big");
   writeFileSync(join(dataDir, table), readFileSync(join(dataDir, table)).fill(0, 500, 600));
