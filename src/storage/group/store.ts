@@ -332,8 +332,7 @@ export class GroupStore implements LogStorage {
   /** Trims through `index` regardless of the trailing limits, except entries that are unsaved or held. Called by NodeStore, between flushes. */
   trimThrough(index: number): void {
     const through = Math.min(index, this.#record.appliedIndex, this.#heldIndex ?? index);
-    this.#index.trimThrough(through);
-    this.#positions.trimThrough(through);
+    this.#dropThrough(through);
   }
 
   /** Trims, in chunks, entries that the state *on disk* covers. The journal removes a file once all its entries are trimmed. */
@@ -343,8 +342,13 @@ export class GroupStore implements LogStorage {
       limits: this.#limits,
       heldIndex: this.#heldIndex,
     });
-    this.#index.trimThrough(through);
-    this.#positions.trimThrough(through);
+    this.#dropThrough(through);
+  }
+
+  #dropThrough(index: number): void {
+    this.#index.trimThrough(index);
+    this.#positions.trimThrough(index);
+    this.#cache.trimThrough(index);
   }
 
   #put(

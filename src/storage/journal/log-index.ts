@@ -235,10 +235,15 @@ export class EntryCache {
     }
   }
 
-  #shrink(): void {
-    while (this.#bytes > this.#bytesMax) {
+  /** Drops the entries up to and including `index`. */
+  trimThrough(index: number): void {
+    this.#shrink(index);
+  }
+
+  #shrink(through = 0): void {
+    for (;;) {
       const first = this.#entries[this.#head];
-      if (first === undefined) break;
+      if (first === undefined || (first.index > through && this.#bytes <= this.#bytesMax)) break;
       this.#entries[this.#head] = undefined;
       this.#head += 1;
       this.#bytes -= entryBytes(first);

@@ -103,3 +103,14 @@ test.each(some(seeds(10), 1))(
     expect(cache.get(log.length)).toBeUndefined();
   },
 );
+
+test("EntryCache drops the entries that the log has trimmed", () => {
+  const cache = new EntryCache(1024 * 1024);
+  for (const index of [1, 2, 3]) cache.append(entry(index, 1, "x"));
+  cache.trimThrough(2);
+  expect([1, 2, 3].map((index) => cache.get(index)?.index)).toEqual([undefined, undefined, 3]);
+  expect(cache.bytes).toBe(entryBytes(entry(3, 1, "x")));
+  cache.trimThrough(3);
+  cache.append(entry(4, 1, "x"));
+  expect([cache.get(4)?.index, cache.bytes]).toEqual([4, entryBytes(entry(4, 1, "x"))]);
+});
