@@ -2,11 +2,11 @@
 // virtual time.
 import { afterEach, describe, expect, test } from "vitest";
 import { JoinRefusedError } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -18,7 +18,7 @@ function movedTo(port: number, moved: string): (nodeId: string) => string {
 }
 
 /** Whether a node hears another one. */
-function hears(at: TestCluster, nodeId: string, other: string): boolean {
+function hears(at: NodeCluster, nodeId: string, other: string): boolean {
   const members = at.core(nodeId).cluster?.info().members ?? [];
   return members.some((member) => member.nodeId === other && member.isConnected);
 }
@@ -31,7 +31,7 @@ test.each(
 )(
   "a node that moved while its leader could not be reached is found again (SEED=%d)",
   async (seed) => {
-    cluster = await TestCluster.open({ nodes: NODES, seed });
+    cluster = await NodeCluster.open({ nodes: NODES, seed });
     const at = cluster;
     const leader = await at.waitForLeader();
     const [moved = ""] = NODES.filter((id) => id !== leader);
@@ -49,7 +49,7 @@ test.each(
 test.each(some([1, 2, 3], 1))(
   "a node that moved is found although its clock was set back (SEED=%d)",
   async (seed) => {
-    cluster = await TestCluster.open({ nodes: NODES, seed });
+    cluster = await NodeCluster.open({ nodes: NODES, seed });
     const at = cluster;
     const leader = await at.waitForLeader();
     const [moved = ""] = NODES.filter((id) => id !== leader);
@@ -62,7 +62,7 @@ test.each(some([1, 2, 3], 1))(
 
 describe.each(some([1, 2, 3], 1))("a clock that was set back (SEED=%d)", (seed) => {
   test("does not keep a node that lost its disk from rejoining", async () => {
-    cluster = await TestCluster.open({ nodes: NODES, seed });
+    cluster = await NodeCluster.open({ nodes: NODES, seed });
     const at = cluster;
     const leader = await at.waitForLeader();
     const [lost = ""] = NODES.filter((id) => id !== leader);
@@ -75,7 +75,7 @@ describe.each(some([1, 2, 3], 1))("a clock that was set back (SEED=%d)", (seed) 
   });
 
   test("does not keep a removed node from rejoining with an empty directory; its old directory is refused", async () => {
-    cluster = await TestCluster.open({ nodes: NODES, seed });
+    cluster = await NodeCluster.open({ nodes: NODES, seed });
     const at = cluster;
     const leader = await at.waitForLeader();
     const [gone = ""] = NODES.filter((id) => id !== leader);

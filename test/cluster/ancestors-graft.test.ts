@@ -13,13 +13,13 @@ import { ServedNode } from "../../src/server/served-node.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
-import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";
+import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 import { IS_SLOW } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -27,7 +27,7 @@ afterEach(async () => {
 });
 
 /** Starts all nodes at once, in random order, and waits until each knows that all of them vote. */
-async function startAll(at: TestCluster, dice: SeededRandom): Promise<void> {
+async function startAll(at: NodeCluster, dice: SeededRandom): Promise<void> {
   const order = NODES.toSorted(() => dice.next() - 0.5);
   await at.wait(Promise.all(order.map((nodeId) => at.start(nodeId))));
   await at.until(() => NODES.every((nodeId) => at.voters(nodeId).length === NODES.length));
@@ -36,10 +36,10 @@ async function startAll(at: TestCluster, dice: SeededRandom): Promise<void> {
 
 async function started(
   seed: number,
-  options: Partial<TestClusterOptions>,
-): Promise<[TestCluster, SeededRandom]> {
+  options: Partial<NodeClusterOptions>,
+): Promise<[NodeCluster, SeededRandom]> {
   const dice = new SeededRandom(seed);
-  cluster = new TestCluster({ nodes: NODES, seed, ...options });
+  cluster = new NodeCluster({ nodes: NODES, seed, ...options });
   await startAll(cluster, dice);
   return [cluster, dice];
 }

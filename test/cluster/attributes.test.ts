@@ -3,14 +3,14 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
 
 const V010 = { known: 1, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
 const parcel = defineWorkflow({ name: "parcel", version: 1 }, async (ctx) => {
   await ctx.setAttributes({ stage: "packed", customer: null });
 });
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -21,7 +21,7 @@ describe.each(seeds(1))("attributes with a member of version 0.1.0 (SEED=%d)", (
   test("initial attributes are visible but not searchable, and changes wait for the upgrade", async () => {
     const workflows = [parcel];
     const nodes = ["n1", "n2"];
-    const at = await TestCluster.open({ nodes, seed, workflows, commandLevels: V010 });
+    const at = await NodeCluster.open({ nodes, seed, workflows, commandLevels: V010 });
     cluster = at;
     await at.stop("n1");
     await at.wait(at.start("n1", { workflows }));

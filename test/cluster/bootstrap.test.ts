@@ -5,10 +5,10 @@ import { BootstrapVote, VOTE_MS } from "../../src/cluster/bootstrap.ts";
 import { KnownCandidates } from "../../src/cluster/discovery/discoveries.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest, some } from "../support/suite.ts";
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -21,7 +21,7 @@ function addressOf(nodeId: string): string {
 
 /** Starts a node that discovers the others one at a time. */
 function begin(
-  at: TestCluster,
+  at: NodeCluster,
   nodeId: string,
   others: readonly string[],
   pauseMs: () => number,
@@ -49,7 +49,7 @@ test.each(
   ),
 )("three nodes that discover each other in any order form one cluster (SEED=%d)", async (seed) => {
   const nodes = ["n1", "n2", "n3"];
-  const at = new TestCluster({ nodes, seed });
+  const at = new NodeCluster({ nodes, seed });
   cluster = at;
   const dice = new SeededRandom(seed);
   at.network.setFaults({ lossRate: dice.next() * 0.1, delayMaxMs: dice.next() * 20 });
@@ -75,7 +75,7 @@ test.each(
 });
 
 slowTest("two of three expected nodes do not bootstrap until the third arrives", async () => {
-  const at = new TestCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });
+  const at = new NodeCluster({ nodes: ["n1", "n2", "n3"], seed: 5 });
   cluster = at;
   for (const id of ["n1", "n2"]) begin(at, id, ["n1", "n2", "n3"], () => 10);
   await at.advance(60_000);

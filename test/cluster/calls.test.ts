@@ -9,11 +9,11 @@ import {
   WorkflowTerminatedError,
 } from "../../src/errors/index.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 const gather = defineWorkflow({ name: "gather", version: 1 }, async (ctx, count: number) => {
   const seen: number[] = [];
@@ -28,9 +28,9 @@ afterEach(async () => {
 
 async function open(
   seed: number,
-  options: Partial<ConstructorParameters<typeof TestCluster>[0]> = {},
-): Promise<{ at: TestCluster; leader: string; followers: string[] }> {
-  cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [gather], ...options });
+  options: Partial<ConstructorParameters<typeof NodeCluster>[0]> = {},
+): Promise<{ at: NodeCluster; leader: string; followers: string[] }> {
+  cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [gather], ...options });
   const at = cluster;
   const leader = await at.waitForLeader();
   await at.until(() => NODES.every((id) => at.core(id).group.leaderReplicaId !== 0));

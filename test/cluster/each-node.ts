@@ -3,7 +3,7 @@
  * are compared across nodes, not only the results in the log.
  */
 import type { AnyWorkflow } from "../../src/api/definition.ts";
-import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";
+import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 
 export const NODES: readonly string[] = ["n1", "n2", "n3"];
 
@@ -30,12 +30,12 @@ export class Seen {
 }
 
 /** How the nodes of such a cluster are made. */
-export interface EachNodeOptions extends Omit<TestClusterOptions, "nodes" | "workflows"> {
+export interface EachNodeOptions extends Omit<NodeClusterOptions, "nodes" | "workflows"> {
   readonly nodes?: readonly string[];
   readonly workflowsOf: (nodeId: string) => readonly AnyWorkflow[];
 }
 
-export class EachNodeCluster extends TestCluster {
+export class EachNodeCluster extends NodeCluster {
   readonly #workflowsOf: (nodeId: string) => readonly AnyWorkflow[];
 
   private constructor({ workflowsOf, nodes = NODES, ...options }: EachNodeOptions) {

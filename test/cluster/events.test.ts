@@ -5,7 +5,7 @@ import { defineWorkflow } from "../../src/api/definition.ts";
 import type { RuntimeEvents } from "../../src/api/events.ts";
 import { OWN_COMMAND_LEVELS } from "../../src/model/command-levels.ts";
 import { EVENT_NAMES } from "../../src/runtime/node-events.ts";
-import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";
+import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 import { testSeed } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
@@ -20,15 +20,15 @@ const order = defineWorkflow({ name: "order", version: 1 }, async (ctx) => {
   return ctx.step("ship", () => "shipped");
 });
 
-let at: TestCluster;
+let at: NodeCluster;
 let seen: { on: string; name: string; event: Record<string, unknown> }[] = [];
 
 afterEach(() => at.close());
 
 /** Opens three nodes, each with its id as a label, and makes n1 the leader. */
-async function open(options: Partial<TestClusterOptions> = {}): Promise<void> {
+async function open(options: Partial<NodeClusterOptions> = {}): Promise<void> {
   seen = [];
-  at = new TestCluster({
+  at = new NodeCluster({
     nodes: NODES,
     seed: testSeed(),
     workflows: [order],

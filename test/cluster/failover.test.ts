@@ -4,7 +4,7 @@ import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { Failover } from "../../src/cluster/failover.ts";
 import { VirtualScheduler } from "../../src/testing/virtual-scheduler.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3", "n4", "n5"];
@@ -12,7 +12,7 @@ const KILLS = 5;
 /** One redial, two round trips, and three disk writes. */
 const REPLACED_WITHIN_MS = 50;
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -24,14 +24,14 @@ const signalled = defineWorkflow({ name: "signalled", version: 1 }, async (ctx) 
 );
 
 /** The other voters, in the order in which they campaign. */
-function othersThan(at: TestCluster, leader: string): string[] {
+function othersThan(at: NodeCluster, leader: string): string[] {
   const { cluster: admin } = at.core(leader);
   const voters = admin?.configuration()?.voters ?? [];
   return voters.map((id) => admin?.nodeIdOf(id) ?? "").filter((id) => id !== leader);
 }
 
 test.each(seeds(1, 20))("the first live voter leads in the next term (SEED=%d)", async (seed) => {
-  cluster = await TestCluster.open({ nodes: NODES, seed });
+  cluster = await NodeCluster.open({ nodes: NODES, seed });
   const at = cluster;
   for (let kill = 0; kill < KILLS; kill += 1) {
     const leader = await at.waitForLeader();
@@ -52,7 +52,7 @@ test.each(seeds(1, 20))("the first live voter leads in the next term (SEED=%d)",
 test.each(seeds(1, 20))(
   "if the first voter is missing entries, the next one leads (SEED=%d)",
   async (seed) => {
-    cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [signalled] });
+    cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [signalled] });
     const at = cluster;
     const leader = await at.waitForLeader();
     await at.converge();

@@ -2,7 +2,7 @@
 // steps. Method: whole nodes on virtual time; every message takes 200 ms, from the first one on.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
@@ -17,7 +17,7 @@ interface Start {
   readonly atMs: number;
 }
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -30,11 +30,11 @@ const work = defineWorkflow({ name: "work", version: 1 }, async (ctx, steps: num
   return made;
 });
 
-async function openFarApart(seed: number, starts: Start[] = []): Promise<TestCluster> {
+async function openFarApart(seed: number, starts: Start[] = []): Promise<NodeCluster> {
   const onStep = (nodeId: string): void => {
     starts.push({ nodeId, atMs: at.scheduler.now() });
   };
-  const at = new TestCluster({ nodes: NODES, seed, workflows: [work], onStep });
+  const at = new NodeCluster({ nodes: NODES, seed, workflows: [work], onStep });
   cluster = at;
   at.network.setFaults({ delayMinMs: WAY_MS, delayMaxMs: WAY_MS + 10 });
   await at.wait(Promise.all(NODES.map((nodeId) => at.start(nodeId))));

@@ -10,7 +10,7 @@ import {
   FIELD_LEVELS,
   FIRST_COMMAND_LEVEL,
 } from "../../src/model/command-levels.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 const OLD: CommandLevels = {
   known: FIRST_COMMAND_LEVEL,
@@ -22,7 +22,7 @@ const fails = defineWorkflow({ name: "fails", version: 1 }, async () => {
   throw new RangeError("no comma");
 });
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 afterEach(async () => {
   await cluster?.close();
   cluster = null;
@@ -31,7 +31,7 @@ afterEach(async () => {
 test("a fork is refused on every node while one of them is of version 0.1.0", async () => {
   const options = { workflows: [fails] };
   const nodes = ["n1", "n2", "n3"];
-  const at = await TestCluster.open({ nodes, seed: 1, ...options, commandLevels: OLD });
+  const at = await NodeCluster.open({ nodes, seed: 1, ...options, commandLevels: OLD });
   cluster = at;
   const run = await at.wait(at.node("n1").startWorkflow(fails, undefined, { workflowId: "a" }));
   await expect(at.wait(run.waitForCompletion())).rejects.toThrow("no comma");
@@ -58,9 +58,9 @@ const LEVEL_2: CommandLevels = {
 };
 const REFUSED = { code: "ERR_UPGRADE_IN_PROGRESS" };
 
-type Workflows = NonNullable<Parameters<TestCluster["start"]>[1]>["workflows"];
+type Workflows = NonNullable<Parameters<NodeCluster["start"]>[1]>["workflows"];
 
-async function upgrade(at: TestCluster, nodeId: string, workflows: Workflows): Promise<void> {
+async function upgrade(at: NodeCluster, nodeId: string, workflows: Workflows): Promise<void> {
   await at.stop(nodeId);
   await at.wait(at.start(nodeId, { workflows }));
   const { group } = at.core(nodeId);
@@ -73,9 +73,9 @@ async function upgrade(at: TestCluster, nodeId: string, workflows: Workflows): P
 }
 
 /** n1 and n2 are of this version, n3 is of level 2. */
-async function halfUpgraded(workflows: Workflows, leader: string): Promise<TestCluster> {
+async function halfUpgraded(workflows: Workflows, leader: string): Promise<NodeCluster> {
   const nodes = ["n1", "n2", "n3"];
-  const at = await TestCluster.open({ nodes, seed: 1, workflows, commandLevels: LEVEL_2 });
+  const at = await NodeCluster.open({ nodes, seed: 1, workflows, commandLevels: LEVEL_2 });
   cluster = at;
   for (const nodeId of ["n1", "n2"]) await upgrade(at, nodeId, workflows);
   await at.leadBy(leader);
@@ -108,7 +108,7 @@ test.each([
 );
 
 /** Fields of the start of a run, as the history has it. */
-async function startFieldsOf(at: TestCluster, runNumber: number): Promise<string[]> {
+async function startFieldsOf(at: NodeCluster, runNumber: number): Promise<string[]> {
   const events = at.node("n1").getRun("a", { runNumber }).history()[Symbol.asyncIterator]();
   const first = await at.wait(events.next());
   const start = first.done === true ? undefined : originalOf(first.value)?.command;

@@ -2,10 +2,10 @@
 // time; they are started, killed and restarted at seeded random times, over a network that loses and delays.
 import { afterEach, describe, expect, test } from "vitest";
 import { SeededRandom } from "../../src/util/random.ts";
-import { TestCluster, type TestNodeOptions } from "../support/cluster.ts";
+import { NodeCluster, type TestNodeOptions } from "../support/cluster.ts";
 import { IS_SLOW, some } from "../support/suite.ts";
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -16,13 +16,13 @@ function names(count: number): string[] {
   return Array.from({ length: count }, (_, at) => `n${at + 1}`);
 }
 
-function world(seed: number, nodes: readonly string[]): TestCluster {
-  cluster = new TestCluster({ nodes, seed });
+function world(seed: number, nodes: readonly string[]): NodeCluster {
+  cluster = new NodeCluster({ nodes, seed });
   return cluster;
 }
 
 /** Starts a node that may be killed while it opens. */
-function begin(at: TestCluster, nodeId: string, options?: TestNodeOptions): void {
+function begin(at: NodeCluster, nodeId: string, options?: TestNodeOptions): void {
   const starting = options === undefined ? at.start(nodeId) : at.start(nodeId, options);
   starting.catch((error: unknown) => {
     // Those that died on the way are started again by whoever killed them.
@@ -30,7 +30,7 @@ function begin(at: TestCluster, nodeId: string, options?: TestNodeOptions): void
   });
 }
 
-async function untilAllVote(at: TestCluster, nodes: readonly string[]): Promise<void> {
+async function untilAllVote(at: NodeCluster, nodes: readonly string[]): Promise<void> {
   const wanted = nodes.toSorted().join();
   await at.until(
     () => nodes.every((id) => at.voters(id).toSorted().join() === wanted && knows(at, id, nodes)),
@@ -39,13 +39,13 @@ async function untilAllVote(at: TestCluster, nodes: readonly string[]): Promise<
   expect(new Set(nodes.map((id) => at.clusterId(id))).size).toBe(1);
 }
 
-function knows(at: TestCluster, id: string, nodes: readonly string[]): boolean {
+function knows(at: NodeCluster, id: string, nodes: readonly string[]): boolean {
   const conf = at.core(id).cluster?.info().members ?? [];
   return conf.length === nodes.length;
 }
 
 /** Replica ids that the configuration of a node has, voters and others. */
-function configured(at: TestCluster, id: string): string {
+function configured(at: NodeCluster, id: string): string {
   const state = at.core(id).cluster?.configuration();
   return [...(state?.voters ?? []), ...(state?.learners ?? [])].join();
 }

@@ -7,7 +7,7 @@ import { defineQueue } from "../../src/api/queue.ts";
 import { COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
 import { RETENTION } from "../../src/model/limits.ts";
 import type { WorkflowRuntime } from "../../src/runtime/workflow-runtime.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { BACKUP_TIME, hold } from "../support/hold.ts";
 import { seeds } from "./seeds.ts";
 
@@ -18,7 +18,7 @@ const JOINING = { initialNodes: [], join: ["n1"] };
 /** Calls of step functions, as `workflow id#attempt`. */
 let calls: string[] = [];
 let isBeforeBackup = true;
-let cluster: TestCluster;
+let cluster: NodeCluster;
 
 function work({ workflowId }: { workflowId: string }): (step: { attempt: number }) => void {
   return ({ attempt }) => {
@@ -87,7 +87,7 @@ async function restored(
   before: (runtime: WorkflowRuntime) => Promise<unknown> = async () => {},
 ): Promise<void> {
   isBeforeBackup = true;
-  cluster = await TestCluster.open({
+  cluster = await NodeCluster.open({
     nodes: ["n1"],
     seed,
     workflows,

@@ -11,7 +11,7 @@ import { RunSlot } from "../../src/workflow/dispatch/run-slot.ts";
 import { StepRun } from "../../src/workflow/dispatch/step-run.ts";
 import { StepTask } from "../../src/workflow/dispatch/step-task.ts";
 import { RunExecutor } from "../../src/workflow/execution/executor.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { IS_FULL, testSeed } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
@@ -41,7 +41,7 @@ const KINDS = {
 type Rest = ReadonlyMap<string, number>;
 
 /** Waits for a moment of rest and counts. */
-async function atRest(cluster: TestCluster): Promise<Rest> {
+async function atRest(cluster: NodeCluster): Promise<Rest> {
   // Longer than any pause of the transport, any deadline of a call, and until runs that wait have left memory.
   await cluster.advance(90_000);
   await cluster.converge();
@@ -66,7 +66,7 @@ test(
       }
       return "done";
     });
-    const cluster = await TestCluster.open({
+    const cluster = await NodeCluster.open({
       nodes: NODES,
       seed: SEED,
       workflows: [sleeps, works],

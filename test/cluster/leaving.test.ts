@@ -9,12 +9,12 @@ import {
   NoQuorumError,
   RuntimeClosedError,
 } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -32,20 +32,20 @@ const counts = defineWorkflow({ name: "counts", version: 1 }, async (ctx, to: nu
 
 async function open(
   seed: number,
-  options: Partial<ConstructorParameters<typeof TestCluster>[0]> = {},
-): Promise<TestCluster> {
-  cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [counts], ...options });
+  options: Partial<ConstructorParameters<typeof NodeCluster>[0]> = {},
+): Promise<NodeCluster> {
+  cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [counts], ...options });
   await cluster.waitForLeader();
   return cluster;
 }
 
-async function followerOf(at: TestCluster): Promise<string> {
+async function followerOf(at: NodeCluster): Promise<string> {
   const leader = await at.waitForLeader();
   return at.living.find((id) => id !== leader) ?? "";
 }
 
 /** Waits until the configuration of all live nodes has the given number of voters. */
-async function untilConfigured(at: TestCluster, voters: number): Promise<void> {
+async function untilConfigured(at: NodeCluster, voters: number): Promise<void> {
   await at.until(() =>
     at.living.every((id) => at.core(id).cluster?.configuration()?.voters.length === voters),
   );

@@ -10,7 +10,7 @@ import {
   type CommandLevels,
   FIELD_LEVELS,
 } from "../../src/model/command-levels.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
@@ -28,7 +28,7 @@ const listens = defineWorkflow({ name: "listens", version: 1 }, async (ctx): Pro
   return ctx.waitForSignal("go");
 });
 const OPTIONS = { workflows: [listens], execution: { idleEvictionMs: 2000 } } as const;
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -36,14 +36,14 @@ afterEach(async () => {
 });
 
 /** A cluster of nodes of the old version that are upgraded one by one, but for the last. */
-async function halfUpgraded(seed: number): Promise<TestCluster> {
-  const at = await TestCluster.open({ nodes: NODES, seed, ...OPTIONS, commandLevels: OLD });
+async function halfUpgraded(seed: number): Promise<NodeCluster> {
+  const at = await NodeCluster.open({ nodes: NODES, seed, ...OPTIONS, commandLevels: OLD });
   cluster = at;
   for (const id of ["n1", "n2"]) await upgrade(at, id);
   return at;
 }
 
-async function upgrade(at: TestCluster, nodeId: string): Promise<void> {
+async function upgrade(at: NodeCluster, nodeId: string): Promise<void> {
   await at.stop(nodeId);
   await at.wait(at.start(nodeId, { ...OPTIONS, commandLevels: NEW }));
   await at.until(() => levelsAt(at, nodeId).get(nodeId) === NEXT);
@@ -51,7 +51,7 @@ async function upgrade(at: TestCluster, nodeId: string): Promise<void> {
 }
 
 /** Runs in the memory of a node of the new version that has just come back. */
-async function residentAfterRestart(at: TestCluster, nodeId: string): Promise<number> {
+async function residentAfterRestart(at: NodeCluster, nodeId: string): Promise<number> {
   await at.stop(nodeId);
   await at.wait(at.start(nodeId, { ...OPTIONS, commandLevels: NEW }));
   await at.converge();
@@ -59,7 +59,7 @@ async function residentAfterRestart(at: TestCluster, nodeId: string): Promise<nu
 }
 
 /** The levels of the members, as a node knows them. */
-function levelsAt(at: TestCluster, nodeId: string): Map<string, number> {
+function levelsAt(at: NodeCluster, nodeId: string): Map<string, number> {
   const { members } = at.core(nodeId).group.members();
   return new Map(members.map((one) => [one.nodeId, one.commandLevel]));
 }
@@ -79,7 +79,7 @@ describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
 
   test("with a member of version 0.1.0 runs continue, and are paused once it is upgraded", async () => {
     const first = { known: 1, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
-    const at = await TestCluster.open({ nodes: NODES, seed, ...OPTIONS, commandLevels: first });
+    const at = await NodeCluster.open({ nodes: NODES, seed, ...OPTIONS, commandLevels: first });
     cluster = at;
     for (const id of ["n1", "n2"]) {
       await at.stop(id);
@@ -100,7 +100,7 @@ describe.each(seeds(1))("command levels (SEED=%d)", (seed) => {
   });
 
   test("a leader reports that it does not support a call from a newer node", async () => {
-    const at = await TestCluster.open({ nodes: NODES, seed });
+    const at = await NodeCluster.open({ nodes: NODES, seed });
     cluster = at;
     // Number 99, without content.
     const newer = Uint8Array.of((794 % 128) + 128, Math.floor(794 / 128), 0);

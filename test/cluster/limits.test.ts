@@ -3,13 +3,13 @@
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { PayloadTooLargeError } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 
 const MEBIBYTE = 1024 * 1024;
 const NODES = ["n1", "n2", "n3"];
 const LARGE = { payloadBytesMax: 16 * MEBIBYTE, frameBytesMax: 17 * MEBIBYTE };
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 const length = defineWorkflow({ name: "length", version: 1 }, async (ctx, text: string) =>
   ctx.step("count", () => text.length),
@@ -20,8 +20,8 @@ afterEach(async () => {
   cluster = null;
 });
 
-async function open(large: string): Promise<TestCluster> {
-  cluster = await TestCluster.open({
+async function open(large: string): Promise<NodeCluster> {
+  cluster = await NodeCluster.open({
     nodes: NODES,
     seed: 1,
     workflows: [length],

@@ -11,7 +11,7 @@ import { Health } from "../../src/server/health.ts";
 import { ServedNode } from "../../src/server/served-node.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { quorumText } from "../../src/view/cluster.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 const nothing = defineWorkflow({ name: "nothing", version: 1 }, async () => {});
 const NODES = ["n1", "n2", "n3"];
@@ -21,31 +21,31 @@ const DETECTED_MS = 13_000;
 const TIMING = { tickMs: 60, electionTicksMax: 32 };
 
 /** A cluster that n1 leads. */
-async function open(nodes = NODES): Promise<TestCluster> {
-  const cluster = await TestCluster.open({ nodes, seed: 5, timing: TIMING, workflows: [nothing] });
+async function open(nodes = NODES): Promise<NodeCluster> {
+  const cluster = await NodeCluster.open({ nodes, seed: 5, timing: TIMING, workflows: [nothing] });
   onTestFinished(() => cluster.close());
   await cluster.leadBy("n1");
   await cluster.converge();
   return cluster;
 }
 
-function linksAt(cluster: TestCluster, nodeId: string): string[] {
+function linksAt(cluster: NodeCluster, nodeId: string): string[] {
   const { brokenLinks } = cluster.node(nodeId).cluster.info();
   return brokenLinks.map(({ from, to }) => `${from}>${to}`);
 }
 
-function textAt(cluster: TestCluster, nodeId: string): string {
+function textAt(cluster: NodeCluster, nodeId: string): string {
   return quorumText(cluster.node(nodeId).cluster.info());
 }
 
-function logged(cluster: TestCluster, nodeId: string, text: string): unknown[] {
+function logged(cluster: NodeCluster, nodeId: string, text: string): unknown[] {
   return cluster.lines
     .filter(({ fields, message }) => fields["nodeId"] === nodeId && message.includes(text))
     .map(({ level, fields: { from, to, address } }) => ({ level, from, to, address }));
 }
 
 /** Returns a readiness probe of a node. Health uses the system's clock, which follows the cluster's here. */
-async function probeOf(cluster: TestCluster, nodeId: string): Promise<() => Promise<HealthAnswer>> {
+async function probeOf(cluster: NodeCluster, nodeId: string): Promise<() => Promise<HealthAnswer>> {
   vi.useFakeTimers({ toFake: ["Date", "setTimeout", "clearTimeout"] });
   const follow = (): void => {
     if (!vi.isFakeTimers()) return;

@@ -6,11 +6,11 @@ import {
   MemberNotFoundError,
   RuntimeClosedError,
 } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -19,15 +19,15 @@ afterEach(async () => {
 
 async function open(
   seed: number,
-  options: Partial<ConstructorParameters<typeof TestCluster>[0]> = {},
-): Promise<TestCluster> {
-  cluster = await TestCluster.open({ nodes: NODES, seed, ...options });
+  options: Partial<ConstructorParameters<typeof NodeCluster>[0]> = {},
+): Promise<NodeCluster> {
+  cluster = await NodeCluster.open({ nodes: NODES, seed, ...options });
   await cluster.waitForLeader();
   return cluster;
 }
 
 /** Waits until the configuration of all live nodes has the given number of voters and no learner. */
-async function untilConfigured(at: TestCluster, voters: number): Promise<void> {
+async function untilConfigured(at: NodeCluster, voters: number): Promise<void> {
   await at.until(() =>
     at.living.every((id) => {
       const conf = at.core(id).cluster?.configuration();

@@ -1,9 +1,9 @@
 /** Goal: an unreachable member is logged once, with the reason. Method: whole nodes on virtual time. */
 import { expect, test } from "vitest";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 test("each node logs once why a long-absent member is unreachable, and logs nothing for a restart", async () => {
-  const at = await TestCluster.open({ nodes: ["n1", "n2", "n3"], seed: 1 });
+  const at = await NodeCluster.open({ nodes: ["n1", "n2", "n3"], seed: 1 });
   try {
     const leader = await at.waitForLeader();
     const [away = ""] = ["n1", "n2", "n3"].filter((id) => id !== leader);

@@ -2,11 +2,11 @@
 import { expect, test } from "vitest";
 import type { ClusterStats } from "../../src/api/cluster.ts";
 import { ownVersion } from "../../src/util/own-version.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 test("nodes report their version and progress; a dead node reports nothing", async () => {
   const nodes = ["amber", "birch", "cedar"];
-  const cluster = await TestCluster.open({ nodes, seed: 3 });
+  const cluster = await NodeCluster.open({ nodes, seed: 3 });
   await cluster.converge();
   const { queries: asks } = cluster.core("amber").group.calls;
   const ask = (): Promise<readonly unknown[]> =>
@@ -21,7 +21,7 @@ test("nodes report their version and progress; a dead node reports nothing", asy
 
 test("cluster.stats() reports each node's lag, and waits at most a second", async () => {
   const nodes = ["amber", "birch", "cedar"];
-  const cluster = await TestCluster.open({ nodes, seed: 4 });
+  const cluster = await NodeCluster.open({ nodes, seed: 4 });
   await cluster.converge();
   const ask = (): Promise<ClusterStats> => cluster.wait(cluster.node("birch").cluster.stats());
   const { members, leaderNodeId } = await ask();

@@ -5,7 +5,7 @@
 import { afterEach, expect, test } from "vitest";
 import { defineQueue, defineWorkflow } from "../../src/index.ts";
 import { COMMAND_LEVEL, COMMAND_LEVELS, FIELD_LEVELS } from "../../src/model/command-levels.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 const plain = defineWorkflow({ name: "plain", version: 1 }, async () => "done");
 const queued = defineWorkflow(
@@ -15,7 +15,7 @@ const queued = defineWorkflow(
 const OPTIONS = { workflows: [plain, queued] };
 const OLD = { known: 1, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS };
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -24,7 +24,7 @@ afterEach(async () => {
 
 test("starts with a queue and changes to a queue are refused until the last member is upgraded", async () => {
   const nodes = ["n1", "n2", "n3"];
-  const at = await TestCluster.open({ nodes, seed: 1, ...OPTIONS, commandLevels: OLD });
+  const at = await NodeCluster.open({ nodes, seed: 1, ...OPTIONS, commandLevels: OLD });
   cluster = at;
   const upgrade = async (nodeId: string): Promise<void> => {
     await at.stop(nodeId);

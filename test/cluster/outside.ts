@@ -5,7 +5,7 @@
 import type { WorkflowDefinition } from "../../src/api/definition.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import type { TestCluster } from "../support/cluster.ts";
+import type { NodeCluster } from "../support/cluster.ts";
 
 /** One call of a step's function. */
 export interface StepStart {
@@ -111,7 +111,7 @@ export function defineWalk(
 
 /** The histories of runs as a node has them, as text. */
 export async function historiesOf(
-  cluster: TestCluster,
+  cluster: NodeCluster,
   nodeId: string,
   runs: readonly string[],
 ): Promise<string[]> {

@@ -8,19 +8,19 @@ import {
   UNKNOWN_NODES_MAX,
 } from "../../src/cluster/gossip.ts";
 import { HELLO_ANSWER_CODEC, HELLO_CODEC, METHODS } from "../../src/cluster/messages.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
   cluster = null;
 });
 
-async function open(seed: number): Promise<TestCluster> {
-  cluster = await TestCluster.open({ nodes: NODES, seed });
+async function open(seed: number): Promise<NodeCluster> {
+  cluster = await NodeCluster.open({ nodes: NODES, seed });
   await cluster.waitForLeader();
   return cluster;
 }
@@ -35,7 +35,7 @@ function selfMoved(nodeId: string): (other: string) => string {
 }
 
 /** Where a node thinks that another one is. */
-function addressAt(at: TestCluster, nodeId: string, of: string): string | undefined {
+function addressAt(at: NodeCluster, nodeId: string, of: string): string | undefined {
   const { members } = at.node(nodeId).cluster.info();
   return members.find((one) => one.nodeId === of)?.address;
 }
@@ -51,12 +51,12 @@ function renamed(nodeId: string): (bytes: Uint8Array) => Uint8Array {
 }
 
 /** What is in the file PEERS of a node. */
-function peersOf(at: TestCluster, nodeId: string): { nodeId: string; address: string }[] {
+function peersOf(at: NodeCluster, nodeId: string): { nodeId: string; address: string }[] {
   const text = new TextDecoder().decode(at.disk(nodeId).peers);
   return text === "" ? [] : (JSON.parse(text) as { nodes: [] }).nodes;
 }
 
-async function allLed(at: TestCluster): Promise<void> {
+async function allLed(at: NodeCluster): Promise<void> {
   await at.until(() =>
     at.living.every((id) => at.core(id).cluster?.info().leaderNodeId === at.leader),
   );
@@ -64,7 +64,7 @@ async function allLed(at: TestCluster): Promise<void> {
 
 /** An outsider claims to be a node. */
 async function says(
-  at: TestCluster,
+  at: NodeCluster,
   said: { readonly nodeId: string; readonly address: string; readonly saidAt?: number },
 ): Promise<readonly string[]> {
   const stranger = at.network.transport({ nodeId: said.nodeId });
@@ -264,7 +264,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
     ["the last moment that there is", () => ADVERTISED_AT_MAX],
     [
       "as late as it is believed",
-      (at: TestCluster) => at.scheduler.wallMs() + ADVERTISED_AHEAD_MAX_MS,
+      (at: NodeCluster) => at.scheduler.wallMs() + ADVERTISED_AHEAD_MAX_MS,
     ],
   ])(
     "an address that an unknown node advertises for a member, at %s, is overridden",
@@ -295,7 +295,7 @@ describe.each(seeds(1))("nodes that move (SEED=%d)", (seed) => {
 });
 
 test("a node with join never bootstraps a cluster, and logs that it is waiting", async () => {
-  cluster = new TestCluster({ nodes: ["n1", "n2"], seed: 1 });
+  cluster = new NodeCluster({ nodes: ["n1", "n2"], seed: 1 });
   const at = cluster;
   const waiting = at.start("n1", { join: ["n9"] });
   const other = at.start("n2");
@@ -317,7 +317,7 @@ test("a node with join never bootstraps a cluster, and logs that it is waiting",
 
 test("together with join, the peer list defines which nodes the policy admits", async () => {
   const options = { policy: "restricted", initialNodes: ["n1", "n2"] } as const;
-  cluster = new TestCluster({ nodes: ["n1", "n2"], seed: 2 });
+  cluster = new NodeCluster({ nodes: ["n1", "n2"], seed: 2 });
   const at = cluster;
   const late = at.start("n2", { ...options, join: ["n1"] });
   await at.wait(at.start("n1", { initialNodes: ["n1"] }));
@@ -372,7 +372,7 @@ function place(
 }
 
 test("a node that joined, moved before it received anything and knows no peer contacts its join addresses", async () => {
-  cluster = await TestCluster.open({ nodes: NODES, seed: 5 });
+  cluster = await NodeCluster.open({ nodes: NODES, seed: 5 });
   const at = cluster;
   await at.waitForLeader();
   const late = { initialNodes: [], join: ["n2"] };

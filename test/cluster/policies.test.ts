@@ -2,10 +2,10 @@
 // one that is new, one that lost its disk, one that was renamed, and one that has a cluster of its own.
 import { afterEach, expect, test } from "vitest";
 import { JoinRefusedError } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -13,7 +13,7 @@ afterEach(async () => {
 });
 
 /** The members after a node has tried to join, and whether it was admitted. */
-async function tryToJoin(at: TestCluster, nodeId: string): Promise<string> {
+async function tryToJoin(at: NodeCluster, nodeId: string): Promise<string> {
   try {
     await at.wait(at.start(nodeId, { initialNodes: [], join: ["n1"] }));
     await at.until(() => at.members("n1").includes(nodeId));
@@ -32,7 +32,7 @@ test.each([
   "policy $policy: an unknown node $stranger, a node that lost its disk joins",
   async (row) => {
     const { policy } = row;
-    const at = await TestCluster.open({ nodes: NODES, seed: 5, policy });
+    const at = await NodeCluster.open({ nodes: NODES, seed: 5, policy });
     cluster = at;
     expect(await tryToJoin(at, "n4")).toBe(row.stranger);
 
@@ -51,7 +51,7 @@ test.each([
 test.each(["open", "restricted", "strict"] as const)(
   "policy %s: a node of another cluster stays in its own",
   async (policy) => {
-    const at = await TestCluster.open({ nodes: NODES, seed: 6, policy });
+    const at = await NodeCluster.open({ nodes: NODES, seed: 6, policy });
     cluster = at;
     await at.wait(at.start("n4", { initialNodes: ["n4"] }));
     const own = at.clusterId("n4");

@@ -7,12 +7,12 @@ import {
   QueryFailedError,
   WorkflowNotRegisteredError,
 } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -36,8 +36,8 @@ const changed = defineWorkflow({ name: "sums", version: 1 }, async (ctx) => {
 async function open(
   seed: number,
   workflows: Readonly<Record<string, readonly AnyWorkflow[]>>,
-): Promise<TestCluster> {
-  const at = new TestCluster({ nodes: NODES, seed });
+): Promise<NodeCluster> {
+  const at = new NodeCluster({ nodes: NODES, seed });
   cluster = at;
   await at.wait(Promise.all(NODES.map((id) => at.start(id, { workflows: workflows[id] ?? [] }))));
   await at.until(() => NODES.every((id) => at.voters(id).length === NODES.length));

@@ -14,7 +14,7 @@ import type {
 import { encodePayload } from "../../src/model/payload-codec.ts";
 import { unreachable } from "../../src/util/assert.ts";
 import type { SeededRandom } from "../../src/util/random.ts";
-import type { TestCluster } from "../support/cluster.ts";
+import type { NodeCluster } from "../support/cluster.ts";
 
 /** Final outcome of a call: the answer, or an error code. */
 export type Told = { readonly token: string } & (
@@ -76,14 +76,14 @@ export class RandomCallers {
   readonly endings = new Map<RunTarget, Set<string>>();
   /** When a node's last pause ended; Infinity while it is paused. */
   readonly stillUntil = new Map<string, number>();
-  readonly #at: TestCluster;
+  readonly #at: NodeCluster;
   readonly #dice: SeededRandom;
   readonly #newest = new Map<string, number>();
   #tokens = 0;
   #pending = 0;
   #isCalling = true;
 
-  constructor(at: TestCluster, dice: SeededRandom) {
+  constructor(at: NodeCluster, dice: SeededRandom) {
     this.#at = at;
     this.#dice = dice;
   }

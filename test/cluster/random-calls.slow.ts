@@ -7,7 +7,7 @@
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { endingText, pick, RandomCallers, type Told } from "./random-callers.ts";
 import { seeds } from "./seeds.ts";
 
@@ -21,7 +21,7 @@ const NOTHING_HAPPENED = [
   "ERR_RUN_ENDED",
 ];
 const NOBODY_KNOWS = ["ERR_OUTCOME_UNKNOWN", "ERR_RUNTIME_CLOSED", "ABORTED"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 /** Ends in one of all ways. */
 const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx, _token: string) => {
@@ -38,7 +38,7 @@ afterEach(async () => {
 });
 
 /** Disturbs one node, and leaves it well. */
-async function disturb(at: TestCluster, dice: SeededRandom, callers: RandomCallers): Promise<void> {
+async function disturb(at: NodeCluster, dice: SeededRandom, callers: RandomCallers): Promise<void> {
   const someone = pick(dice, at.living);
   // Most calls are on their way through the leader.
   const nodeId = dice.below(2) === 0 ? (at.leader ?? someone) : someone;
@@ -69,7 +69,7 @@ async function disturb(at: TestCluster, dice: SeededRandom, callers: RandomCalle
 }
 
 /** The runs whose histories contain each token, once per occurrence. */
-async function happened(at: TestCluster): Promise<Map<string, number[]>> {
+async function happened(at: NodeCluster): Promise<Map<string, number[]>> {
   const found = new Map<string, number[]>();
   const node = at.node("n1");
   const { runs, nextCursor } = await at.wait(node.listRuns({}, { limit: 1000 }));
@@ -106,7 +106,7 @@ function isTrue(told: Told, runs: readonly number[]): boolean {
 }
 
 /** Every node reports the same end for each run as the callers saw. */
-async function compareEndings(at: TestCluster, { endings, wrong }: RandomCallers): Promise<void> {
+async function compareEndings(at: NodeCluster, { endings, wrong }: RandomCallers): Promise<void> {
   for (const [target, texts] of endings) {
     const asked = NODES.map((nodeId) => {
       const bounds = { timeoutMs: 10_000, abortSignal: undefined };
@@ -124,7 +124,7 @@ test.each(seeds(3))(
     const dice = new SeededRandom(seed);
     // A node that was down catches up by a snapshot, or by the log.
     const options = dice.below(2) === 0 ? { trailingEntries: 8 } : {};
-    cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [waits], ...options });
+    cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [waits], ...options });
     const at = cluster;
     await at.waitForLeader();
     if (dice.below(2) === 0)

@@ -3,14 +3,14 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
 const ELECTION_MS = 120;
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -24,10 +24,10 @@ function sleeper(): (ms: number) => Promise<void> {
     });
 }
 
-async function openWalk(seed: number): Promise<{ at: TestCluster; outside: Outside }> {
+async function openWalk(seed: number): Promise<{ at: NodeCluster; outside: Outside }> {
   const outside = new Outside();
   const walk = defineWalk(outside, sleeper());
-  cluster = await TestCluster.open({
+  cluster = await NodeCluster.open({
     nodes: NODES,
     seed,
     workflows: [walk],
@@ -39,7 +39,7 @@ async function openWalk(seed: number): Promise<{ at: TestCluster; outside: Outsi
 }
 
 /** Starts runs and sends them signals until they have ended. */
-function task(at: TestCluster, seed: number): { ids: string[]; ends: Promise<unknown[]> } {
+function task(at: NodeCluster, seed: number): { ids: string[]; ends: Promise<unknown[]> } {
   const ids = [1, 2, 3, 4].map((run) => `w${seed}-${run}`);
   const started = ids.map((workflowId, run) => {
     const input = { seed: seed * 10 + run, length: 12 };
@@ -49,7 +49,7 @@ function task(at: TestCluster, seed: number): { ids: string[]; ends: Promise<unk
   return { ids, ends: Promise.all(started) };
 }
 
-async function agree(at: TestCluster, ids: readonly string[]): Promise<void> {
+async function agree(at: NodeCluster, ids: readonly string[]): Promise<void> {
   const all: string[][] = [];
   for (const id of NODES) all.push(await historiesOf(at, id, ids));
   const [first = [], ...others] = all;
@@ -58,7 +58,7 @@ async function agree(at: TestCluster, ids: readonly string[]): Promise<void> {
   for (const history of first) expect(history.length).toBeGreaterThan(100);
 }
 
-async function end(at: TestCluster, ids: readonly string[]): Promise<void> {
+async function end(at: NodeCluster, ids: readonly string[]): Promise<void> {
   for (const id of NODES) {
     if (!at.living.includes(id)) await at.wait(at.start(id));
   }
@@ -145,7 +145,7 @@ describe("a partitioned leader", () => {
           return [first, await ctx.step("after", () => `after ${first}`)];
         },
       );
-      cluster = await TestCluster.open({
+      cluster = await NodeCluster.open({
         nodes: NODES,
         seed,
         workflows: [slow],
@@ -193,7 +193,7 @@ test.each(some([1, 2, 3, 4, 5], 2))(
           { retry: { initialInterval: 100, jitter: "none" } },
         ),
     );
-    cluster = await TestCluster.open({
+    cluster = await NodeCluster.open({
       nodes: NODES,
       seed,
       workflows: [flaky],
@@ -223,7 +223,7 @@ const many = defineWorkflow({ name: "many", version: 1 }, async (ctx, count: num
 
 describe.each(some([1, 2, 3], 1))("a follower that missed many entries (SEED=%d)", (seed) => {
   test("catches up from a snapshot, and then leads", async () => {
-    cluster = await TestCluster.open({
+    cluster = await NodeCluster.open({
       nodes: NODES,
       seed,
       workflows: [many],
@@ -261,7 +261,7 @@ test.each(some([1, 2], 1))(
   "five nodes keep working with two of them dead (SEED=%d)",
   async (seed) => {
     const nodes = ["n1", "n2", "n3", "n4", "n5"];
-    cluster = await TestCluster.open({ nodes, seed, workflows: [many] });
+    cluster = await NodeCluster.open({ nodes, seed, workflows: [many] });
     const at = cluster;
     const leader = await at.waitForLeader();
     const [second = "", third = ""] = nodes.filter((id) => id !== leader);

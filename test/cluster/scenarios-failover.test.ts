@@ -3,14 +3,14 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { SeededRandom } from "../../src/util/random.ts";
-import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";
+import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
 
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 const gather = defineWorkflow({ name: "gather", version: 1 }, async (ctx, count: number) => {
   const seen: number[] = [];
@@ -23,18 +23,18 @@ afterEach(async () => {
   cluster = null;
 });
 
-async function open(options: Omit<TestClusterOptions, "nodes">): Promise<TestCluster> {
-  cluster = await TestCluster.open({ nodes: NODES, ...options });
+async function open(options: Omit<NodeClusterOptions, "nodes">): Promise<NodeCluster> {
+  cluster = await NodeCluster.open({ nodes: NODES, ...options });
   await cluster.waitForLeader();
   return cluster;
 }
 
-function follower(at: TestCluster): string {
+function follower(at: NodeCluster): string {
   return at.living.find((id) => id !== at.leader) ?? "";
 }
 
 /** Whether a node's configuration has three voters, the newest replica of a node among them, and no change is in progress. */
-function isWhole(at: TestCluster, id: string, wanted: string): boolean {
+function isWhole(at: NodeCluster, id: string, wanted: string): boolean {
   const conf = at.core(id).cluster?.configuration();
   const member = at
     .core(id)

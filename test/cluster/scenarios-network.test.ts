@@ -12,13 +12,13 @@ import {
   type RegisterInput,
   registerModel,
 } from "../simulation/models.ts";
-import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";
+import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { defineWalk, historiesOf, Outside } from "./outside.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 const gather = defineWorkflow({ name: "gather", version: 1 }, async (ctx, count: number) => {
   const seen: unknown[] = [];
@@ -43,8 +43,8 @@ afterEach(async () => {
   cluster = null;
 });
 
-async function open(options: Partial<TestClusterOptions> & { seed: number }): Promise<TestCluster> {
-  cluster = await TestCluster.open({
+async function open(options: Partial<NodeClusterOptions> & { seed: number }): Promise<NodeCluster> {
+  cluster = await NodeCluster.open({
     nodes: NODES,
     workflows: [gather, count, ticker],
     ...options,
@@ -83,13 +83,13 @@ async function sentTo(run: WorkflowRun): Promise<number[]> {
 class ListClients {
   readonly list: HistoryOperation<ListInput, readonly number[]>[] = [];
   readonly errors: RaftworkError[] = [];
-  readonly #at: TestCluster;
+  readonly #at: NodeCluster;
   readonly #dice: SeededRandom;
   #next = 1;
   #isOver = false;
   readonly #work: Promise<void>[];
 
-  constructor(at: TestCluster, seed: number) {
+  constructor(at: NodeCluster, seed: number) {
     this.#at = at;
     this.#dice = new SeededRandom(seed);
     this.#work = NODES.flatMap((nodeId, place) => [

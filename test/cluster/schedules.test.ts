@@ -3,7 +3,7 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { OWN_COMMAND_LEVELS } from "../../src/model/command-levels.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
@@ -19,18 +19,18 @@ const hangs = defineWorkflow({ name: "hangs", version: 1 }, async (ctx) => {
   );
 });
 const workflows = [waits, hangs];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
   cluster = null;
 });
 
-function sleep(at: TestCluster, ms: number): Promise<void> {
+function sleep(at: NodeCluster, ms: number): Promise<void> {
   return at.wait(new Promise<void>((resolve) => at.scheduler.setTimeout(resolve, ms)));
 }
 
-async function upgrade(at: TestCluster, nodeId: string): Promise<void> {
+async function upgrade(at: NodeCluster, nodeId: string): Promise<void> {
   await at.stop(nodeId);
   await at.wait(at.start(nodeId, { workflows, commandLevels: OWN_COMMAND_LEVELS }));
   await at.converge();
@@ -38,7 +38,7 @@ async function upgrade(at: TestCluster, nodeId: string): Promise<void> {
 
 describe.each(seeds(1))("schedules (SEED=%d)", (seed) => {
   test("the switch waits for the last member, and keeps the open run and the waiting times", async () => {
-    const at = await TestCluster.open({ nodes: NODES, seed, workflows, commandLevels: OLD });
+    const at = await NodeCluster.open({ nodes: NODES, seed, workflows, commandLevels: OLD });
     cluster = at;
     const options = { scheduleId: "s", every: "1s", overlap: "bufferAll" } as const;
     await at.wait(at.node("n1").schedule(waits, options));
@@ -79,7 +79,7 @@ describe.each(seeds(1))("schedules (SEED=%d)", (seed) => {
 
   test("a schedule ends a run whose step takes the last capacity", async () => {
     const execution = { stepConcurrency: 1 };
-    const at = await TestCluster.open({ nodes: ["n1"], seed, workflows, execution });
+    const at = await NodeCluster.open({ nodes: ["n1"], seed, workflows, execution });
     cluster = at;
     const options = { scheduleId: "s", every: "1s", overlap: "terminateOther" } as const;
     const schedule = await at.wait(at.node("n1").schedule(hangs, options));

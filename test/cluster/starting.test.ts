@@ -11,11 +11,11 @@ import {
   ValidationError,
   WorkflowNotRegisteredError,
 } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -48,8 +48,8 @@ const V2 = defineWorkflow({ name: "order", version: 2 }, async (_ctx, input: str
 async function open(
   seed: number,
   workflows: Readonly<Record<string, readonly AnyWorkflow[]>>,
-): Promise<TestCluster> {
-  const at = new TestCluster({ nodes: NODES, seed });
+): Promise<NodeCluster> {
+  const at = new NodeCluster({ nodes: NODES, seed });
   cluster = at;
   const started = NODES.map((id) => at.start(id, { workflows: workflows[id] ?? [] }));
   await at.wait(Promise.all(started));
@@ -199,7 +199,7 @@ describe.each(some([1, 2], 1))(
   },
 );
 
-async function historyOf(at: TestCluster, workflowId: string): Promise<unknown[]> {
+async function historyOf(at: NodeCluster, workflowId: string): Promise<unknown[]> {
   const events: unknown[] = [];
   await at.wait(
     (async () => {

@@ -1,7 +1,7 @@
 /** A cluster whose steps report where they run and take a configurable time. Every call of a step's function is recorded. */
 import type { StepContext, StepOptions } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { TestCluster, type TestClusterOptions } from "../support/cluster.ts";
+import { NodeCluster, type NodeClusterOptions } from "../support/cluster.ts";
 
 export const NODES: readonly string[] = ["n1", "n2", "n3"];
 
@@ -43,18 +43,18 @@ export class StepsWorld {
     );
     return Promise.all(steps);
   });
-  #cluster: TestCluster | null = null;
+  #cluster: NodeCluster | null = null;
 
-  static async open(options: Partial<TestClusterOptions> = {}): Promise<StepsWorld> {
+  static async open(options: Partial<NodeClusterOptions> = {}): Promise<StepsWorld> {
     const world = new StepsWorld();
     const workflows = [world.many];
-    const cluster = await TestCluster.open({ nodes: NODES, seed: 7, workflows, ...options });
+    const cluster = await NodeCluster.open({ nodes: NODES, seed: 7, workflows, ...options });
     world.#cluster = cluster;
     await cluster.waitForLeader();
     return world;
   }
 
-  get cluster(): TestCluster {
+  get cluster(): NodeCluster {
     if (this.#cluster === null) throw new Error("it is not open");
     return this.#cluster;
   }

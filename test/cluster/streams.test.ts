@@ -5,7 +5,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import type { StepContext } from "../../src/api/context.ts";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 const NODES = ["n1", "n2", "n3"];
 
@@ -32,7 +32,7 @@ async function play(scenario: Scenario): Promise<unknown[]> {
     await ctx.step("write", write, { runOn: "others" });
     await ctx.sleep("1h");
   });
-  const cluster = await TestCluster.open({ nodes: NODES, seed: 2, workflows: [workflow] });
+  const cluster = await NodeCluster.open({ nodes: NODES, seed: 2, workflows: [workflow] });
   onTestFinished(() => cluster.close());
   const leader = await cluster.waitForLeader();
   const run = await cluster.wait(cluster.node(leader).startWorkflow(workflow, undefined));

@@ -2,12 +2,12 @@
 // disks that lose unsynced writes; side effects of steps are counted externally.
 import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { some } from "../support/suite.ts";
 
 const NODES = ["n1", "n2", "n3"];
 const effects = new Map<string, number>();
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 const steps = defineWorkflow({ name: "steps", version: 1 }, async (ctx, count: number) => {
   let sum = 0;
@@ -21,9 +21,9 @@ const steps = defineWorkflow({ name: "steps", version: 1 }, async (ctx, count: n
   return sum;
 });
 
-async function open(seed: number): Promise<TestCluster> {
+async function open(seed: number): Promise<NodeCluster> {
   effects.clear();
-  cluster = await TestCluster.open({ nodes: NODES, seed, workflows: [steps] });
+  cluster = await NodeCluster.open({ nodes: NODES, seed, workflows: [steps] });
   return cluster;
 }
 
@@ -36,7 +36,7 @@ describe.each(some([1, 2, 3], 1))("three nodes (SEED=%d)", (seed) => {
   test("form one cluster, each a voter, with one leader that all know", async () => {
     const { events, ...nodes } = await open(seed);
     expect(nodes).toBeDefined();
-    const world = cluster as TestCluster;
+    const world = cluster as NodeCluster;
     for (const id of NODES) expect(world.members(id).toSorted()).toEqual(NODES);
     const leader = await world.waitForLeader();
     await world.until(() => NODES.every((id) => world.core(id).group.leaderReplicaId !== 0));

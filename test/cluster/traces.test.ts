@@ -9,7 +9,7 @@ import {
   type CommandLevels,
   FIELD_LEVELS,
 } from "../../src/model/command-levels.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { inSpan, pathsOf, registerSdk } from "../support/spans.ts";
 
 const nodes = ["n1", "n2", "n3"];
@@ -27,10 +27,10 @@ const plain = defineWorkflow({ name: "plain", version: 1 }, async (ctx) =>
 const workflows = [parent, child, plain];
 
 /** n1 leads and is of this version; the others have the given level. */
-async function open(known?: number): Promise<TestCluster> {
+async function open(known?: number): Promise<NodeCluster> {
   const levels = { known, byNumber: COMMAND_LEVELS, byField: FIELD_LEVELS } as CommandLevels;
   const old = known === undefined ? null : { commandLevels: levels };
-  const cluster = await TestCluster.open({ nodes, seed: 1, workflows, ...old });
+  const cluster = await NodeCluster.open({ nodes, seed: 1, workflows, ...old });
   onTestFinished(() => cluster.close());
   if (old !== null) {
     await cluster.stop("n1");

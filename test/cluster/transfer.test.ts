@@ -3,16 +3,16 @@
 import { afterEach, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { MemberNotFoundError, TransferRefusedError } from "../../src/errors/index.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 const nodes = ["amber", "birch", "cedar"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 afterEach(async () => {
   await cluster?.close();
   cluster = null;
 });
 
-async function open(): Promise<TestCluster> {
+async function open(): Promise<NodeCluster> {
   let calls = 0;
   const slow = defineWorkflow({ name: "slow", version: 1 }, async (ctx) => {
     const work = (): Promise<number> =>
@@ -22,7 +22,7 @@ async function open(): Promise<TestCluster> {
       });
     return ctx.step("work", work, { runOn: "leader" });
   });
-  cluster = await TestCluster.open({ nodes, seed: 5, workflows: [slow] });
+  cluster = await NodeCluster.open({ nodes, seed: 5, workflows: [slow] });
   return cluster;
 }
 

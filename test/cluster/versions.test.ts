@@ -10,12 +10,12 @@ import {
 import { METHODS, PUBLISH_CODEC } from "../../src/cluster/messages.ts";
 import { InvalidArgumentError, PeerMismatchError } from "../../src/errors/index.ts";
 import { PUBLISHED_BYTES_MAX } from "../../src/model/published.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { seeds } from "./seeds.ts";
 
 const NODES = ["n1", "n2", "n3"];
-let cluster: TestCluster | null = null;
+let cluster: NodeCluster | null = null;
 
 afterEach(async () => {
   await cluster?.close();
@@ -38,8 +38,8 @@ const OTHER = waiting("other", 1);
 async function open(
   seed: number,
   workflows: Readonly<Record<string, readonly AnyWorkflow[]>>,
-): Promise<TestCluster> {
-  const at = new TestCluster({ nodes: NODES, seed });
+): Promise<NodeCluster> {
+  const at = new NodeCluster({ nodes: NODES, seed });
   cluster = at;
   const started = NODES.map((id) => at.start(id, { workflows: workflows[id] ?? [] }));
   await at.wait(Promise.all(started));
@@ -49,13 +49,13 @@ async function open(
 }
 
 /** The leaders since then, in order, as `nodeId` has seen them. */
-function leaders(at: TestCluster, nodeId: string): string[] {
+function leaders(at: NodeCluster, nodeId: string): string[] {
   const line = `${nodeId}: led by `;
   const led = at.events.filter((event) => event.startsWith(line) && !event.endsWith("null"));
   return led.map((event) => event.slice(line.length));
 }
 
-function warnings(at: TestCluster, nodeId: string): number {
+function warnings(at: NodeCluster, nodeId: string): number {
   const text = "runs are blocked by a missing definition";
   return at.lines.filter((line) => line.level === "warn" && said(line, nodeId, text)).length;
 }

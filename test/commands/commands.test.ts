@@ -4,7 +4,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { defineWorkflow } from "../../src/api/definition.ts";
 import { CommandNotHandledError, CommandTimeoutError } from "../../src/errors/index.ts";
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 /** No handler here does real I/O, so one that waits need not be given real time. */
 const NO_GRACE = { stepGrace: 0 };
@@ -145,22 +145,22 @@ describe("a single node", () => {
 
 describe("three nodes", () => {
   const nodes = ["amber", "birch", "cedar"];
-  let cluster: TestCluster | null = null;
+  let cluster: NodeCluster | null = null;
   afterEach(async () => {
     await cluster?.close();
     cluster = null;
   });
 
   /** The commands that each node has run. */
-  async function open(): Promise<{ at: TestCluster; seen: Map<string, unknown[]> }> {
-    const at = await TestCluster.open({ nodes, seed: 7 });
+  async function open(): Promise<{ at: NodeCluster; seen: Map<string, unknown[]> }> {
+    const at = await NodeCluster.open({ nodes, seed: 7 });
     cluster = at;
     const seen = new Map<string, unknown[]>(nodes.map((nodeId) => [nodeId, []]));
     for (const nodeId of nodes) register(at, nodeId, seen);
     return { at, seen };
   }
 
-  function register(at: TestCluster, nodeId: string, seen: Map<string, unknown[]>): void {
+  function register(at: NodeCluster, nodeId: string, seen: Map<string, unknown[]>): void {
     at.node(nodeId).registerCommandHandler("note", async (params, step) => {
       // The first ones take the longest: if they ran concurrently, later ones would overtake them.
       const waitMs = Math.max(0, 30 - 10 * Number(params));
@@ -178,7 +178,7 @@ describe("three nodes", () => {
         runOn: { label: "node:cedar" },
       }),
     );
-    const at = await TestCluster.open({ nodes, seed: 7, workflows: [relay] });
+    const at = await NodeCluster.open({ nodes, seed: 7, workflows: [relay] });
     cluster = at;
     for (const nodeId of nodes) {
       at.node(nodeId).registerCommandHandler("who", (_params, { senderNodeId }) => senderNodeId);

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import { type AnyWorkflow, defineWorkflow } from "../../src/api/definition.ts";
 import { InvalidArgumentError, RaftworkError } from "../../src/errors/index.ts";
 import { TestRuntime } from "../../src/testing/test-runtime.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { FUZZ_TEST_MS, fuzzing, fuzzSeeds } from "./fuzz.ts";
 import { oddCall } from "./odd-calls.ts";
@@ -110,7 +110,7 @@ describe.each(fuzzSeeds())("calls (SEED=%d)", (seed) => {
     "about the cluster: odd arguments to remove and leave lose no member",
     async () => {
       const nodes = ["n1", "n2", "n3"];
-      const cluster = await TestCluster.open({ nodes, seed, workflows: [echo] });
+      const cluster = await NodeCluster.open({ nodes, seed, workflows: [echo] });
       const fit = { callTimeout: fc.constantFrom(100, "1s"), drain: fc.constant(0) };
       const calls = fc.oneof(
         fc.tuple(fc.constant("remove" as const), odd, oddOptions(fit)),

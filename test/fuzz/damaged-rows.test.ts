@@ -10,7 +10,7 @@ import {
 } from "../../src/errors/index.ts";
 import { encodeHistoryRecord } from "../../src/model/run-record.ts";
 import { CheckedStore } from "../../src/storage/table/checked-store.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 const NOTHING_SENSIBLE = Uint8Array.of(0);
 const ALL = { gte: "g/", lt: "h" };
@@ -24,8 +24,8 @@ const brief = defineWorkflow({ name: "brief", version: 1 }, async (ctx) =>
 );
 
 /** A node that is closed, with a run that sleeps and one that has ended. */
-async function makeNode(): Promise<TestCluster> {
-  const cluster = await TestCluster.open({ nodes: ["n1"], seed: 1, workflows: [sleeper, brief] });
+async function makeNode(): Promise<NodeCluster> {
+  const cluster = await NodeCluster.open({ nodes: ["n1"], seed: 1, workflows: [sleeper, brief] });
   const node = cluster.node("n1");
   await cluster.until(() => cluster.core("n1").group.published("n1") !== undefined);
   await cluster.wait(node.startWorkflow(sleeper, undefined, { workflowId: "asleep" }));
@@ -36,7 +36,7 @@ async function makeNode(): Promise<TestCluster> {
 }
 
 /** Writes one row anew, the last one whose key has `part` in it, and says its key. */
-async function damage(cluster: TestCluster, part: string, value: Uint8Array): Promise<string> {
+async function damage(cluster: NodeCluster, part: string, value: Uint8Array): Promise<string> {
   const backend = await cluster.disk("n1").open();
   const store = new CheckedStore(backend.keyValue, "test");
   const keys: string[] = [];

@@ -11,7 +11,7 @@ import { type Command, encodeCommand } from "../../src/model/command.ts";
 import { encodePayload } from "../../src/model/payload-codec.ts";
 import type { Transport } from "../../src/transport/transport.ts";
 import { command } from "../model/support/commands.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import type { LogLine } from "../support/recording-logger.ts";
 
 import { FUZZ_TEST_MS, fuzzing, fuzzSeeds, hostile } from "./fuzz.ts";
@@ -77,7 +77,7 @@ const questions = fc.oneof(
   ...RIGHT.map(([method, valid]) => fc.tuple(fc.constant(method), fc.oneof(valid, hostile(valid)))),
 );
 
-function strangerIn(cluster: TestCluster): Transport {
+function strangerIn(cluster: NodeCluster): Transport {
   const transport = cluster.network.transport({ nodeId: "stranger" });
   transport.identify({ clusterId: cluster.clusterId("n1"), incarnation: 1 });
   return transport;
@@ -87,7 +87,7 @@ type Question = readonly [nodeId: string, question: readonly [method: string, pa
 
 /** Asks, and gives back the method when there was an answer. */
 async function ask(
-  cluster: TestCluster,
+  cluster: NodeCluster,
   stranger: Transport,
   [nodeId, [method, payload]]: Question,
 ): Promise<string | null> {
@@ -108,7 +108,7 @@ function isOfItsRun({ message, fields }: LogLine): boolean {
 }
 
 /** Runs go on, on every node. */
-async function expectAlive(cluster: TestCluster, workflowId: string): Promise<void> {
+async function expectAlive(cluster: NodeCluster, workflowId: string): Promise<void> {
   const options = { workflowId };
   expect(cluster.living).toEqual(NODES);
   const started = await cluster.wait(cluster.node("n1").startWorkflow(work, "value", options));
@@ -124,7 +124,7 @@ describe.each(fuzzSeeds())("calls between nodes (SEED=%d)", (seed) => {
   test(
     "any request from an unknown node is answered or refused, and the nodes keep running",
     async () => {
-      const cluster = await TestCluster.open({
+      const cluster = await NodeCluster.open({
         nodes: NODES,
         seed,
         workflows: [work],

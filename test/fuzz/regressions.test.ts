@@ -19,7 +19,7 @@ import { secureIds } from "../../src/util/ids.ts";
 import { silentLogger } from "../../src/util/logger.ts";
 import { SeededRandom } from "../../src/util/random.ts";
 import { systemScheduler } from "../../src/util/scheduler.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 
 /** A list whose only item is at its end. */
 function listWithHole(item: unknown): unknown[] {
@@ -134,7 +134,7 @@ describe("calls", () => {
 
 describe("members", () => {
   test("a member name that is not a string is refused without a TypeError", async () => {
-    const [alone, one] = [await openAlone(), await TestCluster.open({ nodes: ["n1"], seed: 1 })];
+    const [alone, one] = [await openAlone(), await NodeCluster.open({ nodes: ["n1"], seed: 1 })];
     const admins = [alone.cluster, one.node("n1").cluster];
     for (const admin of admins) {
       for (const odd of [[0n], 1n, Symbol("odd"), null, undefined, "", "a\u0000"]) {
@@ -171,7 +171,7 @@ test("a child whose name is not a string does not stop the node with an unreadab
 });
 
 test("an invalid row of a member's published definitions, read in a timer, does not end the process", async () => {
-  const cluster = await TestCluster.open({ nodes: ["n1"], seed: 1 });
+  const cluster = await NodeCluster.open({ nodes: ["n1"], seed: 1 });
   // Until the leader has written down what it can run.
   await cluster.until(() => cluster.core("n1").group.published("n1") !== undefined);
   await cluster.stop("n1");

@@ -17,7 +17,7 @@ import { CheckedStore } from "../../src/storage/table/checked-store.ts";
 import type { StorageBackend } from "../../src/storage/table/key-value-store.ts";
 import { framesOf } from "../storage/journals.ts";
 import { ALONE, entry, IDENTITY, part, write as writeParts } from "../storage/support.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { slowTest } from "../support/suite.ts";
 import { FUZZ_TEST_MS, fuzzing, fuzzSeeds, hostile } from "./fuzz.ts";
 
@@ -175,8 +175,8 @@ const sleeper = defineWorkflow({ name: "sleeper", version: 1 }, async (ctx) => {
 });
 
 /** A node that is closed, with a run that sleeps. */
-async function makeNode(seed: number): Promise<TestCluster> {
-  const cluster = await TestCluster.open({ nodes: ["n1"], seed, workflows: [sleeper] });
+async function makeNode(seed: number): Promise<NodeCluster> {
+  const cluster = await NodeCluster.open({ nodes: ["n1"], seed, workflows: [sleeper] });
   const options = { workflowId: "asleep" };
   await cluster.wait(cluster.node("n1").startWorkflow(sleeper, undefined, options));
   await cluster.advance(5000);
@@ -185,7 +185,7 @@ async function makeNode(seed: number): Promise<TestCluster> {
 }
 
 /** Starts it and lets the run wake up. Fails unless it goes on, refuses to start, or stops and says which row it cannot read. */
-async function endOf(cluster: TestCluster, key: string): Promise<"open" | "refused" | "stopped"> {
+async function endOf(cluster: NodeCluster, key: string): Promise<"open" | "refused" | "stopped"> {
   try {
     await cluster.wait(cluster.start("n1"));
   } catch (error) {

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 import { defineWorkflow } from "raftwork";
 import { expect, test } from "vitest";
 import { nodeMetrics } from "../../src/server/metrics.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
@@ -29,7 +29,7 @@ function seriesIn(text: string): string[] {
 async function seriesOfLeader(): Promise<string[]> {
   const nodes = ["n1", "n2", "n3"];
   const execution = { idleEvictionMs: 100 };
-  const cluster = await TestCluster.open({ nodes, seed: 1, workflows: [changed], execution });
+  const cluster = await NodeCluster.open({ nodes, seed: 1, workflows: [changed], execution });
   const leader = await cluster.waitForLeader();
   const run = await cluster.wait(cluster.node(leader).startWorkflow(changed));
   await cluster.advance(1000);

@@ -13,7 +13,7 @@ import { ClusterFigures, CommitLengths, SeenRuns } from "../../src/server/figure
 import { ServedNode } from "../../src/server/served-node.ts";
 import { WorkflowFigures } from "../../src/server/workflow-figures.ts";
 import { WorkflowGroup } from "../../src/workflow/group.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
 
 const HOUR_MS = 3_600_000;
@@ -114,7 +114,7 @@ test("the run, the statistics and the metrics report the same wait and execution
 
 test("a node records commits, lagging nodes and unreachable nodes", async () => {
   const nodes = ["amber", "birch", "cedar"];
-  const cluster = await TestCluster.open({ nodes, seed: 11, workflows: [hello] });
+  const cluster = await NodeCluster.open({ nodes, seed: 11, workflows: [hello] });
   const core = cluster.core("birch");
   const count = { committed: 0, lengths: { take: () => null } };
   const figures = new ClusterFigures(new ServedNode(cluster.node("birch"), core), count);

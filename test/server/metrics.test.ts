@@ -7,7 +7,7 @@ import { serve } from "raftwork/server";
 import { expect, test, vi } from "vitest";
 import { insideOf } from "../../src/runtime/workflow-runtime.ts";
 import { nodeMetrics, RunCounts } from "../../src/server/metrics.ts";
-import { TestCluster } from "../support/cluster.ts";
+import { NodeCluster } from "../support/cluster.ts";
 import { got, openServed } from "./support/served.ts";
 
 const charge = defineWorkflow({ name: "charge", version: 1 }, async (ctx, cents: number) => {
@@ -89,7 +89,7 @@ test("a server that fails to open leaves no metrics in the registry, and no list
 
 test("a sum over three nodes counts each run once, under any leader", async () => {
   const nodes = ["amber", "birch", "cedar"];
-  const cluster = await TestCluster.open({ nodes, seed: 7, workflows: [charge] });
+  const cluster = await NodeCluster.open({ nodes, seed: 7, workflows: [charge] });
   const counts = nodes.map((nodeId) => {
     const { group } = cluster.core(nodeId);
     const counted = new RunCounts(group);
@@ -117,7 +117,7 @@ test("cluster-wide metrics are correct when summed over all nodes", async () => 
   const waits = defineWorkflow({ name: "waits", version: 1 }, async (ctx) => {
     await ctx.waitForSignal("go");
   });
-  const cluster = await TestCluster.open({ nodes, seed: 8, workflows: [charge, waits] });
+  const cluster = await NodeCluster.open({ nodes, seed: 8, workflows: [charge, waits] });
   const runtime = cluster.node("birch");
   for (const workflowId of ["a", "b"]) {
     await cluster.wait(runtime.startWorkflow(waits, undefined, { workflowId }));

@@ -38,7 +38,7 @@ export interface TestNodeOptions {
 }
 
 /** How a cluster of a test is made. */
-export interface TestClusterOptions extends TestNodeOptions {
+export interface NodeClusterOptions extends TestNodeOptions {
   readonly nodes: readonly string[];
   readonly seed: number;
   readonly timing?: TimingOptions;
@@ -60,14 +60,14 @@ export interface TestClusterOptions extends TestNodeOptions {
 /** With RAFTWORK_STEPS=others no step runs on its leader while another node can run it. */
 export const STEP_PLACEMENT = process.env["RAFTWORK_STEPS"] === "others" ? "others" : "any";
 
-export class TestCluster extends MemoryNodes {
+export class NodeCluster extends MemoryNodes {
   readonly scheduler: VirtualScheduler;
   readonly events: string[] = [];
   /** The nodes' log lines. */
   readonly lines: LogLine[] = [];
-  readonly #options: TestClusterOptions;
+  readonly #options: NodeClusterOptions;
 
-  constructor(options: TestClusterOptions) {
+  constructor(options: NodeClusterOptions) {
     const scheduler = new VirtualScheduler();
     super({ seed: options.seed, scheduler, housekeeping: scheduler });
     this.#options = options;
@@ -75,8 +75,8 @@ export class TestCluster extends MemoryNodes {
   }
 
   /** Opens all nodes and waits until each knows that all of them vote. */
-  static async open(options: TestClusterOptions): Promise<TestCluster> {
-    const cluster = new TestCluster(options);
+  static async open(options: NodeClusterOptions): Promise<NodeCluster> {
+    const cluster = new NodeCluster(options);
     await cluster.wait(Promise.all(options.nodes.map((nodeId) => cluster.start(nodeId))));
     const { length } = options.nodes;
     await cluster.until(() =>
