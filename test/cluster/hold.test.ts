@@ -242,7 +242,7 @@ test.each(seeds(4))("a release takes effect when its leader dies (SEED=%d)", asy
   await cluster.advance(6000);
   const leader = await cluster.waitForLeader();
   const released = client().cluster.release();
-  await cluster.advance((seed - 1) * 0.7);
+  await cluster.advance(((seed - 1) % 10) * 0.7);
   cluster.kill(leader);
   await cluster.wait(released);
   await cluster.advance(3000);
@@ -253,7 +253,7 @@ test.each(seeds(4))("updates around a release are answered once (SEED=%d)", asyn
   await restored({ size: 3, seed }, (runtime) => start(runtime, "counts"));
   const run = client().getRun(counts, "counts");
   const added = Array.from({ length: 8 }, () => run.update("add"));
-  await cluster.advance(seed);
+  await cluster.advance(seed % 30);
   await release();
   expect((await cluster.wait(Promise.all(added))).toSorted((a, b) => a - b)).toEqual([
     1, 2, 3, 4, 5, 6, 7, 8,
