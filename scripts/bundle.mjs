@@ -69,7 +69,7 @@ export async function bundle(root) {
       chunkFileNames: ({ name }) => (name === chunk ? `${chunk}.js` : `${chunk}-${name}.js`),
       // Packages are loaded by require(), because Jest has no import() in CommonJS.
       dynamicImportInCjs: false,
-      plugins: [importsOfUsers.back, late, directCalls, esModules, ascii],
+      plugins: [importsOfUsers.back, late, directCalls, esModules, ascii, ownHelpers],
     });
     await build.close();
   }
@@ -113,6 +113,19 @@ const directCalls = {
     return code
       .replaceAll(uses, "calls_$1")
       .replace(/^const require_calls = .*\n/m, (line) => line + bound.join(""));
+  },
+};
+
+/** Copies the bundler's few helper functions into the files that every program loads, which saves loading one more. */
+const ownHelpers = {
+  name: "own helpers",
+  generateBundle(_options, files) {
+    const helpers = "raftwork-rolldown-runtime.js";
+    if (files[helpers] === undefined) return;
+    const copy = `((exports) => {\n${files[helpers].code}\nreturn exports;\n})({})`;
+    for (const name of ["raftwork.js", "raftwork-calls.js"]) {
+      files[name].code = files[name].code.replace(`require("./${helpers}")`, () => copy);
+    }
   },
 };
 
