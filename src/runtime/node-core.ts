@@ -114,6 +114,8 @@ const CALL_TIMEOUT_MS = 10_000;
 const MEMBERS_POLL_MS = 10;
 /** Maximum number of histories that are read concurrently. */
 const HYDRATIONS_MAX = 16;
+/** Longest history that is read by key. A scan takes several event loop iterations, and visits all unsaved changes. */
+const KEYED_EVENTS_MAX = 16;
 
 /** One node. */
 export class NodeCore {
@@ -350,6 +352,7 @@ export class NodeCore {
         payloadBytesMax: this.payloadBytesMax,
         turnBudgetMs: TURN_BUDGET_MS,
         hydrationsMax: HYDRATIONS_MAX,
+        keyedEventsMax: KEYED_EVENTS_MAX,
       },
       listener: nodeListener({ events: this.events, host }),
       inFlightBytesMax: host.limits.inFlightBytesMax,

@@ -183,13 +183,17 @@ export class Overlay implements StateReader {
   #rowsOf(range: KeyRange, reverse: boolean): { rows: OverlayRow[]; removals: number } {
     const rows: OverlayRow[] = [];
     let removals = 0;
+    // Most ranges are the rows of one run, so their shared prefix rules out nearly all keys cheaply.
+    const shared = sharedPrefix(range);
     for (const tail of this.#tails.values()) {
+      if (!tail.prefix.startsWith(shared) && !shared.startsWith(tail.prefix)) continue;
       for (const row of tail.rows()) {
         if (isIn(row.key, range)) rows.push(row);
       }
     }
     for (const { key, value } of this.#changes.values()) {
-      if (!isIn(key, range) || this.#tailRow(key) !== undefined) continue;
+      if (!key.startsWith(shared) || !isIn(key, range) || this.#tailRow(key) !== undefined)
+        continue;
       rows.push({ key, value });
       if (value === null) removals += 1;
     }
@@ -197,6 +201,13 @@ export class Overlay implements StateReader {
     if (reverse) rows.reverse();
     return { rows, removals };
   }
+}
+
+/** Returns the prefix that all keys of a range have. */
+function sharedPrefix({ gte, lt }: KeyRange): string {
+  let length = 0;
+  while (length < gte.length && gte[length] === lt[length]) length += 1;
+  return gte.slice(0, length);
 }
 
 function isIn(key: string, { gte, lt }: KeyRange): boolean {

@@ -10,9 +10,9 @@ import { heldAt } from "../../machine/queues.ts";
 import { encodeCommand } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { decodeRunEvents } from "../../model/run-record.ts";
-import { historyOf, parseHistoryKey, type RunName } from "../../model/state-keys.ts";
+import { historyKey, historyOf, parseHistoryKey, type RunName } from "../../model/state-keys.ts";
 import type { KeyRange, StateReader } from "../../model/state-reader.ts";
-import { readRow } from "../../model/state-rows.ts";
+import { readRow, readValue } from "../../model/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
 import { ChurnMap, ChurnSet } from "../../util/churn-map.ts";
 import { Fifo } from "../../util/fifo.ts";
@@ -63,7 +63,9 @@ export class CachedRuns {
     this.#hydration = new Hydration({
       state,
       group: log.group,
+      scheduler: options.scheduler,
       concurrencyMax: hydrationsMax,
+      keyedEventsMax: settings.keyedEventsMax ?? 0,
       onError: onFatal,
     });
     if (options.guard.isRecovering) this.#recovery = this.#crashLoopRecovery();
@@ -262,25 +264,36 @@ interface HydrationRequest {
   readonly onRead: (events: readonly RunEvent[]) => void;
 }
 
+/** Reads by key are synchronous, so after this many the event loop gets a turn. */
+const KEYED_READS_MAX = 512;
+
 /** Reads histories in the order of their requests. */
 export class Hydration {
   readonly #state: StateReader;
+  readonly #scheduler: Scheduler;
   readonly #group: number;
   readonly #concurrencyMax: number;
+  readonly #keyedEventsMax: number;
   readonly #tasks: TaskGroup;
   /** May hold a hundred thousand requests after a start. */
   #waiting = new Fifo<HydrationRequest>();
   #reading = 0;
+  #keyedReads = 0;
+  #pause: Promise<void> | null = null;
 
   constructor(options: {
     state: StateReader;
+    scheduler: Scheduler;
     group: number;
     concurrencyMax: number;
+    keyedEventsMax: number;
     onError: (error: unknown) => void;
   }) {
     this.#state = options.state;
+    this.#scheduler = options.scheduler;
     this.#group = options.group;
     this.#concurrencyMax = options.concurrencyMax;
+    this.#keyedEventsMax = options.keyedEventsMax;
     this.#tasks = new TaskGroup(options.onError);
   }
 
@@ -318,8 +331,11 @@ export class Hydration {
   }
 
   async #read({ run, through, isRequested, onRead }: HydrationRequest): Promise<void> {
+    if (this.#keyedReads >= KEYED_READS_MAX) await this.#nextIteration();
     if (!isRequested()) return;
-    let events = await this.#eventsIn(historyOf(run, { through }));
+    let events = await (through < this.#keyedEventsMax
+      ? this.#eventsByKey(run, through)
+      : this.#eventsIn(historyOf(run, { through })));
     // The run has ended, and its whole history is stored in the row of its last event.
     if (events.length === 0) events = (await this.#eventsIn(historyOf(run))).slice(0, through + 1);
     if (!isRequested()) return;
@@ -328,6 +344,30 @@ export class Hydration {
       `run ${run.runNumber} of ${run.workflowId} has ${events.length} events, expected ${through + 1}`,
     );
     onRead(events);
+  }
+
+  #nextIteration(): Promise<void> {
+    return (this.#pause ??= new Promise((resolve) => {
+      this.#scheduler.setImmediate(() => {
+        this.#pause = null;
+        this.#keyedReads = 0;
+        resolve();
+      });
+    }));
+  }
+
+  /** Returns no events if a row is missing. */
+  async #eventsByKey(run: ActiveRun, through: number): Promise<RunEvent[]> {
+    const events: RunEvent[] = [];
+    for (let seq = 0; seq <= through; seq += 1) {
+      this.#keyedReads += 1;
+      const decoded = readValue(this.#state, historyKey(run, seq), (value) =>
+        decodeRunEvents(seq, value, { group: this.#group, index: seq }),
+      );
+      if (decoded === undefined) return [];
+      events.push(...decoded);
+    }
+    return events;
   }
 
   async #eventsIn(range: KeyRange): Promise<RunEvent[]> {

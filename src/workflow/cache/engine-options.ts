@@ -62,6 +62,8 @@ export interface EngineSettings extends ExecutorSettings {
   readonly turnBudgetMs: number;
   /** Maximum number of histories that are read at the same time. */
   readonly hydrationsMax: number;
+  /** Longest history that is read by key instead of by a scan. @defaultValue 0 */
+  readonly keyedEventsMax?: number | undefined;
   /** `always`: a run's function is discarded and replayed after every event that it consumes. */
   readonly replay: "onEviction" | "always";
   readonly idleEvictionMs: number;
