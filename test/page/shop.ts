@@ -1,9 +1,9 @@
 /**
  * A small shop whose runs cover every kind of outcome: some complete, some wait, one is declined, one cannot book its carrier, and one is
- * blocked. Tests and the documentation's screenshots use it.
+ * blocked. `fillShop` makes it a busy shop, in which many runs have failed for a few causes. Tests and the documentation's screenshots use it.
  */
 import { setTimeout as delay } from "node:timers/promises";
-import { defineGraph, defineWorkflow, signal, type WorkflowRuntime } from "raftwork";
+import { defineGraph, defineQueue, defineWorkflow, signal, type WorkflowRuntime } from "raftwork";
 
 interface Item {
   readonly sku: string;
@@ -202,4 +202,127 @@ export async function openShop(runtime: WorkflowRuntime, paceMs: number): Promis
       await run.signal("delivered", { at: "2026-12-17T15:04:00Z" });
     }
   }
+}
+
+// The busy shop.
+
+const ONCE = { retry: { maximumAttempts: 1 } };
+
+/** Once `isFixed`, invoices are rendered, except the first two of each batch. `peak` is the most that were rendered at a time. */
+export const billing = { isFixed: false, rendering: 0, peak: 0 };
+
+const sendInvoice = defineWorkflow(
+  { name: "send_invoice", version: 1, queue: defineQueue({ name: "invoices", concurrency: 10 }) },
+  async (ctx, number: number) => {
+    const customer = await ctx.step("load_customer", () => ({}) as { company: { vatId: string } });
+    const render = async (): Promise<string> => {
+      if (!billing.isFixed) return customer.company.vatId;
+      billing.rendering += 1;
+      billing.peak = Math.max(billing.peak, billing.rendering);
+      await delay(10);
+      billing.rendering -= 1;
+      if (number % 100 < 2) throw new RangeError(`invoice ${number} has no positions`);
+      return `invoice-${number}.pdf`;
+    };
+    return ctx.step("render_pdf", render, ONCE);
+  },
+);
+
+/** A receipt that has no address cannot be sent. */
+const sendReceipt = defineWorkflow({ name: "send_receipt", version: 1 }, async (ctx, to: string) =>
+  ctx.step(
+    "send_mail",
+    () => {
+      if (to.endsWith(".invalid")) throw new Error(`550 mailbox ${to} does not exist`);
+      return { to };
+    },
+    ONCE,
+  ),
+);
+
+const createAccount = defineWorkflow(
+  { name: "create_account", version: 1 },
+  async (ctx, uid: string) =>
+    ctx.step(
+      "add_to_directory",
+      () => {
+        if (uid === "mira.vogel") throw new Error(`entry already exists: uid=${uid}`);
+        return { uid };
+      },
+      ONCE,
+    ),
+);
+
+const onboardTeam = defineWorkflow(
+  { name: "onboard_team", version: 1 },
+  async (ctx, uids: readonly string[]) => {
+    for (const uid of uids)
+      await ctx.runChild(createAccount, uid, { workflowId: `account-${uid}` });
+  },
+);
+
+const onboardCompany = defineWorkflow(
+  { name: "onboard_company", version: 1 },
+  async (ctx, teams: Readonly<Record<string, readonly string[]>>) => {
+    for (const [team, uids] of Object.entries(teams)) {
+      await ctx.runChild(onboardTeam, uids, { workflowId: `team-acme-${team}` });
+    }
+  },
+);
+
+/** The workflows of the busy shop. */
+export function busyShopWorkflows(paceMs: number) {
+  const others = [sendInvoice, sendReceipt, createAccount, onboardTeam, onboardCompany] as const;
+  return [...shopWorkflows(paceMs), ...others] as const;
+}
+
+/** Runs a workflow to its end, also if it fails. */
+async function finish(
+  runtime: WorkflowRuntime,
+  [workflow, workflowId, input]: readonly [workflow: string, workflowId: string, input: unknown],
+  customer: number,
+): Promise<void> {
+  const attributes = { customer: `c_${customer}` };
+  const run = await runtime.startWorkflow(workflow, input, { workflowId, attributes });
+  await run.waitForCompletion().catch(() => {});
+}
+
+function times<T>(count: number, make: (at: number) => Promise<T>): Promise<T[]> {
+  return Promise.all(Array.from({ length: count }, (_, at) => make(at)));
+}
+
+/** Lets 80 invoices fail alike: `invoice-7000` to `invoice-7079`, or from another multiple of 100. */
+export async function failInvoices(runtime: WorkflowRuntime, first = 7000): Promise<void> {
+  billing.isFixed = false;
+  await times(80, (at) =>
+    finish(runtime, ["send_invoice", `invoice-${first + at}`, first + at], 2000 + at),
+  );
+}
+
+/**
+ * Fills the shop with about `runs` runs, at least 110. Each has the attribute `customer`. Resolves when these 98 need attention:
+ *
+ * - 80 invoices with a TypeError;
+ * - 6 receipts whose mailboxes do not exist;
+ * - 5 orders that retry their carrier, `order-48180` to `order-48184` of the customers `c_1069` to `c_1073`;
+ * - 4 orders whose cards were declined;
+ * - `account-mira.vogel`, and because of it `team-acme-support` and `company-acme`.
+ */
+export async function fillShop(runtime: WorkflowRuntime, runs: number): Promise<void> {
+  depot.isOpen = false;
+  await times(9, (at) => {
+    const customer = `c_${1069 + at}`;
+    const order = { ...orderOf(48_180 + at, at < 5 ? "stuck" : "declined"), customer };
+    const options = { workflowId: order.orderId, attributes: { customer } };
+    return runtime.startWorkflow("process_order", order, options);
+  });
+  const teams = { sales: ["jon.berg", "ana.silva"], support: ["li.wen", "mira.vogel"] };
+  await finish(runtime, ["onboard_company", "company-acme", teams], 900);
+  await failInvoices(runtime);
+  await times(Math.max(14, runs - 96), (at) => {
+    const to = `buyer${at}@example.${at < 6 ? "invalid" : "com"}`;
+    return finish(runtime, ["send_receipt", `receipt-${30_000 + at}`, to], 3000 + at);
+  });
+  const filter = { needsLook: true, workflowId: { prefix: "order-4818" } };
+  while ((await runtime.countRuns(filter)) < 9) await delay(20);
 }
