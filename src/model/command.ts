@@ -23,6 +23,7 @@ import { decodeCheckpoint, encodeCheckpoint, TAG_CHECKPOINT } from "./checkpoint
 import type { CommandForm, FormsOf } from "./command-form.ts";
 import { GROUP_FORMS, type MemberChange, type Retire } from "./group-commands.ts";
 import { type ClusterRelease, HOLD_FORMS } from "./hold.ts";
+import { encodeMessage } from "./message-writer.ts";
 import { type Admit, QUEUE_FORMS, type QueueSet } from "./queue-commands.ts";
 import {
   type AttributesSet,
@@ -192,7 +193,7 @@ export function encodeCommand(command: Command): Uint8Array {
   }
   // The form of the command's type accepts it, which the compiler cannot see.
   const { toWire } = FORMS[command.type] as Pick<CommandForm<never>, "toWire">;
-  return raftwork.Command.encode(toWire(command as never)).finish();
+  return encodeMessage(raftwork.Command, toWire(command as never));
 }
 
 /**

@@ -10,6 +10,7 @@ import { type ChildPolicy, decodeCommand, type Failure, type QueueEntry } from "
 import { CALL_KINDS, REQUEST_OUTCOMES, RUN_STATUSES } from "./command-choices.ts";
 import { failureFromWire, failureToWire } from "./failure-wire.ts";
 import type { RunEvent, RunStatusName } from "./history-event.ts";
+import { encodeMessage } from "./message-writer.ts";
 import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import { childPolicyFromWire, childPolicyToWire } from "./run-links.ts";
 import type { RunName } from "./state-keys.ts";
@@ -162,7 +163,7 @@ export interface MachineRecord {
 /** Encodes a run record. */
 export function encodeRunRecord(record: RunRecord): Uint8Array {
   const hasEnded = record.status !== "running";
-  return raftwork.RunRecord.encode({
+  return encodeMessage(raftwork.RunRecord, {
     runId: record.runId,
     workflowName: record.workflowName,
     workflowVersion: record.workflowVersion,
@@ -179,7 +180,7 @@ export function encodeRunRecord(record: RunRecord): Uint8Array {
     flags: record.flags || null,
     pauseSeq: record.pauseSeq,
     forkedTo: record.forkedTo ?? null,
-  }).finish();
+  });
 }
 
 /** Decodes a run record; its bytes are views. @throws {MalformedBytesError} if it is malformed. */
@@ -217,7 +218,7 @@ function forkedToFromWire(wire: raftwork.ForkedRun.$Properties): RunName {
 /** Encodes a pending operation. */
 export function encodeOperationRecord(record: OperationRecord): Uint8Array {
   const { deadline, attempt, failure, lastHeartbeat, child, place, debounceKey } = record;
-  return raftwork.OperationRecord.encode({
+  return encodeMessage(raftwork.OperationRecord, {
     deadline,
     attempt,
     failure: failure === null ? null : failureToWire(failure),
@@ -229,7 +230,7 @@ export function encodeOperationRecord(record: OperationRecord): Uint8Array {
     isSettled: record.isSettled === true ? true : null,
     place: place === undefined ? null : queueEntryToWire(place),
     debounceKey: debounceKey ?? null,
-  }).finish();
+  });
 }
 
 /** Decodes a pending operation; its payloads are views. @throws {MalformedBytesError} if it is malformed. */
@@ -264,7 +265,7 @@ function childFromWire(wire: raftwork.ChildRecord.$Properties): ChildRecord {
 /** Encodes a request's outcome. */
 export function encodeRequestRecord(record: RequestRecord): Uint8Array {
   const { machineTime, runNumber, status } = record;
-  return raftwork.RequestRecord.encode({
+  return encodeMessage(raftwork.RequestRecord, {
     machineTime,
     outcome: REQUEST_OUTCOMES.indexOf(record.outcome),
     runNumber,
@@ -273,7 +274,7 @@ export function encodeRequestRecord(record: RequestRecord): Uint8Array {
     kept: record.kept === true ? true : null,
     answerSeq: record.answerSeq ?? null,
     workflowId: record.workflowId ?? null,
-  }).finish();
+  });
 }
 
 /** Decodes a request's outcome. @throws {MalformedBytesError} if it is malformed. */
@@ -296,11 +297,11 @@ export function decodeRequestRecord(encoded: Uint8Array): RequestRecord {
 
 /** Encodes the head of a workflow id. */
 export function encodeHead({ runNumber, runsKept, chainFrom }: WorkflowHead): Uint8Array {
-  return raftwork.WorkflowHead.encode({
+  return encodeMessage(raftwork.WorkflowHead, {
     runNumber,
     runsKept,
     chainFrom: chainFrom ?? null,
-  }).finish();
+  });
 }
 
 /** Decodes the head of a workflow id. @throws {MalformedBytesError} if it is malformed. */
@@ -316,7 +317,7 @@ export function decodeHead(encoded: Uint8Array): WorkflowHead {
 
 /** Encodes the machine record. */
 export function encodeMachineRecord({ machineTime, endedRuns }: MachineRecord): Uint8Array {
-  return raftwork.MachineRecord.encode({ machineTime, endedRuns: endedRuns || null }).finish();
+  return encodeMessage(raftwork.MachineRecord, { machineTime, endedRuns: endedRuns || null });
 }
 
 /** Decodes the machine record. @throws {MalformedBytesError} if it is malformed. */
