@@ -45,7 +45,8 @@ interface RunWaitsOptions {
 /** The waits for the runs of one group. */
 export class RunWaits {
   readonly #options: RunWaitsOptions;
-  readonly #waiters = new ChurnMap<string, Set<EndWait>>();
+  /** Calls that wait for the end of a run, by workflow id. Nearly always there is one, for which a Set would be costly. */
+  readonly #waiters = new ChurnMap<string, EndWait | Set<EndWait>>();
   /** Calls that wait for the next event of a run, or its end. */
   readonly #followers = new ChurnMap<string, Set<Follower>>();
 
@@ -72,7 +73,10 @@ export class RunWaits {
 
   /** Unsubscribes a wait that `awaitEnd` returned. */
   awaitEndNoMore(wait: EndWait): void {
-    remove(this.#waiters, nameOf(wait.run), wait);
+    const { workflowId } = wait.run;
+    const found = this.#waiters.get(workflowId);
+    const isLast = found instanceof Set ? found.delete(wait) && found.size === 0 : found === wait;
+    if (isLast) this.#waiters.delete(workflowId);
   }
 
   /** Resolves the call at the next event of a run. */
@@ -91,10 +95,10 @@ export class RunWaits {
 
   /** Called once a run's end is in the state. */
   runEnded({ run, status, event }: RunEndedEffect): void {
-    const waits = this.#waiters.get(nameOf(run));
-    if (waits !== undefined) {
-      this.#waiters.delete(nameOf(run));
-      const ending = { runNumber: run.runNumber, ...endingOf(status, event.command) };
+    const waits = this.#takeWaits(run);
+    if (waits.length > 0) {
+      const { outcome, reason } = endingOf(status, event.command);
+      const ending = { runNumber: run.runNumber, status, outcome, reason };
       for (const wait of waits) {
         if (status === "continuedAsNew" && wait.follow) this.#awaitNext(wait);
         else wait.call.resolve(ending);
@@ -105,9 +109,7 @@ export class RunWaits {
 
   /** Called for a run that was active here and is missing from the state after a snapshot. */
   forgotten(run: RunName): void {
-    const waits = this.#waiters.get(nameOf(run)) ?? [];
-    this.#waiters.delete(nameOf(run));
-    for (const wait of waits) {
+    for (const wait of this.#takeWaits(run)) {
       // Another run may have its number by now. Only a later run of its chain is its continuation.
       const { machine } = this.#options.host;
       const found = wait.follow ? machine.targetRun({ ...wait.run, follow: true }) : undefined;
@@ -118,7 +120,7 @@ export class RunWaits {
 
   /** Called after a snapshot replaced the state. No events reported the changes, so every wait is checked again. */
   stateLoaded(): void {
-    const waits = Array.from(this.#waiters.values(), (some) => [...some]).flat();
+    const waits = Array.from(this.#waiters.values(), listOf).flat();
     for (const wait of waits) {
       this.awaitEndNoMore(wait);
       this.#awaitAgain(wait);
@@ -127,12 +129,23 @@ export class RunWaits {
     for (const follower of followers) follower.resolve();
   }
 
+  /** Unsubscribes the waits for a run, and returns them. */
+  #takeWaits({ workflowId, runNumber }: RunName): EndWait[] {
+    let waits = listOf(this.#waiters.get(workflowId));
+    const isForRun = ({ run }: EndWait): boolean => run.runNumber === runNumber;
+    if (!waits.every(isForRun)) waits = waits.filter(isForRun);
+    for (const wait of waits) this.awaitEndNoMore(wait);
+    return waits;
+  }
+
   /** Subscribes to the run of a wait, or answers it. */
   #await(wait: EndWait): boolean {
     const { host, reader } = this.#options;
     const { workflowId, runNumber } = wait.run;
     if (host.machine.activeRun(workflowId)?.runNumber === runNumber) {
-      add(this.#waiters, nameOf(wait.run), wait);
+      const others = this.#waiters.get(workflowId);
+      if (others instanceof Set) others.add(wait);
+      else this.#waiters.set(workflowId, others === undefined ? wait : new Set([others, wait]));
       return true;
     }
     const found = host.machine.findRun(workflowId, runNumber);
@@ -166,6 +179,11 @@ export class RunWaits {
     this.#followers.delete(nameOf(run));
     for (const follower of followers) follower.resolve();
   }
+}
+
+function listOf(waits: EndWait | Set<EndWait> | undefined): EndWait[] {
+  if (waits === undefined) return [];
+  return waits instanceof Set ? [...waits] : [waits];
 }
 
 function nameOf({ workflowId, runNumber }: RunName): string {

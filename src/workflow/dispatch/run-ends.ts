@@ -81,7 +81,8 @@ export class RunEnds {
     const knowsAllSeen = this.#host.knownLevel >= REPLAY_RULES_LEVEL;
     const allSeen = ending.allSeen === true && knowsAllSeen;
     const { consumedThrough } = executor;
-    const command = endingAt(ending, { consumedThrough, allSeen });
+    const isCurrent = ending.consumedThrough === consumedThrough && ending.allSeen === allSeen;
+    const command = isCurrent ? ending : endingAt(ending, { consumedThrough, allSeen });
     const leftovers = leftoversOf(executor);
     this.#host.proposeOwn(slot, command, {
       proposalSettled: (outcome) => {
@@ -293,18 +294,22 @@ interface Leftovers {
   readonly signals: readonly string[];
 }
 
+const NO_LEFTOVERS: Leftovers = { abandoned: [], waiting: [], signals: [] };
+
 /** Returns the work that would be unfinished if the run ended now. */
 function leftoversOf(executor: RunExecutor): Leftovers {
+  const { operations, signals, continuation } = executor;
+  if (operations.isEmpty && signals.isUnused && continuation.next === null) return NO_LEFTOVERS;
   const abandoned: string[] = [];
   const waiting: string[] = [];
-  const areWaiting = executor.signals.running > 0;
+  const areWaiting = signals.running > 0;
   for (const { key, work } of executor.pending()) {
     // Waits and timers that lost a race need no warning.
     if (work.type === "step" || work.type === "assign" || work.type === "send") abandoned.push(key);
     else if (areWaiting && work.type === "wait") waiting.push(key);
   }
-  const untaken = executor.signals.untaken().map(({ name }) => name);
-  return { abandoned, waiting, signals: [...untaken, ...executor.continuation.names()] };
+  const untaken = signals.untaken().map(({ name }) => name);
+  return { abandoned, waiting, signals: [...untaken, ...continuation.names()] };
 }
 
 /** Warns if the function continued after `ctx.continueAsNew` and its result or error is discarded. */

@@ -103,7 +103,8 @@ export class RunSlot {
 
   /** Notifies and removes the waiters that are due. */
   notifySettled(isDue: (waiter: SettledWaiter) => boolean): void {
-    const waiters = this.onSettled ?? [];
+    const waiters = this.onSettled;
+    if (waiters === null) return;
     const due = waiters.filter(isDue);
     const others = waiters.filter((waiter) => !due.includes(waiter));
     this.onSettled = others.length === 0 ? null : others;

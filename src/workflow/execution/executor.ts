@@ -557,6 +557,11 @@ class OperationTable {
     return this.#pending.size - this.#inner;
   }
 
+  /** True if no operation is pending. */
+  get isEmpty(): boolean {
+    return this.#pending.size === 0;
+  }
+
   /** The key created last. */
   get lastKey(): string | null {
     return this.#lastKey;

@@ -67,25 +67,44 @@ export interface EndingOptions {
  * replay.
  */
 export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndingCommand {
-  const { run, consumedThrough, limitBytes, isCancelled } = options;
-  const { workflowId, runId } = run;
-  const failed = (error: unknown): RunFail => {
-    const kind = isCancelled && isCancellation(error) ? "cancelled" : "failed";
-    const failure = failureOf(error);
-    return { type: "RunFail", workflowId, runId, failure, consumedThrough, kind };
-  };
-  if (end.type === "threw") return failed(end.error);
+  if (end.type === "threw") return failedEnding(end.error, options);
+  const { run, consumedThrough, limitBytes } = options;
   try {
     // Nothing that cannot be decoded reaches the log.
     const { payload: value } = encodeChecked(end.result, { field: "result", limitBytes });
-    return { type: "RunComplete", workflowId, runId, value, consumedThrough };
+    return {
+      type: "RunComplete",
+      workflowId: run.workflowId,
+      runId: run.runId,
+      value,
+      consumedThrough,
+    };
   } catch (error) {
-    return failed(error);
+    return failedEnding(error, options);
   }
+}
+
+function failedEnding(error: unknown, options: EndingOptions): RunFail {
+  const { run, consumedThrough, isCancelled } = options;
+  const { workflowId, runId } = run;
+  const kind = isCancelled && isCancellation(error) ? "cancelled" : "failed";
+  return { type: "RunFail", workflowId, runId, failure: failureOf(error), consumedThrough, kind };
 }
 
 /** Returns a copy of an ending that has seen another part of the history. */
 export function endingAt(ending: RunEndingCommand, seen: SeenHistory): RunEndingCommand {
+  const { workflowId, runId } = ending;
+  const { consumedThrough, allSeen } = seen;
+  if (ending.type === "RunComplete") {
+    return {
+      type: "RunComplete",
+      workflowId,
+      runId,
+      value: ending.value,
+      consumedThrough,
+      allSeen,
+    };
+  }
   // No spread: adding a field after one is slow in V8.
   return Object.assign({}, ending, seen);
 }

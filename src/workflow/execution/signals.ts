@@ -87,6 +87,11 @@ export class Signals {
     return this.#running;
   }
 
+  /** True if there is no handler or wait, and no signal or update has been received. */
+  get isUnused(): boolean {
+    return this.#boxes.size === 0;
+  }
+
   /** Receives the next signal of the history. Returns the wait that it settles, if any. */
   receive(
     signal: Pick<ReceivedSignal, "name" | "payload">,
@@ -206,6 +211,7 @@ export class Signals {
   }
 
   clear(): void {
+    if (this.isUnused) return;
     for (const box of this.#boxes.values()) {
       box.buffered = [];
       box.handler = null;
