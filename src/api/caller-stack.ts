@@ -13,19 +13,22 @@ export async function withCaller<T>(work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    if (error instanceof RaftworkError && !restacked.has(error)) {
-      restacked.add(error);
-      captureCallerStack(error);
-    }
-    throw error;
+    throw withCallerStack(error, withCaller);
   }
 }
 
-function captureCallerStack(error: Error): void {
+/** Gives a RaftworkError the stack above `callee`, and returns it. Call it where the error is caught after an `await`. */
+export function withCallerStack(
+  error: unknown,
+  callee: (...args: never[]) => unknown = withCallerStack,
+): unknown {
+  if (!(error instanceof RaftworkError) || restacked.has(error)) return error;
+  restacked.add(error);
   const { stack } = error;
   // An async stack includes functions that await the promise, but not those that only hold it.
-  Error.captureStackTrace(error, withCaller);
+  Error.captureStackTrace(error, callee);
   if (stack !== undefined && error.stack?.includes("\n    at ") !== true) error.stack = stack;
+  return error;
 }
 
 /** Wraps a service so that its errors carry the caller's stack. A `requestId` is added to the bounds, the last argument of each call. */

@@ -8,7 +8,8 @@ export interface KnownKeys {
   readonly advice?: string | undefined;
 }
 
-const EMPTY = {};
+/** What {@link optionsObject} returns for undefined. */
+export const NO_OPTIONS: object = {};
 
 /** Keys that Graft uses, and what to write instead. An entry applies where the first word of its replacement is a known key. */
 const REPLACEMENTS: ReadonlyArray<readonly [key: string, replacement: string]> = [
@@ -39,7 +40,7 @@ export function optionsObject<T extends object>(
   value: T | undefined,
   keys: KnownKeys,
 ): T {
-  if (value === undefined) return EMPTY as T;
+  if (value === undefined) return NO_OPTIONS as T;
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
     throw new InvalidArgumentError({
       field,

@@ -16,6 +16,7 @@ import { decodePayload } from "../model/payload-codec.ts";
 import type { StreamRowPart } from "../model/stream-commands.ts";
 import { invariant, unreachable } from "../util/assert.ts";
 import { type Duration, parseTimeLeft } from "../util/duration.ts";
+import { withCallerStack } from "./caller-stack.ts";
 import type { DefinitionDetails } from "./definition.ts";
 import type { HistoryEvent, JsonObject, ReadOptions, RunDescription } from "./description.ts";
 import { messageInput, signalRequest } from "./message-requests.ts";
@@ -43,6 +44,8 @@ import type { StreamOptions, StreamPart } from "./streams.ts";
 /** Shared by all handles of a client. */
 export interface HandleDependencies {
   readonly service: WorkflowService;
+  /** The service without the wrapper of `calledService`, which is too costly for the two calls that every run makes. */
+  readonly unwrapped: Pick<WorkflowService, "start" | "ending">;
   readonly callTimeoutMs: number;
   readonly payloadBytesMax: number;
   /** Returns a definition that is registered on this node or was passed by the caller. */
@@ -67,6 +70,8 @@ interface HandleTarget extends RunTarget {
 
 type EndOptions = { reason?: string | undefined } & CallOptions;
 
+const WAIT_KEYS = { known: ["timeout", "followContinueAsNew", "abortSignal"] };
+
 /** Untyped implementation of the handle that `startWorkflow` and `getRun` return. */
 export class RunHandle {
   readonly workflowId: string;
@@ -77,29 +82,34 @@ export class RunHandle {
 
   constructor(frame: HandleDependencies, target: HandleTarget) {
     this.#dependencies = frame;
-    this.#target = { ...target, workflowName: target.workflow?.name ?? target.workflowName };
-    this.workflowId = target.workflowId;
-    this.runNumber = target.runNumber;
-    this.started = target.started;
+    const { workflowId, runNumber, started, workflow, follow } = target;
+    const workflowName = workflow?.name ?? target.workflowName;
+    this.#target = { workflowId, runNumber, started, workflow, follow, workflowName };
+    this.workflowId = workflowId;
+    this.runNumber = runNumber;
+    this.started = started;
   }
 
   async waitForCompletion(options?: WaitOptions): Promise<unknown> {
-    const { timeout, followContinueAsNew, abortSignal } = optionsObject(
-      "waitForCompletion",
-      options,
-      { known: ["timeout", "followContinueAsNew", "abortSignal"] },
-    );
-    const { runNumber, follow = runNumber === null } = this.#target;
+    const given = optionsObject("waitForCompletion", options, WAIT_KEYS);
+    const { timeout, followContinueAsNew, abortSignal } = given;
+    const { workflowId, runNumber, workflowName, follow = runNumber === null } = this.#target;
     const field = "waitForCompletion.followContinueAsNew";
     const isFollowed =
       followContinueAsNew === undefined ? follow : checkFlag(field, followContinueAsNew);
-    const target = { ...this.#target, follow: isFollowed };
-    const ending = await this.#dependencies.service.ending(target, {
+    const target = { workflowId, runNumber, workflowName, follow: isFollowed };
+    const bounds = {
       timeoutMs:
         timeout === undefined ? undefined : parseTimeLeft(timeout, "waitForCompletion.timeout"),
       abortSignal: checkedSignal("waitForCompletion.abortSignal", abortSignal),
-    });
-    return resultOf(this.workflowId, ending);
+    };
+    let ending: RunEnding;
+    try {
+      ending = await this.#dependencies.unwrapped.ending(target, bounds);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
+    return resultOf(workflowId, ending);
   }
 
   async signal(name: string, payload?: unknown, options?: SignalOptions): Promise<void> {

@@ -11,7 +11,7 @@ import { type Duration, parseDuration, parseTimeLeft } from "../util/duration.ts
 import type { WorkflowClient } from "./client.ts";
 import { checkVersion, type DefinitionDetails } from "./definition.ts";
 import type { SignalInput } from "./message-requests.ts";
-import { describeValue, oneOf, optionsObject } from "./options.ts";
+import { describeValue, NO_OPTIONS, oneOf, optionsObject } from "./options.ts";
 import type { CallOptions, DescribeOptions, StartOptions } from "./run.ts";
 import type { CallBounds, ReadBounds, SignalRequest, StartRequest } from "./service.ts";
 import { withValidated } from "./standard-schema.ts";
@@ -95,6 +95,7 @@ function queueEntryOf(
   { queueKey, priority, debounce }: StartTiming,
 ): QueueEntry | undefined {
   if (queue !== null) return { queue: queue.name, key: queueKey ?? "", priority: priority ?? 0 };
+  if (priority === undefined && queueKey === undefined) return undefined;
   const expected = `absent: workflow ${JSON.stringify(name)} has no queue`;
   if (priority !== undefined) refuse("startWorkflow.priority", expected, `${priority}`);
   // With debounce, the key identifies the starts to merge, so it needs no queue.
@@ -125,6 +126,8 @@ const KEYS = {
   ],
 };
 
+const SIGNAL_KEYS = { known: ["name", "payload", "signalId"] };
+
 /** A number is a valid input. Only invalid options after it suggest `startWorkflow(name, version, input)`. */
 const KEYS_AFTER_NUMBER = {
   ...KEYS,
@@ -142,7 +145,7 @@ export function startOptions(options: StartInput | undefined, input: unknown): S
     assertWellFormed(given.workflowId, "startWorkflow.workflowId");
   }
   if (given.version !== undefined) checkVersion(given.version, "startWorkflow.version");
-  optionsObject("startWorkflow.signal", given.signal, { known: ["name", "payload", "signalId"] });
+  optionsObject("startWorkflow.signal", given.signal, SIGNAL_KEYS);
   return given;
 }
 
@@ -185,8 +188,10 @@ interface StartChoices {
   readonly runTimeoutMs: number | undefined;
   readonly startDelayMs: number;
   readonly timing: StartTiming;
-  /** The encoded attributes and memo. */
-  readonly payloads: Pick<StartRequest, "attributes" | "memo">;
+  /** An encoded payload. */
+  readonly attributes: Uint8Array | undefined;
+  /** An encoded payload. */
+  readonly memo: Uint8Array | undefined;
   /** The attributes that runs can be filtered by. */
   readonly searchable: readonly Attribute[];
 }
@@ -197,6 +202,12 @@ interface StartChoices {
  * @throws {UnserializableValueError} or {PayloadTooLargeError} if the attributes or the memo cannot be stored.
  */
 export function startChoices(options: StartInput, limitBytes: number): StartChoices {
+  return options === NO_OPTIONS ? DEFAULT_CHOICES : parseChoices(options, limitBytes);
+}
+
+const DEFAULT_CHOICES: StartChoices = parseChoices({}, 0);
+
+function parseChoices(options: StartInput, limitBytes: number): StartChoices {
   const { workflowId, runTimeout, startDelay, attributes, memo } = options;
   const encodedAttributes =
     attributes === undefined ? undefined : encodedObject("attributes", attributes, limitBytes);
@@ -215,63 +226,83 @@ export function startChoices(options: StartInput, limitBytes: number): StartChoi
       hasId: workflowId !== undefined,
       hasDelay: startDelay !== undefined,
     }),
-    payloads: {
-      ...(encodedAttributes === undefined ? {} : { attributes: encodedAttributes.payload }),
-      ...(memo === undefined ? {} : { memo: encodedObject("memo", memo, limitBytes).payload }),
-    },
+    attributes: encodedAttributes?.payload,
+    memo: memo === undefined ? undefined : encodedObject("memo", memo, limitBytes).payload,
     // Use the stored value, so that filters match what `describe` shows.
     searchable: searchableOf(encodedAttributes?.value),
   };
 }
 
+/** What a start request is built from, besides the workflow and the input. */
+interface StartParts<Signal> {
+  readonly choices: StartChoices;
+  readonly signal?: Signal | undefined;
+  readonly payloadBytesMax: number;
+  readonly uuid: () => string;
+}
+
 /**
- * Builds a start request. The input is read synchronously, unless the workflow has an asynchronous schema.
+ * Builds a start request. The input is read synchronously, and the result is no promise, unless a schema is asynchronous.
  * @throws {ValidationError} if the input does not match the definition's schema.
  * @throws {UnserializableValueError} or {PayloadTooLargeError} if the input cannot be stored, or is too large together with the attributes
  * and the memo. They are sent in one command, which must fit into an entry and a frame.
  */
-export async function startRequest(
+export function startRequest(
   workflow: StartableWorkflow,
   input: unknown,
-  given: {
-    readonly choices: StartChoices;
-    readonly signal?: SignalRequest | Promise<SignalRequest> | undefined;
-    readonly payloadBytesMax: number;
-    readonly uuid: () => string;
-  },
-): Promise<StartRequest> {
-  const { choices, payloadBytesMax: limitBytes, uuid } = given;
-  const { retentionMs } = workflow;
-  const { startDelayMs, runTimeoutMs = workflow.runTimeoutMs, searchable } = choices;
+  given: StartParts<SignalRequest | Promise<SignalRequest>>,
+): StartRequest | Promise<StartRequest> {
+  const { payloadBytesMax: limitBytes, signal } = given;
   const encodedInput = withValidated({ schema: workflow.input, field: "input" }, input, (value) =>
     encoded(value, "input", limitBytes),
   );
-  const payloads = { ...choices.payloads, input: await encodedInput };
-  const signal = given.signal && (await given.signal);
-  const all = [...Object.values(payloads), signal?.payload];
-  const actualBytes = all.reduce((sum, bytes) => sum + (bytes?.length ?? 0), 0);
+  if (encodedInput instanceof Promise || signal instanceof Promise) {
+    return requestOnceValidated(workflow, encodedInput, given);
+  }
+  return requestOf(workflow, encodedInput, given as StartParts<SignalRequest>);
+}
+
+async function requestOnceValidated(
+  workflow: StartableWorkflow,
+  input: Uint8Array | Promise<Uint8Array>,
+  given: StartParts<SignalRequest | Promise<SignalRequest>>,
+): Promise<StartRequest> {
+  return requestOf(workflow, await input, { ...given, signal: await given.signal });
+}
+
+function requestOf(
+  workflow: StartableWorkflow,
+  input: Uint8Array,
+  { choices, signal, payloadBytesMax: limitBytes, uuid }: StartParts<SignalRequest>,
+): StartRequest {
+  const { startDelayMs, runTimeoutMs = workflow.runTimeoutMs, searchable } = choices;
+  const { attributes, memo, timing } = choices;
+  const actualBytes =
+    input.length + (attributes?.length ?? 0) + (memo?.length ?? 0) + (signal?.payload.length ?? 0);
   if (actualBytes > limitBytes) {
     const field = `startWorkflow: input, attributes${signal ? ", memo and signal" : " and memo"}`;
     throw new PayloadTooLargeError({ field, limitBytes, actualBytes });
   }
-  const { timing } = choices;
   const place = queueEntryOf(workflow, timing);
   const isFoundByKey = timing.debounce !== null && choices.workflowId === undefined;
   return {
     workflowId: choices.workflowId ?? uuid(),
     workflowName: workflow.name,
     workflowVersion: workflow.version,
+    input,
     ifRunning: choices.ifRunning,
     ifClosed: choices.ifClosed,
-    ...(runTimeoutMs > 0 ? { runTimeoutMs } : {}),
-    ...(startDelayMs > 0 ? { startDelayMs } : {}),
-    ...(retentionMs === null ? {} : { retentionMs }),
-    ...payloads,
-    ...(searchable.length === 0 ? {} : { searchable }),
-    ...timing.debounce,
-    ...(isFoundByKey ? { debounceKey: timing.queueKey } : {}),
-    ...(place === undefined ? {} : { place }),
-    ...(signal === undefined ? {} : { signal }),
+    runTimeoutMs: runTimeoutMs > 0 ? runTimeoutMs : undefined,
+    startDelayMs: startDelayMs > 0 ? startDelayMs : undefined,
+    retentionMs: workflow.retentionMs ?? undefined,
+    attributes,
+    memo,
+    searchable: searchable.length === 0 ? undefined : searchable,
+    debounceMs: timing.debounce?.debounceMs,
+    debounceMaxMs: timing.debounce?.debounceMaxMs,
+    debounceKey: isFoundByKey ? timing.queueKey : undefined,
+    place,
+    signal,
   };
 }
 

@@ -195,13 +195,9 @@ export class Sender {
     const controller = new AbortController();
     const bounds = { timeoutMs: limitMs === Infinity ? undefined : limitMs, abortSignal };
     try {
-      return await callWithin<Attempt>(bounds, {
-        scheduler,
-        calls: this.#calls,
-        start: (call) => {
-          work(controller.signal).then(call.resolve.bind(call), call.reject.bind(call));
-          return { timedOut: () => TIMEOUT, ended: () => {} };
-        },
+      return await callWithin<Attempt>(bounds, { scheduler, calls: this.#calls }, (call) => {
+        work(controller.signal).then(call.resolve.bind(call), call.reject.bind(call));
+        return { timedOut: () => TIMEOUT, ended: () => {} };
       });
     } catch (error) {
       controller.abort();

@@ -8,7 +8,7 @@ import {
   forEachRun,
   type RunAction,
 } from "../api/bulk.ts";
-import { calledService } from "../api/caller-stack.ts";
+import { calledService, withCallerStack } from "../api/caller-stack.ts";
 import type { KnownName, Named, WorkflowClient } from "../api/client.ts";
 import {
   type AnyWorkflow,
@@ -50,6 +50,7 @@ import type {
   ReadBounds,
   RunTarget,
   SignalRequest,
+  StartAnswer,
   WorkflowService,
 } from "../api/service.ts";
 import { withValidated } from "../api/standard-schema.ts";
@@ -108,8 +109,9 @@ export interface RunClientOptions {
 /** Starts, finds and manages runs through one node. */
 export class RunClient implements WorkflowClient {
   readonly #options: RunClientOptions;
-  /** The most recent service, and its wrapper that adds the caller's stack to errors. */
-  #wrapped: { readonly inner: WorkflowService; readonly outer: WorkflowService } | null = null;
+  /** Built for the most recent service. */
+  #dependencies: HandleDependencies | null = null;
+  readonly #uuid = (): string => this.#options.ids.uuid();
 
   /** @internal */
   constructor(options: RunClientOptions) {
@@ -123,8 +125,8 @@ export class RunClient implements WorkflowClient {
       StartOptions & CallOptions & SignalOfStart<SignalsOf<Named<W>>>
     >
   ): Promise<RunOf<Named<W>>> {
-    const [input, given] = args as [unknown, StartInput?];
-    const { callTimeoutMs, payloadBytesMax, ids } = this.#options;
+    const { 0: input, 1: given } = args as [unknown, StartInput?];
+    const { callTimeoutMs, payloadBytesMax, requestId } = this.#options;
     const options = startOptions(given, input);
     const bounds = callBounds("startWorkflow", options, callTimeoutMs);
     const found = startable(workflow, options.version, this.#options);
@@ -139,14 +141,22 @@ export class RunClient implements WorkflowClient {
       choices,
       signal,
       payloadBytesMax,
-      uuid: () => ids.uuid(),
+      uuid: this.#uuid,
     });
-    const answer = await frame.service.start(request, prepared.bounds);
+    const left = requestId === undefined ? prepared.bounds : { ...prepared.bounds, requestId };
+    let answer: StartAnswer;
+    try {
+      answer = await frame.unwrapped.start(request, left);
+    } catch (error) {
+      throw withCallerStack(error);
+    }
     const handle: unknown = new RunHandle(frame, {
+      workflowId: answer.workflowId,
+      runNumber: answer.runNumber,
+      started: answer.started,
       // Keep the definition itself, so that its declared signals are known even if it is not registered here.
       workflow: typeof workflow === "string" ? found.workflow : workflow,
       follow: true,
-      ...answer,
     });
     return handle as RunOf<Named<W>>;
   }
@@ -158,10 +168,9 @@ export class RunClient implements WorkflowClient {
       StartOptions & CallOptions & SignalOfStart<SignalsOf<Named<W>>>
     >
   ): Promise<OutputOf<Named<W>>> {
-    const [, options] = args as [unknown, CallOptions?];
-    const abortSignal = options?.abortSignal;
+    const abortSignal = (args as [unknown, CallOptions?])[1]?.abortSignal;
     const run: RunOf<Named<W>> = await this.startWorkflow(workflow, ...args);
-    return run.waitForCompletion({ abortSignal });
+    return run.waitForCompletion(abortSignal === undefined ? undefined : { abortSignal });
   }
 
   async updateWithStart<W extends AnyWorkflow, K extends NameOf<UpdatesOf<W>>>(
@@ -372,16 +381,21 @@ export class RunClient implements WorkflowClient {
   }
 
   #service(): WorkflowService {
-    const inner = this.#options.service();
-    if (this.#wrapped?.inner !== inner)
-      this.#wrapped = { inner, outer: calledService(inner, this.#options.requestId) };
-    return this.#wrapped.outer;
+    return this.#handleDependencies().service;
   }
 
   #handleDependencies(): HandleDependencies {
-    const { registry, callTimeoutMs, payloadBytesMax } = this.#options;
+    const service = this.#options.service();
+    if (this.#dependencies?.unwrapped !== service)
+      this.#dependencies = this.#dependenciesOn(service);
+    return this.#dependencies;
+  }
+
+  #dependenciesOn(service: WorkflowService): HandleDependencies {
+    const { registry, callTimeoutMs, payloadBytesMax, requestId } = this.#options;
     return {
-      service: this.#service(),
+      service: calledService(service, requestId),
+      unwrapped: service,
       callTimeoutMs,
       payloadBytesMax,
       definition: (workflow) =>

@@ -201,7 +201,7 @@ describe("history", () => {
     const definition = (): undefined => undefined;
     const frame = { callTimeoutMs: 1000, payloadBytesMax: 1000, definition, again };
     return new RunHandle(
-      { ...frame, service: service as WorkflowService },
+      { ...frame, service: service as WorkflowService, unwrapped: service as WorkflowService },
       { workflowId: "a", runNumber: 1, started: false, workflow: null },
     );
   }

@@ -217,6 +217,7 @@ export class Harness {
   ): RunOf<W> {
     const frame = {
       service: this.group.calls,
+      unwrapped: this.group.calls,
       callTimeoutMs: 10_000,
       payloadBytesMax: 1_048_576,
       definition: ({ name, version }: { name: string; version: number }) =>

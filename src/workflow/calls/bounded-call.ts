@@ -21,20 +21,23 @@ export interface CallHandler {
   ended(): void;
 }
 
-export interface BoundedCallOptions<T> {
+/** What the calls of one owner share. */
+export interface BoundedCalls {
   readonly scheduler: Scheduler;
   /** Calls in flight. */
   readonly calls: ChurnSet<BoundedCall<never>>;
-  readonly start: (call: BoundedCall<T>) => CallHandler;
 }
 
 /** Starts a bounded call. */
-export function callWithin<T>(bounds: WaitBounds, dependencies: BoundedCallOptions<T>): Promise<T> {
+export function callWithin<T>(
+  bounds: WaitBounds,
+  dependencies: BoundedCalls,
+  start: (call: BoundedCall<T>) => CallHandler,
+): Promise<T> {
   const { abortSignal } = bounds;
   if (abortSignal?.aborted === true) return Promise.reject(reasonOf(abortSignal));
   return new Promise<T>((resolve, reject) => {
-    const call = new Call<T>({ resolve, reject, bounds, dependencies });
-    call.start();
+    new Call<T>(resolve, reject, bounds, dependencies).start(start);
   });
 }
 
@@ -42,29 +45,30 @@ class Call<T> implements BoundedCall<T> {
   readonly #resolve: (answer: T) => void;
   readonly #reject: (error: unknown) => void;
   readonly #bounds: WaitBounds;
-  readonly #dependencies: BoundedCallOptions<T>;
+  readonly #dependencies: BoundedCalls;
   #handler: CallHandler | null = null;
   #timer: TimerHandle | null = null;
+  #onAbort: (() => void) | null = null;
   #isOver = false;
 
-  constructor(options: {
-    resolve: (answer: T) => void;
-    reject: (error: unknown) => void;
-    bounds: WaitBounds;
-    dependencies: BoundedCallOptions<T>;
-  }) {
-    this.#resolve = options.resolve;
-    this.#reject = options.reject;
-    this.#bounds = options.bounds;
-    this.#dependencies = options.dependencies;
+  constructor(
+    resolve: (answer: T) => void,
+    reject: (error: unknown) => void,
+    bounds: WaitBounds,
+    dependencies: BoundedCalls,
+  ) {
+    this.#resolve = resolve;
+    this.#reject = reject;
+    this.#bounds = bounds;
+    this.#dependencies = dependencies;
   }
 
   get isOver(): boolean {
     return this.#isOver;
   }
 
-  start(): void {
-    const { scheduler, calls, start } = this.#dependencies;
+  start(start: (call: BoundedCall<T>) => CallHandler): void {
+    const { scheduler, calls } = this.#dependencies;
     const { timeoutMs, abortSignal } = this.#bounds;
     calls.add(this);
     let handler: CallHandler;
@@ -85,7 +89,11 @@ class Call<T> implements BoundedCall<T> {
         this.reject(handler.timedOut());
       }, timeoutMs);
     }
-    abortSignal?.addEventListener("abort", this.#onAbort);
+    if (abortSignal === undefined) return;
+    this.#onAbort = () => {
+      this.reject(reasonOf(abortSignal));
+    };
+    abortSignal.addEventListener("abort", this.#onAbort);
   }
 
   resolve(answer: T): void {
@@ -100,16 +108,12 @@ class Call<T> implements BoundedCall<T> {
     this.#reject(error);
   }
 
-  readonly #onAbort = (): void => {
-    const { abortSignal } = this.#bounds;
-    if (abortSignal !== undefined) this.reject(reasonOf(abortSignal));
-  };
-
   #end(): void {
     this.#isOver = true;
     this.#dependencies.calls.delete(this);
     if (this.#timer !== null) this.#dependencies.scheduler.clearTimeout(this.#timer);
-    this.#bounds.abortSignal?.removeEventListener("abort", this.#onAbort);
+    if (this.#onAbort !== null)
+      this.#bounds.abortSignal?.removeEventListener("abort", this.#onAbort);
     this.#handler?.ended();
   }
 }

@@ -15,7 +15,7 @@ import type { CommandResult } from "../../machine/effects.ts";
 import type { Machine, RunView } from "../../machine/machine.ts";
 import type { HistoryLimits } from "../../model/limits.ts";
 import type { RunName } from "../../model/state-keys.ts";
-import { invariant, unreachable } from "../../util/assert.ts";
+import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
 import type { RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 
@@ -31,7 +31,7 @@ export function startAnswer(
   result: CommandResult,
   { machine, limits }: { readonly machine: Machine; readonly limits: HistoryLimits },
 ): StartAnswer {
-  invariant(result.type === "start", `a start was answered with ${result.type}`);
+  if (result.type !== "start") throw new InvariantError(`a start was answered with ${result.type}`);
   const { outcome, runNumber, existing, workflowId = request.workflowId } = result;
   switch (outcome) {
     case "started":

@@ -61,7 +61,12 @@ import { isMadeBy, type NamedPromise, parsePromiseId } from "../execution/promis
 import type { Registry } from "../execution/registry.ts";
 import { firstSignal, signalRequestId } from "../execution/send-ids.ts";
 import { activeTracing, type Tracing } from "../execution/tracing.ts";
-import { type BoundedCall, type CallHandler, callWithin } from "./bounded-call.ts";
+import {
+  type BoundedCall,
+  type BoundedCalls,
+  type CallHandler,
+  callWithin,
+} from "./bounded-call.ts";
 import {
   type CallOfRun,
   checkCallResult,
@@ -108,12 +113,13 @@ export class GroupCalls implements WorkflowService {
   readonly #gate: UpdateGate;
   readonly #options: GroupCallsOptions;
   readonly #startOptions: StartCallOptions;
-  readonly #calls = new ChurnSet<BoundedCall<never>>();
+  readonly #inFlight: BoundedCalls;
   /** Error for all calls after `close`; null until then. */
   #closed: Error | null = null;
 
   constructor(options: GroupCallsOptions) {
     this.#options = options;
+    this.#inFlight = { scheduler: options.scheduler, calls: new ChurnSet() };
     this.#startOptions = {
       ...options,
       propose: (bounds, proposal) => this.#propose(bounds, proposal),
@@ -185,7 +191,7 @@ export class GroupCalls implements WorkflowService {
     );
   }
 
-  async ending(target: RunTarget, bounds: WaitBounds): Promise<RunEnding> {
+  ending(target: RunTarget, bounds: WaitBounds): Promise<RunEnding> {
     return this.#call<RunEnding>(bounds, (call) => {
       let wait = target.runNumber === null ? null : this.waits.awaitEnd(target, call);
       if (wait === null) {
@@ -343,7 +349,7 @@ export class GroupCalls implements WorkflowService {
   /** Rejects all calls in flight, and all later ones. */
   close(reason: Error): void {
     this.#closed ??= reason;
-    for (const call of this.#calls) call.reject(reason);
+    for (const call of this.#inFlight.calls) call.reject(reason);
     this.queries.close();
   }
 
@@ -409,10 +415,9 @@ export class GroupCalls implements WorkflowService {
     });
   }
 
-  async #call<T>(bounds: WaitBounds, start: (call: BoundedCall<T>) => CallHandler): Promise<T> {
-    if (this.#closed !== null) throw this.#closed;
-    const { scheduler } = this.#options;
-    return callWithin<T>(bounds, { scheduler, calls: this.#calls, start });
+  #call<T>(bounds: WaitBounds, start: (call: BoundedCall<T>) => CallHandler): Promise<T> {
+    if (this.#closed !== null) return Promise.reject(this.#closed);
+    return callWithin<T>(bounds, this.#inFlight, start);
   }
 
   /** Runs `work` within a call's bounds. */
@@ -478,74 +483,104 @@ interface StartCallOptions {
   readonly host: StateHost;
   readonly historyLimits: HistoryLimits;
   readonly scheduler: Scheduler;
-  readonly propose: (
-    bounds: CallBounds,
-    options: ProposedCallOptions<CommandResult>,
-  ) => Promise<CommandResult>;
+  readonly propose: <T>(bounds: CallBounds, options: ProposedCallOptions<T>) => Promise<T>;
   /** Resolves when a run has ended. */
   readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
 }
 
 /** Starts a run, or finds the existing one. */
-async function startRun(
-  request: StartRequest & Pick<RunStart, "trace">,
+function startRun(
+  request: TracedStart,
   bounds: CallBounds,
   options: StartCallOptions,
 ): Promise<StartAnswer> {
-  const { ids, host, historyLimits: limits, scheduler, propose, ended } = options;
-  const { workflowId } = request;
-  const requestId = bounds.requestId ?? ids.id16();
-  const command: RunStart = {
-    type: "RunStart",
-    ...request,
-    ...limits,
-    runId: ids.id16(),
-    requestId,
-    signal: firstSignal(request),
-    rules: REPLAY_RULES,
-  };
-  const start = (left: CallBounds): Promise<CommandResult> =>
-    propose(left, {
-      encode: (knownLevel) => encodeStart(command, knownLevel),
-      request: { type: "RunStart", workflowId, requestId },
-      name: `start of ${JSON.stringify(request.workflowId)}`,
-      answer: (result) => result,
-    });
-  const result =
-    request.signal === undefined
-      ? await start(bounds)
-      : await startAndSignal({ workflowId, bounds, scheduler, start, ended });
-  return startAnswer(request, result, { machine: host.machine, limits });
+  const start = new StartCall(request, bounds, options);
+  if (request.signal === undefined) return options.propose(bounds, start);
+  return startAndSignal(start, bounds, options);
 }
 
-interface SignalledStartOptions {
-  readonly workflowId: string;
-  readonly bounds: CallBounds;
-  readonly scheduler: Scheduler;
-  /** Proposes the start, each time with the same request id. */
-  readonly start: (bounds: CallBounds) => Promise<CommandResult>;
-  /** Resolves when a run has ended. */
-  readonly ended: (run: RunName, bounds: CallBounds) => Promise<unknown>;
+type TracedStart = StartRequest & Pick<RunStart, "trace">;
+
+/** The proposal of a start. Every attempt has the same request id. */
+class StartCall implements ProposedCallOptions<StartAnswer> {
+  readonly request: RunStart;
+  readonly #asked: StartRequest;
+  readonly #options: StartCallOptions;
+
+  constructor(asked: TracedStart, bounds: CallBounds, options: StartCallOptions) {
+    const { ids, historyLimits } = options;
+    this.#asked = asked;
+    this.#options = options;
+    // No spread, which would allocate several times as much. The type ensures that no field is left out.
+    this.request = {
+      type: "RunStart",
+      requestId: bounds.requestId ?? ids.id16(),
+      runId: ids.id16(),
+      workflowId: asked.workflowId,
+      workflowName: asked.workflowName,
+      workflowVersion: asked.workflowVersion,
+      input: asked.input,
+      ifRunning: asked.ifRunning,
+      ifClosed: asked.ifClosed,
+      runTimeoutMs: asked.runTimeoutMs,
+      startDelayMs: asked.startDelayMs,
+      attributes: asked.attributes,
+      searchable: asked.searchable,
+      memo: asked.memo,
+      retentionMs: asked.retentionMs,
+      signal: firstSignal(asked),
+      place: asked.place,
+      debounceMs: asked.debounceMs,
+      debounceMaxMs: asked.debounceMaxMs,
+      debounceKey: asked.debounceKey,
+      trace: asked.trace,
+      historyEventsMax: historyLimits.historyEventsMax,
+      historyBytesMax: historyLimits.historyBytesMax,
+      rules: REPLAY_RULES,
+    } satisfies RunStart & Record<keyof TracedStart, unknown>;
+  }
+
+  get name(): string {
+    return `start of ${JSON.stringify(this.request.workflowId)}`;
+  }
+
+  encode(knownLevel: number): Uint8Array {
+    return encodeStart(this.request, knownLevel);
+  }
+
+  answer(result: CommandResult): StartAnswer {
+    const { host, historyLimits: limits } = this.#options;
+    return startAnswer(this.#asked, result, { machine: host.machine, limits });
+  }
 }
 
 /**
  * Starts a run with a first signal. An existing run that is about to end accepts no signal: the start is then repeated after its end, and
- * creates the next run. The outcome is `closing` only if that run did not end in time.
+ * creates the next run. It fails only if that run did not end in time.
  */
-async function startAndSignal(options: SignalledStartOptions): Promise<CommandResult> {
-  const { workflowId, bounds, scheduler, start, ended } = options;
+async function startAndSignal(
+  start: StartCall,
+  bounds: CallBounds,
+  { scheduler, propose, ended }: StartCallOptions,
+): Promise<StartAnswer> {
+  const { request, name } = start;
   const until = scheduler.now() + bounds.timeoutMs;
   const left = (): CallBounds => ({
     ...bounds,
     timeoutMs: Math.max(0, until - scheduler.now()),
   });
   for (;;) {
-    const result = await start(left());
-    if (result.type !== "start" || result.outcome !== "closing") return result;
+    const result = await propose<CommandResult>(left(), {
+      request,
+      name,
+      encode: (knownLevel) => start.encode(knownLevel),
+      answer: (outcome) => outcome,
+    });
+    if (result.type !== "start" || result.outcome !== "closing") return start.answer(result);
     try {
-      await ended({ workflowId, runNumber: result.runNumber }, left());
+      await ended({ workflowId: request.workflowId, runNumber: result.runNumber }, left());
     } catch (error) {
-      if (error instanceof WaitTimeoutError) return result;
+      if (error instanceof WaitTimeoutError) return start.answer(result);
       throw error;
     }
   }

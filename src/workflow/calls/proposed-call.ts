@@ -315,9 +315,8 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   #committed(result: CommandResult): void {
     const call = this.#call;
-    const { answer } = this.#options;
     try {
-      call.resolve(answer(result));
+      call.resolve(this.#options.answer(result));
     } catch (error) {
       call.reject(error);
     }
@@ -325,11 +324,11 @@ export class ProposedCall<T> implements ProposalOwner, CallHandler {
 
   #tooNew({ knownLevel }: TooNew): void {
     const dependencies = this.#dependencies;
-    const { name, encode } = this.#options;
+    const { name } = this.#options;
     if (knownLevel < this.#encodedFor) {
       // This node assumed a higher level than the members support.
       this.#encodedFor = knownLevel;
-      this.#command = encode(knownLevel);
+      this.#command = this.#options.encode(knownLevel);
       if (dependencies.proposals.levelOf(this.#command) <= knownLevel) {
         this.start();
         return;
