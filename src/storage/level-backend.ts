@@ -36,7 +36,7 @@ export interface LevelBackendOptions
     Omit<JournalDiskOptions, "directory"> {}
 
 /** Options for opening a database that another thread has open. */
-export type SharedBackendOptions = Pick<LevelBackendOptions, "busyPoll" | "writesItself">;
+export type SharedBackendOptions = Pick<LevelBackendOptions, "busyPoll" | "mayBlock">;
 
 /** A data directory that this process has open. */
 export class LevelBackend implements StorageBackend {
@@ -58,8 +58,8 @@ export class LevelBackend implements StorageBackend {
   ) {
     this.location = directory.path;
     this.keyValue = parts.store;
-    const { busyPoll, writesItself } = parts.options;
-    this.journal = new JournalOnDisk({ directory: directory.journalPath, busyPoll, writesItself });
+    const { busyPoll, mayBlock } = parts.options;
+    this.journal = new JournalOnDisk({ directory: directory.journalPath, busyPoll, mayBlock });
     this.watermark = new WatermarkOnDisk(directory);
     this.peers = hintOnDisk(directory.peersPath);
     this.#release = parts.release;

@@ -380,7 +380,7 @@ describe("the log, seen from the main thread", () => {
 });
 
 describe("the host, served to the main thread", () => {
-  test("the leader's node id is sent before the event that announces the leader", async () => {
+  async function openServer() {
     const ports = new PumpedPorts();
     const arrived: Arrived[] = [];
     notingMain(ports.main, arrived);
@@ -403,22 +403,69 @@ describe("the host, served to the main thread", () => {
       }),
     );
     const cells = new ThreadCells(() => scheduler.now());
-    const server = new ThreadServer({ host, group, channel: line, cells, watch: null });
-    const known = (leaderReplicaId: number): LogEvent => ({
-      type: "leaderKnown",
-      term: 2,
-      leaderReplicaId,
+    const server = new ThreadServer({ host, group, channel: line, cells, scheduler, watch: null });
+    onTestFinished(async () => {
+      await within(world, host.stop());
+      await within(world, host.end());
     });
+    /** Returns what has reached the main thread since the last call. */
+    const sent = () => {
+      ports.pump();
+      return arrived.splice(0);
+    };
+    return { server, channel: line, scheduler, sent };
+  }
+
+  const known = (leaderReplicaId: number): LogEvent => ({
+    type: "leaderKnown",
+    term: 2,
+    leaderReplicaId,
+  });
+  const commit = (index: number): LogEvent => {
+    return { type: "committed", index, term: 2, bytes: new Uint8Array([index]), tickets: null };
+  };
+  const batch = (...events: LogEvent[]) => ["events", packEvents(events)];
+
+  test("a follower gets frequent commits in batches, and other events at once and in order", async () => {
+    const { server, scheduler, sent } = await openServer();
+    for (const index of [1, 2, 3]) server.onEvents([commit(index)]);
+    expect(sent()).toEqual([batch(commit(1))]);
+    await scheduler.run({ untilMs: scheduler.now() + 5 });
+    expect(sent()).toEqual([batch(commit(2), commit(3))]);
+    server.onEvents([commit(4)]);
+    server.onEvents([known(4)]);
+    expect(sent()).toEqual([batch(commit(4), known(4))]);
+    await scheduler.run({ untilMs: scheduler.now() + 5 });
+    expect(sent()).toEqual([]);
+  });
+
+  test("a leader gets each commit at once", async () => {
+    const { server, sent } = await openServer();
+    const elected: LogEvent = { type: "becameLeader", term: 2, firstIndex: 1 };
+    for (const event of [elected, commit(1), commit(2)]) server.onEvents([event]);
+    expect(sent()).toEqual([batch(elected), batch(commit(1)), batch(commit(2))]);
+  });
+
+  test("a follower that serves calls gets each commit at once", async () => {
+    const { server, channel, scheduler, sent } = await openServer();
+    void channel.call("stepsAssigned", new Uint8Array(0)).catch(() => {});
+    sent();
+    for (const index of [1, 2]) server.onEvents([commit(index)]);
+    expect(sent()).toEqual([batch(commit(1)), batch(commit(2))]);
+    await scheduler.run({ untilMs: scheduler.now() + 300 });
+    for (const index of [3, 4]) server.onEvents([commit(index)]);
+    expect(sent()).toEqual([batch(commit(3))]);
+  });
+
+  test("the leader's node id is sent before the event that announces the leader", async () => {
+    const { server, sent } = await openServer();
     server.onEvents([known(1)]);
     server.onEvents([known(4)]);
-    ports.pump();
-    expect(arrived).toEqual([
+    expect(sent()).toEqual([
       ["leaderNamed", { replicaId: 1, nodeId: "node-1" }],
       ["events", packEvents([known(1)])],
       ["events", packEvents([known(4)])],
     ]);
-    await within(world, host.stop());
-    await within(world, host.end());
   });
 
   test("member updates that arrive after the host has stopped cause no failure", async () => {

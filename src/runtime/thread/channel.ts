@@ -56,6 +56,8 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
   readonly #running = new ChurnMap<number, AbortController>();
   #lastId = 0;
   #ended: Error | null = null;
+  /** Number of calls so far, in both directions. */
+  callCount = 0;
 
   constructor(
     port: ChannelPort,
@@ -87,6 +89,7 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
     abortSignal?: AbortSignal,
   ): Promise<Out["calls"][N][1]> {
     if (this.#ended !== null) return Promise.reject(this.#ended);
+    this.callCount += 1;
     this.#lastId += 1;
     const id = this.#lastId;
     return new Promise((resolve, reject) => {
@@ -129,6 +132,7 @@ export class ThreadChannel<Out extends Protocol, In extends Protocol> {
         this.#posts[packet.name as keyof In["posts"]](packet.body as never);
         return;
       case "call":
+        this.callCount += 1;
         void this.#handleCall(packet);
         return;
       case "abort":

@@ -43,11 +43,12 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
       channel.post("log", logLine);
     },
   });
+  const group = new ThreadGroup(channel, () => host.replica.machineTimeNow());
   const backend = await LevelBackend.openBeside(dataDir, {
     busyPoll: busyPoll ? { lingerMs: LINGER_MS, watch: port.watch } : undefined,
-    writesItself: true,
+    // HTTP/2 sends only when the event loop continues, so a leader that blocked would delay its followers' writes until its own had ended.
+    mayBlock: () => cluster === null || !group.isLeader,
   });
-  const group = new ThreadGroup(channel, () => host.replica.machineTimeNow());
   let transport: Awaited<ReturnType<typeof openTransport>>;
   try {
     transport = await openTransport({ cluster, nodeId, logger, limits });
@@ -91,6 +92,7 @@ async function open(keys: Keys | undefined): Promise<OpenedHost> {
     group,
     channel,
     cells,
+    scheduler: systemScheduler,
     watch: cluster === null ? null : watch,
   });
   server.refresh();

@@ -10,6 +10,7 @@ import type { HostWatch } from "../../cluster/host-watch.ts";
 import { errorOf } from "../../model/failure.ts";
 import type { LogEvent, LogSink } from "../../model/replicated-log.ts";
 import { invariant } from "../../util/assert.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
 import type { NodeHost } from "../host/node-host.ts";
 import type { ThreadCells } from "./cells.ts";
 import type { CallHandlers, PostHandlers, ThreadChannel } from "./channel.ts";
@@ -30,9 +31,15 @@ interface ThreadServerOptions {
   readonly group: ThreadGroup;
   readonly channel: ThreadChannel<ToMain, ToHost>;
   readonly cells: ThreadCells;
+  readonly scheduler: Scheduler;
   /** Null on a standalone node, where no other node could take over. */
   readonly watch: HostWatch | null;
 }
+
+/** Minimum time between two deliveries of commits to a follower that serves no calls, in ms. */
+const FOLLOWER_BATCH_MS = 5;
+/** How long after a call a follower gets each commit at once, in ms. */
+const AFTER_CALL_MS = 250;
 
 /** Handles the main thread's posts and calls once the host is open. */
 export class ThreadServer implements LogSink {
@@ -43,6 +50,11 @@ export class ThreadServer implements LogSink {
   /** Generation of the state that the main thread reads. */
   #readGeneration: number;
   #isStopped = false;
+  /** Commits that wait for the next delivery. */
+  #held: LogEvent[] = [];
+  #sentAt = -Infinity;
+  #callCount = 0;
+  #calledAt = -Infinity;
 
   constructor(options: ThreadServerOptions) {
     this.#options = options;
@@ -62,9 +74,30 @@ export class ThreadServer implements LogSink {
     return { position: log.position, limits, replicaId, isCluster: cluster !== null };
   }
 
-  /** Forwards log events to the main thread. */
+  /**
+   * Forwards log events to the main thread. Waking it for every commit doubles its work, so a follower that neither makes nor receives
+   * calls gets frequent commits in batches.
+   */
   onEvents(events: readonly LogEvent[]): void {
-    const { channel, group, host } = this.#options;
+    const { channel, group, scheduler } = this.#options;
+    const now = scheduler.now();
+    if (channel.callCount !== this.#callCount) this.#calledAt = now;
+    this.#callCount = channel.callCount;
+    const waitMs = this.#sentAt + FOLLOWER_BATCH_MS - now;
+    const mayWait = waitMs > 0 && !group.isLeader && now - this.#calledAt > AFTER_CALL_MS;
+    if (!mayWait || events.some(({ type }) => type !== "committed")) return this.#send(events);
+    if (this.#held.length === 0) scheduler.setTimeout(this.#sendHeld, waitMs);
+    for (const event of events) this.#held.push(event);
+  }
+
+  readonly #sendHeld = (): void => {
+    if (this.#held.length > 0 && !this.#isStopped) this.#guarded(() => this.#send([]));
+  };
+
+  #send(latest: readonly LogEvent[]): void {
+    const { channel, group, host, scheduler } = this.#options;
+    const events = this.#held.length === 0 ? latest : [...this.#held.splice(0), ...latest];
+    this.#sentAt = scheduler.now();
     group.trackLeadership(events);
     for (const event of events) {
       if (event.type !== "leaderKnown") continue;

@@ -24,11 +24,11 @@ export interface JournalDiskOptions {
   /** Keeps the thread awake during writes; see util/busy-poll.ts. @defaultValue the thread sleeps */
   readonly busyPoll?: Pick<BusyPollOptions, "lingerMs" | "watch"> | undefined;
   /**
-   * Set for a thread that has little other work. While the disk is fast, the thread performs small writes synchronously and blocks until
-   * they are durable. That is faster than a round trip through the thread pool.
-   * @defaultValue false
+   * Returns true while the thread has nothing else to do during a write. If the disk is fast, it then performs small writes synchronously,
+   * which is faster than a round trip through the thread pool.
+   * @defaultValue the thread never blocks
    */
-  readonly writesItself?: boolean | undefined;
+  readonly mayBlock?: (() => boolean) | undefined;
 }
 
 /**
@@ -62,7 +62,7 @@ interface PendingWrite {
 export class JournalOnDisk implements JournalFiles {
   readonly #directory: string;
   readonly #poll: BusyPoll | undefined;
-  readonly #writesItself: boolean;
+  readonly #mayBlock: (() => boolean) | undefined;
   #averageMs = 0;
   #startedAt = 0;
   /** Descriptors of files that were written or read, by file number. */
@@ -79,9 +79,9 @@ export class JournalOnDisk implements JournalFiles {
   #closing: Promise<void> | null = null;
 
   /** Does not touch the disk yet. */
-  constructor({ directory, busyPoll, writesItself = false }: JournalDiskOptions) {
+  constructor({ directory, busyPoll, mayBlock }: JournalDiskOptions) {
     this.#directory = directory;
-    this.#writesItself = writesItself;
+    this.#mayBlock = mayBlock;
     this.#poll = busyPoll && BusyPoll.ofThread(busyPoll);
   }
 
@@ -140,7 +140,7 @@ export class JournalOnDisk implements JournalFiles {
       this.#startedAt = performance.now();
       const isSmall =
         bytes.length <= BLOCKING_WRITE_BYTES_MAX && this.#averageMs <= BLOCKING_WRITE_MS_MAX;
-      if (isSmall && this.#writesItself) this.#writeNow(pending);
+      if (isSmall && this.#mayBlock?.() === true) this.#writeNow(pending);
       else this.#writeRest(pending);
     });
   }
