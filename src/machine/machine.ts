@@ -15,13 +15,13 @@
  * machine and loads it the same way.
  */
 import { decodeBatch } from "../model/batch.ts";
-import { decodeCommand, type RunRef, type StreamWrite } from "../model/command.ts";
+import type { RunRef, StreamWrite } from "../model/command.ts";
 import { HOLD_CODEC, type Hold } from "../model/hold.ts";
 import type { Members } from "../model/members.ts";
 import { SCHEDULE_WORKFLOW } from "../model/names.ts";
 import type { Published } from "../model/published.ts";
 import {
-  commandOf,
+  decodeCommandOf,
   decodeMachineRecord,
   decodeOperationRecord,
   decodeRequestRecord,
@@ -265,7 +265,7 @@ export class Machine {
     const entries = decoded.commands.map((encoded): Entry => {
       // The history row is the only copy made. The command is decoded from it, so it keeps no other buffer alive.
       const record = encodeHistoryRecord({ machineTime, command: encoded, historyBytes: 0 });
-      const command = decodeCommand(commandOf(record, encoded.length), at);
+      const command = decodeCommandOf(record, encoded.length, at);
       return { command, record, commandBytes: encoded.length };
     });
     const before = {

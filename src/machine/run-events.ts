@@ -3,11 +3,11 @@
  *
  * Invariants: the seqs of a run are contiguous from 0, and each record stores the size of the history up to and including itself.
  */
-import { type Command, decodeCommand, encodeCommand } from "../model/command.ts";
+import { type Command, encodeCommand } from "../model/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { RowTail } from "../model/row-tail.ts";
 import {
-  commandOf,
+  decodeCommandOf,
   encodeHistoryRecord,
   encodeRunRecord,
   type HistoryRecord,
@@ -47,7 +47,7 @@ export function copyOf({
   machineTime,
 }: Pick<HistoryRecord, "command" | "machineTime">): Entry {
   const record = encodeHistoryRecord({ machineTime, command: encoded, historyBytes: 0 });
-  const command = decodeCommand(commandOf(record, encoded.length), { group: 0, index: 0 });
+  const command = decodeCommandOf(record, encoded.length, { group: 0, index: 0 });
   return { command, record, commandBytes: encoded.length };
 }
 

@@ -2,10 +2,11 @@
  * Encodes and decodes checkpoints with a value. Not generated, because this runs for every step on every node; a test compares it with the
  * generated code.
  */
+import { Buffer } from "node:buffer";
 import { latin1Of, Piece } from "../util/slab.ts";
 import type { Checkpoint, RunRef } from "./command.ts";
 import { ID_BYTES } from "./limits.ts";
-import { type Cursor, varintSize } from "./varint.ts";
+import { varintSize } from "./varint.ts";
 
 /** A checkpoint of an operation that did not fail. */
 export interface ValueCheckpoint extends RunRef {
@@ -15,7 +16,7 @@ export interface ValueCheckpoint extends RunRef {
 }
 
 /** Field 2 of Command. */
-export const TAG_CHECKPOINT = 0x12;
+const TAG_CHECKPOINT = 0x12;
 const TAG_WORKFLOW_ID = 0x0a;
 const TAG_RUN_ID = 0x12;
 const TAG_KEY = 0x1a;
@@ -48,11 +49,13 @@ export function encodeCheckpoint(checkpoint: ValueCheckpoint): Uint8Array {
 }
 
 /**
- * Decodes the checkpoint from `from` to the end of the bytes, if its fields are in our order and its strings are ASCII. Otherwise returns
- * null, and the generated code decodes it. Its bytes fields are views.
+ * Decodes the command between `from` and `end`, if it is a checkpoint whose fields are in our order and whose strings are ASCII. Otherwise
+ * returns null, and the generated code decodes it. Its bytes fields are views.
  */
-export function decodeCheckpoint(bytes: Uint8Array, from: number): Checkpoint | null {
-  const cursor = { bytes, at: from };
+export function decodeCheckpoint(bytes: Uint8Array, from: number, end: number): Checkpoint | null {
+  if (bytes[from] !== TAG_CHECKPOINT) return null;
+  const cursor: Cursor = { bytes, at: from, end };
+  if (readHead(cursor, TAG_CHECKPOINT) !== end) return null;
   const workflowId = readAscii(cursor, TAG_WORKFLOW_ID);
   if (workflowId === null) return null;
   const runId = readBytes(cursor, TAG_RUN_ID);
@@ -62,10 +65,16 @@ export function decodeCheckpoint(bytes: Uint8Array, from: number): Checkpoint | 
   const payload = readBytes(cursor, TAG_VALUE);
   if (payload === null) return null;
   const outcome = { type: "value", payload } as const;
-  if (cursor.at === bytes.length) return { type: "Checkpoint", workflowId, runId, key, outcome };
+  if (cursor.at === end) return { type: "Checkpoint", workflowId, runId, key, outcome };
   const tookMs = readLast(cursor, TAG_TOOK_MS);
   if (tookMs === 0) return null;
   return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs };
+}
+
+interface Cursor {
+  readonly bytes: Uint8Array;
+  at: number;
+  readonly end: number;
 }
 
 /** Skips the tag and length of a field and returns its end offset; 0 if the field has another tag, is empty or is malformed. */
@@ -80,7 +89,7 @@ function readHead(cursor: Cursor, tag: number): number {
     if (byte >= 0x80) continue;
     const begin = at + 1;
     cursor.at = begin;
-    return length > 0 && begin + length <= bytes.length ? begin + length : 0;
+    return length > 0 && begin + length <= cursor.end ? begin + length : 0;
   }
   return 0;
 }
@@ -94,7 +103,7 @@ function readLast(cursor: Cursor, tag: number): number {
   for (let at = cursor.at + 1; shift < 28; at += 1, shift += 7) {
     const byte = bytes[at] ?? 0;
     value |= (byte & 0x7f) << shift;
-    if (byte < 0x80) return at + 1 === bytes.length ? value : 0;
+    if (byte < 0x80) return at + 1 === cursor.end ? value : 0;
   }
   return 0;
 }

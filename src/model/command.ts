@@ -19,7 +19,7 @@ import {
   type TerminateCall,
   type Update,
 } from "./call-commands.ts";
-import { decodeCheckpoint, encodeCheckpoint, TAG_CHECKPOINT } from "./checkpoint-wire.ts";
+import { decodeCheckpoint, encodeCheckpoint } from "./checkpoint-wire.ts";
 import type { CommandForm, FormsOf } from "./command-form.ts";
 import { GROUP_FORMS, type MemberChange, type Retire } from "./group-commands.ts";
 import { type ClusterRelease, HOLD_FORMS } from "./hold.ts";
@@ -202,7 +202,9 @@ export function encodeCommand(command: Command): Uint8Array {
  * @throws {UnknownCommandError} if a newer version wrote it.
  */
 export function decodeCommand(encoded: Uint8Array, at: { group: number; index: number }): Command {
-  const command = decodeWith("command", () => decodeAlone(encoded) ?? decodeAny(encoded));
+  const command =
+    decodeCheckpoint(encoded, 0, encoded.length) ??
+    decodeWith("command", () => decodeAlone(encoded) ?? decodeAny(encoded));
   if (command === null) throw new UnknownCommandError(at);
   return command;
 }
@@ -219,8 +221,7 @@ function decodeAlone(encoded: Uint8Array): Command | null {
   if (own === undefined) return null;
   const length = readVarint(cursor, "command");
   if (cursor.at + length !== encoded.length) return null;
-  const checkpoint = tag === TAG_CHECKPOINT ? decodeCheckpoint(encoded, cursor.at) : null;
-  return checkpoint ?? own.decode(encoded.subarray(cursor.at));
+  return own.decode(encoded.subarray(cursor.at));
 }
 
 const WIRE_TYPE_MESSAGE = 2;

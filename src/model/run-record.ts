@@ -6,7 +6,14 @@
  */
 import { raftwork } from "../gen/raftwork.js";
 import { Piece } from "../util/slab.ts";
-import { type ChildPolicy, decodeCommand, type Failure, type QueueEntry } from "./command.ts";
+import { decodeCheckpoint } from "./checkpoint-wire.ts";
+import {
+  type ChildPolicy,
+  type Command,
+  decodeCommand,
+  type Failure,
+  type QueueEntry,
+} from "./command.ts";
 import { CALL_KINDS, REQUEST_OUTCOMES, RUN_STATUSES } from "./command-choices.ts";
 import { failureFromWire, failureToWire } from "./failure-wire.ts";
 import type { RunEvent, RunStatusName } from "./history-event.ts";
@@ -381,6 +388,19 @@ export function encodeHistoryRecord({
 export function commandOf(record: Uint8Array, commandBytes: number): Uint8Array {
   const begin = record.length - TAIL_BYTES - commandBytes;
   return new Uint8Array(record.buffer, record.byteOffset + begin, commandBytes);
+}
+
+/** Decodes the command in a record that was just encoded. Its payloads are views into the record. Throws like `decodeCommand`. */
+export function decodeCommandOf(
+  record: Uint8Array,
+  commandBytes: number,
+  at: { group: number; index: number },
+): Command {
+  const end = record.length - TAIL_BYTES;
+  return (
+    decodeCheckpoint(record, end - commandBytes, end) ??
+    decodeCommand(commandOf(record, commandBytes), at)
+  );
 }
 
 /** Fills in the size of the history, once the event's run is known. */

@@ -1,5 +1,6 @@
 // Commands, batches and records survive the round trip, and all other bytes are rejected with one error class.
 import * as fc from "fast-check";
+import protobuf from "protobufjs/minimal.js";
 import { describe, expect, test } from "vitest";
 import { MalformedBytesError, UnknownCommandError } from "../../src/errors/index.ts";
 import { raftwork } from "../../src/gen/raftwork.js";
@@ -94,13 +95,18 @@ describe("commands", () => {
         tookMs: fc.constantFrom(0, 1, 127, 128, 100_000),
       })
       .map((wire) => raftwork.Checkpoint.encode(wire).finish());
+    // As in a history record, other bytes precede and follow the command.
+    const decodeInRecord = (checkpoint: Uint8Array) => {
+      const command = protobuf.Writer.create().uint32(0x12).bytes(checkpoint).finish();
+      return decodeCheckpoint(Buffer.from([9, ...command, 0x30, 1]), 1, 1 + command.length);
+    };
     const whole = fc.property(own, (bytes) => {
-      expect(decodeCheckpoint(bytes, 0)).not.toBeNull();
+      expect(decodeInRecord(bytes)).not.toBeNull();
     });
     fc.assert(whole, { seed: 77, numRuns: cases(300) });
     let read = 0;
     const property = fc.property(fc.oneof(own, mangled(own)), (bytes) => {
-      const checkpoint = decodeCheckpoint(bytes, 0);
+      const checkpoint = decodeInRecord(bytes);
       if (checkpoint === null) return;
       read += 1;
       const { workflowId, runId, key, value, failure, tookMs } = raftwork.Checkpoint.decode(bytes);
