@@ -208,7 +208,12 @@ export class WorkflowEngine implements ExecutorHost {
   /** Handles the effects of an applied batch. */
   applied(effects: readonly Effect[]): void {
     if (this.#stopped) return;
-    for (const effect of effects) this.#effects.handle(effect);
+    this.#turns.collect();
+    try {
+      for (const effect of effects) this.#effects.handle(effect);
+    } finally {
+      this.#turns.release();
+    }
   }
 
   /** Called when the node of a replica is gone, or has been unresponsive for too long. */

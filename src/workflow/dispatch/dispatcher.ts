@@ -79,6 +79,8 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   readonly #adoptions: ChildAdoptions;
   readonly #drains: Drains = new Drains(() => this.hasRunningSteps);
   readonly calledKeys: CalledKeys = new CalledKeys();
+  /** The term in which this node leads and dispatches; null if it does not lead. */
+  term: number | null = null;
   #isClusterHeld = false;
 
   constructor(options: DispatcherOptions) {
@@ -91,7 +93,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.#log = options.log;
     this.#state = options.state;
     this.#proposals = options.proposals;
-    this.#own = new OwnProposals(options, (slot) => {
+    this.#own = new OwnProposals(options, this, (slot) => {
       this.#runClosed(slot, "failed");
     });
     this.#ends = new RunEnds(this, options);
@@ -123,11 +125,6 @@ export class Dispatcher implements TaskHost, RunEndsHost {
     this.calls = options;
   }
 
-  /** The term in which this node leads and dispatches; null if it does not lead. */
-  get term(): number | null {
-    return this.#own.term;
-  }
-
   /** True while step functions are running here or their results are not committed yet. */
   get hasRunningSteps(): boolean {
     return this.#attempts.size > 0;
@@ -136,7 +133,8 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   /** Called when this node leads and has applied all entries before its term. */
   startTerm(term: number, isClusterHeld: boolean): void {
     invariant(this.term === null, () => `term ${term} starts before term ${this.term} has ended`);
-    this.#own.startTerm(term);
+    this.term = term;
+    this.#own.startTerm();
     this.workers.startTerm(term, this.#runs.activeRuns());
     this.#isClusterHeld = isClusterHeld;
     if (!isClusterHeld) this.#timers.arm(timersOf(this.#runs.activeRuns()));
@@ -152,7 +150,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   end(slots: Iterable<RunSlot>): void {
     const { term } = this;
     if (term === null) return;
-    this.#own.end();
+    this.term = null;
     this.#adoptions.end();
     this.#timers.disarm();
     this.#held.clear();
@@ -568,40 +566,35 @@ class OwnProposals {
   readonly #historyCapacity: HistoryCapacity;
   /** Called when a run is about to fail. */
   readonly #failing: (slot: RunSlot) => void;
-  #term: number | null = null;
+  readonly #leader: Pick<Dispatcher, "term">;
 
-  constructor(options: OwnProposalsOptions, failing: (slot: RunSlot) => void) {
+  constructor(
+    options: OwnProposalsOptions,
+    leader: Pick<Dispatcher, "term">,
+    failing: (slot: RunSlot) => void,
+  ) {
+    this.#leader = leader;
     this.#proposals = options.proposals;
     this.#historyCapacity = new HistoryCapacity(options);
     this.#failing = failing;
   }
 
-  /** The term in which this node leads; null if it does not lead. */
-  get term(): number | null {
-    return this.#term;
-  }
-
-  /** Called when this node starts to lead in `term`. */
-  startTerm(term: number): void {
-    this.#term = term;
+  /** Called when this node starts to lead. */
+  startTerm(): void {
     this.#historyCapacity.startTerm();
-  }
-
-  /** Called when the term ends; nothing is proposed afterwards. */
-  end(): void {
-    this.#term = null;
   }
 
   /** Returns false if the command was not proposed; its owner is then never called. */
   propose(slot: RunSlot, command: Command, owner: ProposalOwner): boolean {
-    if (this.#term === null) return false;
+    const { term } = this.#leader;
+    if (term === null) return false;
     const encoded = encodeCommand(command);
     const full = this.#historyCapacity.fullFor(slot, command.type, encoded.length);
     if (full !== null) {
       this.#endFull(slot, full);
       return false;
     }
-    this.#proposals.propose({ command: encoded, term: this.#term, source: "engine", owner });
+    this.#proposals.propose({ command: encoded, term, source: "engine", owner });
     return true;
   }
 
@@ -612,8 +605,9 @@ class OwnProposals {
 
   /** Fails a run whose own operations would make its history too large. Acts once per term. */
   #endFull(slot: RunSlot, full: FullHistory): void {
-    if (slot.fullIn === this.#term) return;
-    slot.fullIn = this.#term;
+    const { term } = this.#leader;
+    if (slot.fullIn === term) return;
+    slot.fullIn = term;
     this.#failing(slot);
     const failure = failureOf(new HistoryLimitError(full));
     const consumedThrough = slot.run.lastSeq;

@@ -10,7 +10,7 @@ import { isThenable } from "../../util/thenable.ts";
 import type { StepWork } from "../execution/operation.ts";
 import { type AttemptSpan, activeTracing } from "../execution/tracing.ts";
 import type { RunSlot } from "./run-slot.ts";
-import { StepRun, type StepRunOptions } from "./step-run.ts";
+import { StepRun, type StepRunHost, type StepRunOptions } from "./step-run.ts";
 
 /** How an attempt ended. `outOfTime`: the step's total timeout has expired. */
 export type AttemptEnd =
@@ -26,7 +26,12 @@ interface StepAttemptOptions extends StepRunOptions {
   readonly totalLeftMs: number | null;
   /** Its `closures` counts functions that are still running, even if aborted: until they end they may make forbidden calls. */
   readonly slot: Pick<RunSlot, "closures" | "trace">;
-  ended: (attempt: StepAttempt, end: AttemptEnd) => void;
+  host: AttemptHost;
+}
+
+/** The task or worker that runs an attempt and gets its result. */
+export interface AttemptHost extends StepRunHost {
+  attemptEnded(attempt: StepAttempt, end: AttemptEnd): void;
 }
 
 /** One attempt of a step on this node. */
@@ -90,9 +95,8 @@ export class StepAttempt {
   }
 
   /** Transfers the attempt to another host, which is notified when it ends. */
-  transferTo({ host, ended }: Pick<StepAttemptOptions, "host" | "ended">): void {
+  transferTo(host: AttemptHost): void {
     this.#options.host = host;
-    this.#options.ended = ended;
   }
 
   /** Records a heartbeat. */
@@ -150,7 +154,7 @@ export class StepAttempt {
     if (this.#hasEnded) return;
     this.#markEnded();
     this.#span?.end(end);
-    this.#options.ended(this, end);
+    this.#options.host.attemptEnded(this, end);
   }
 
   #markEnded(): void {

@@ -26,7 +26,7 @@ import {
   type RemoteWorker,
 } from "./remote-worker.ts";
 import type { RunSlot } from "./run-slot.ts";
-import { type AttemptEnd, StepAttempt, totalLeftMs } from "./step-attempt.ts";
+import { type AttemptEnd, type AttemptHost, StepAttempt, totalLeftMs } from "./step-attempt.ts";
 import {
   attemptAfterLoss,
   firstAttempt,
@@ -57,7 +57,7 @@ import type { StepPlacement } from "./workers.ts";
 type TaskState = "ready" | "announcing" | "running" | "retryDelay" | "proposed" | "over";
 
 /** The leader's work on one step. */
-export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttemptOwner {
+export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttemptOwner {
   readonly slot: RunSlot;
   readonly term: number;
   isKnownSlow = false;
@@ -211,6 +211,16 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
 
   // ---- attempt callbacks
 
+  attemptEnded({ number, tookMs }: StepAttempt, end: AttemptEnd): void {
+    this.#tookMs = tookMs;
+    this.#attempt = null;
+    this.#host.workers.leave(this.#placement);
+    if (end.type === "returned") {
+      this.#propose(stepOutcome(this.#operation, end.value, this.#host.payloadBytesMax));
+    } else if (end.type === "threw") this.#failed(number, end.error);
+    else this.#fail(end.error, number);
+  }
+
   beat(step: StepRun, details: unknown): void {
     // Ignore heartbeats of an aborted attempt.
     const current = this.#attempt;
@@ -360,21 +370,10 @@ export class StepTask implements Task, ProposalOwner, StepRunHost, RemoteAttempt
       totalLeftMs: this.#totalLeftMs(),
       slot: this.slot,
       host: this,
-      ended: this.#ended,
     });
     this.#attempt = attempt;
     attempt.start();
   }
-
-  readonly #ended = ({ number, tookMs }: StepAttempt, end: AttemptEnd): void => {
-    this.#tookMs = tookMs;
-    this.#attempt = null;
-    this.#host.workers.leave(this.#placement);
-    if (end.type === "returned") {
-      this.#propose(stepOutcome(this.#operation, end.value, this.#host.payloadBytesMax));
-    } else if (end.type === "threw") this.#failed(number, end.error);
-    else this.#fail(end.error, number);
-  };
 
   #failed(attempt: number, error: unknown): void {
     const { slot, operation } = this;

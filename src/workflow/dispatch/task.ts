@@ -100,7 +100,8 @@ export interface TaskHost extends StepNode {
 export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome {
   if (outcome.type === "failure") return outcome;
   try {
-    operation.prepare(outcome.payload, decodePayload(outcome.payload, operation.key));
+    const { payload } = outcome;
+    operation.prepare({ payload, value: decodePayload(payload, operation.key) });
     return outcome;
   } catch (error) {
     return { type: "failure", failure: failureOf(error) };
@@ -111,7 +112,7 @@ export function checkedOutcome(operation: Operation, outcome: Outcome): Outcome 
 export function stepOutcome(operation: Operation, value: unknown, limitBytes: number): Outcome {
   try {
     const checked = encodeChecked(value, new ResultOptions(operation.name, limitBytes));
-    operation.prepare(checked.payload, checked.value);
+    operation.prepare(checked);
     return { type: "value", payload: checked.payload };
   } catch (error) {
     return { type: "failure", failure: failureOf(error) };

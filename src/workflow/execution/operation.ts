@@ -3,6 +3,7 @@
  *
  * Invariant: it is settled at most once, by an event of the run's history or by local state derived from the history.
  */
+import { Buffer } from "node:buffer";
 import type { StepFn } from "../../api/context.ts";
 import type { StepQueue } from "../../api/queue.ts";
 import type { NewestWorkflows } from "../../api/start-request.ts";
@@ -159,8 +160,8 @@ export class Operation {
   /** The promise that the function awaits. */
   readonly promise: Promise<unknown>;
   readonly #hooks: OperationHooks | undefined;
-  #resolve: (value: unknown) => void = unset;
-  #reject: (error: unknown) => void = unset;
+  readonly #resolve: (value: unknown) => void;
+  readonly #reject: (error: unknown) => void;
   #prepared: Prepared | null = null;
   #isSettled = false;
   #excusedAttempts = 0;
@@ -177,10 +178,10 @@ export class Operation {
     this.calledBehind = calledBehind;
     this.isInner = options.isInner ?? false;
     this.#hooks = options.hooks;
-    this.promise = new Promise((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
+    this.promise = new Promise(takeResolvers);
+    this.#resolve = newResolve;
+    this.#reject = newReject;
+    takeResolvers(unset, unset);
   }
 
   /** Starting point for counting attempts and time. */
@@ -211,8 +212,8 @@ export class Operation {
    * Keeps the copy that the leader decoded to check its payload. If the same bytes are committed, the function gets this copy and they are
    * not decoded again.
    */
-  prepare(payload: Uint8Array, value: unknown): void {
-    this.#prepared = { payload, value };
+  prepare(prepared: Prepared): void {
+    this.#prepared = prepared;
   }
 
   /** @throws {MalformedBytesError} when the committed bytes cannot be decoded; the operation stays pending. */
@@ -291,6 +292,15 @@ export const NEVER: Promise<never> = new Promise(() => {});
 /** True when two payloads are the same, byte for byte. */
 export function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
+}
+
+// One executor for all promises, because a closure for each would be a quarter of an operation's memory.
+let newResolve: (value: unknown) => void = unset;
+let newReject: (error: unknown) => void = unset;
+
+function takeResolvers(resolve: typeof newResolve, reject: typeof newReject): void {
+  newResolve = resolve;
+  newReject = reject;
 }
 
 function unset(): never {

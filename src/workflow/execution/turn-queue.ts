@@ -1,9 +1,9 @@
 /**
- * TurnQueue schedules turns. A turn takes three macrotasks: the first delivers one event to one run, the second finds its microtasks
- * drained, and the third ends it.
+ * TurnQueue schedules turns. A turn takes two macrotasks: the first delivers one event to one run, and the second finds its microtasks
+ * drained. The next macrotask ends it: either the next turn or `over`.
  *
- * Node drains microtasks and reports unhandled rejections between two macrotasks, so everything between `turn` and `over` belongs to one
- * run. The three are scheduled back to back, so nothing else runs between them. Each event loop iteration spends up to `turnBudgetMs` on
+ * Node drains microtasks and reports unhandled rejections between two macrotasks, so everything until a turn's end belongs to one
+ * run. These tasks are scheduled back to back, so nothing else runs between them. Each event loop iteration spends up to `turnBudgetMs` on
  * turns; the rest wait for the next one, in order, so that ticks, frames and flushes can run.
  */
 import type { Scheduler } from "../../util/scheduler.ts";
@@ -36,6 +36,8 @@ export class TurnQueue {
   #windowStart = 0;
   /** Start time of the current turn. */
   #startedAt = 0;
+  /** Number of turns enqueued since `collect`; null outside of a collection. */
+  #collected: number | null = null;
   #stopped = false;
 
   /** An error thrown by a turn is a broken invariant: `onError` stops the node. */
@@ -71,7 +73,20 @@ export class TurnQueue {
   enqueue(taker: TurnTaker): void {
     if (this.#stopped) return;
     this.#waiting.push(taker);
-    this.#scheduleTurn();
+    if (this.#collected === null) this.#schedule(1);
+    else this.#collected += 1;
+  }
+
+  /** Defers scheduling until `release`. Turns that are scheduled together need a third fewer macrotasks. */
+  collect(): void {
+    this.#collected ??= 0;
+  }
+
+  /** Schedules the collected turns. */
+  release(): void {
+    const count = this.#collected ?? 0;
+    this.#collected = null;
+    if (count > 0) this.#schedule(count);
   }
 
   /** Stops starting turns. */
@@ -81,14 +96,17 @@ export class TurnQueue {
     this.#head = 0;
   }
 
-  #scheduleTurn(): void {
-    this.#scheduled += 1;
-    this.#scheduler.setImmediate(this.#turn);
-    this.#scheduler.setImmediate(this.#drained);
+  #schedule(count: number): void {
+    this.#scheduled += count;
+    for (let turn = 0; turn < count; turn += 1) {
+      this.#scheduler.setImmediate(this.#turn);
+      this.#scheduler.setImmediate(this.#drained);
+    }
     this.#scheduler.setImmediate(this.#over);
   }
 
   readonly #turn = (): void => {
+    this.#current = null;
     if (this.#windowLeft === 0) {
       this.#windowLeft = this.#scheduled;
       this.#windowStart = this.#scheduler.now();
@@ -98,7 +116,7 @@ export class TurnQueue {
     if (this.#stopped) return;
     this.#startedAt = this.#scheduler.now();
     if (this.#startedAt - this.#windowStart > this.#turnBudgetMs) {
-      this.#scheduleTurn();
+      this.#schedule(1);
       return;
     }
     const taker = this.#take();

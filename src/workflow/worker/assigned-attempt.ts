@@ -11,9 +11,14 @@ import type { Random } from "../../util/random.ts";
 import type { Scheduler, TimerHandle } from "../../util/scheduler.ts";
 import { Heartbeats } from "../dispatch/heartbeats.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
-import { type AttemptEnd, StepAttempt, totalLeftMs } from "../dispatch/step-attempt.ts";
+import {
+  type AttemptEnd,
+  type AttemptHost,
+  StepAttempt,
+  totalLeftMs,
+} from "../dispatch/step-attempt.ts";
 import { StepRetries } from "../dispatch/step-retries.ts";
-import type { StepNode, StepRun, StepRunHost } from "../dispatch/step-run.ts";
+import type { StepNode, StepRun } from "../dispatch/step-run.ts";
 import { LONG_RUNNING_MS, type OwnAttempt } from "../dispatch/step-task.ts";
 import { failedOutcome, stepOutcome } from "../dispatch/task.ts";
 import type { Operation, StepWork } from "../execution/operation.ts";
@@ -53,7 +58,7 @@ interface Started {
 }
 
 /** An attempt that this node runs for a leader. */
-export class AssignedAttempt implements StepRunHost {
+export class AssignedAttempt implements AttemptHost {
   readonly #options: AssignedAttemptOptions;
   /** The latest assignment from the leader that waits for it. */
   #assignment: StepAssignment;
@@ -62,6 +67,7 @@ export class AssignedAttempt implements StepRunHost {
   #startedAt: number | null = null;
   #attempt: StepAttempt | null = null;
   #operation: Operation | null = null;
+  #started: Started | null = null;
   #heartbeats: Heartbeats | null = null;
   /** How it ended; null while it waits to start or is running. */
   #end: ReportedEnd | null = null;
@@ -146,10 +152,8 @@ export class AssignedAttempt implements StepRunHost {
       totalLeftMs: totalLeftMs(work, this.#elapsedMs()),
       slot,
       host: this,
-      ended: (_attempt, end) => {
-        this.#ended({ run: slot.run, work }, end);
-      },
     });
+    this.#started = { run: slot.run, work };
     this.#attempt = current;
     current.start();
   }
@@ -165,12 +169,8 @@ export class AssignedAttempt implements StepRunHost {
       this.#heartbeats = new Heartbeats();
       this.#heartbeats.recordRemote(assignment.lastHeartbeat, false);
     }
-    attempt.transferTo({
-      host: this,
-      ended: (_attempt, end) => {
-        this.#ended({ run: slot.run, work }, end);
-      },
-    });
+    this.#started = { run: slot.run, work };
+    attempt.transferTo(this);
   }
 
   /** Refuses the attempt: it never starts here. */
@@ -245,12 +245,11 @@ export class AssignedAttempt implements StepRunHost {
     return this.#heartbeats?.last ?? this.#options.assignment.lastHeartbeat;
   }
 
-  // ---- private
-
-  #ended(started: Started, end: AttemptEnd): void {
+  attemptEnded(_attempt: StepAttempt, end: AttemptEnd): void {
     this.#attempt = null;
     const operation = this.#operation;
-    if (this.hasEnded || operation === null) return;
+    const started = this.#started;
+    if (this.hasEnded || operation === null || started === null) return;
     const { payloadBytesMax } = this.#options.dependencies;
     if (end.type === "returned") {
       const outcome = stepOutcome(operation, end.value, payloadBytesMax);
@@ -258,6 +257,8 @@ export class AssignedAttempt implements StepRunHost {
     } else if (end.type === "outOfTime") this.#finish(this.#failed(operation, end.error));
     else this.#finish(this.#decide(operation, started, end.error));
   }
+
+  // ---- private
 
   /** Decides whether an error leads to a retry, a pause or a failure. */
   #decide(operation: Operation, { run, work }: Started, error: unknown): ReportedEnd {
