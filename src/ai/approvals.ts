@@ -3,6 +3,10 @@
  * Invariant: a call proceeds only after `approved: true` for its own pending request.
  */
 import type { ReplicatedVar, WorkflowContext } from "../api/context.ts";
+import type { None } from "../api/messages.ts";
+import type { TypedWorkflowContext } from "../api/typed-context.ts";
+import { InvalidArgumentError } from "../errors/index.ts";
+import { APPROVAL_SIGNAL, APPROVAL_SIGNAL_QUERY, APPROVALS_VARIABLE } from "../model/names.ts";
 
 /** A decision on an approval request: the payload of the signal. */
 export interface Approval {
@@ -42,6 +46,16 @@ export class Approvals {
     if (this.#isListening) return;
     this.#isListening = true;
     this.#context.onSignal(this.#signal, (_context, payload) => this.#handleSignal(payload));
+    if (this.#signal === APPROVAL_SIGNAL) return;
+    try {
+      (this.#context as TypedWorkflowContext<unknown, None, None, None>).onQuery(
+        APPROVAL_SIGNAL_QUERY,
+        () => this.#signal,
+      );
+    } catch (error) {
+      // A run that calls `durable` twice already has the handler.
+      if (!(error instanceof InvalidArgumentError)) throw error;
+    }
   }
 
   /** Publishes a request and waits for the decision, without a timeout. */
@@ -49,7 +63,7 @@ export class Approvals {
     const id = context.uuid();
     this.#decisions.set(id, null);
     // The run's own context creates the variable, so that its name does not include a scope.
-    this.#variable ??= this.#context.replicatedVar<Pending>("approvals", {});
+    this.#variable ??= this.#context.replicatedVar<Pending>(APPROVALS_VARIABLE, {});
     const variable = await this.#variable;
     try {
       await variable.update((pending) => ({ ...pending, [id]: call }));

@@ -5,6 +5,7 @@
 import type { LanguageModel, ToolSet } from "ai";
 import type { WorkflowContext } from "../api/context.ts";
 import { optionsObject } from "../api/options.ts";
+import { APPROVAL_SIGNAL } from "../model/names.ts";
 import { Approvals } from "./approvals.ts";
 import { durableModel, type ModelOptions } from "./model.ts";
 import { durableTools, type ToolsOptions } from "./tools.ts";
@@ -70,7 +71,9 @@ export interface DurableAi {
  * ```
  */
 export function durable(ctx: WorkflowContext, options?: DurableOptions): DurableAi {
-  const { signal = "approval" } = optionsObject("durable options", options, { known: ["signal"] });
+  const { signal = APPROVAL_SIGNAL } = optionsObject("durable options", options, {
+    known: ["signal"],
+  });
   const approvals = new Approvals(ctx, signal);
   return new RunAi(ctx, { usage: new UsageCount(), approvals, uiTools: new UiTools() });
 }

@@ -227,7 +227,16 @@ export class RemoteService implements api.WorkflowService {
   async describe(target: api.RunTarget, bounds: api.ReadBounds): Promise<api.DescribedRun> {
     const run = await this.#read<http.RunAnswer>(runCall(target), bounds);
     this.#clockOffsetMs = run.asOf.time - this.#options.scheduler.wallMs();
-    const { blockedBy, queue, pendingOperations, forkedFrom, forkedTo } = run;
+    const pendingOperations = run.pendingOperations.map(
+      ({ key, kind, attempt, nextAttemptAt, lastError }) => ({
+        key,
+        kind,
+        attempt,
+        nextAttemptAt,
+        lastError,
+      }),
+    );
+    const { blockedBy, queue, forkedFrom, forkedTo } = run;
     const objectOf = (values: http.RunAnswer["memo"], field: string): Uint8Array => {
       const decoded = Object.entries(values).map(([name, one]) => [
         name,

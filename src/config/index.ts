@@ -48,6 +48,7 @@ export interface ServerConfig {
   readonly audit?: { readonly keyFile?: string | undefined } | undefined;
   readonly values?: string | undefined;
   readonly dashboard?: boolean | undefined;
+  readonly editor?: string | undefined;
 }
 
 /** Options, and where each came from. */

@@ -83,6 +83,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["server.audit.keyFile", "path"],
   ["server.values", "choice"],
   ["server.dashboard", "switch"],
+  ["server.editor", "choice"],
 ]);
 
 /** Options whose values are never shown. */

@@ -80,3 +80,10 @@ function isLow(unit: number): boolean {
 
 /** Name of the only group of an ungrouped count. */
 export const ALL_RUNS = "all";
+
+/** The variable in which an agent lists its pending approval requests. */
+export const APPROVALS_VARIABLE = "approvals";
+/** Default name of the signal that decides an approval request. */
+export const APPROVAL_SIGNAL = "approval";
+/** The query that returns the name of that signal. Only an agent that uses another name has it. */
+export const APPROVAL_SIGNAL_QUERY = "$approvalSignal";

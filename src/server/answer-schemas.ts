@@ -1,6 +1,7 @@
 /** Schemas for the types in answers.ts, used by the OpenAPI document and by tests. */
 import * as v from "valibot";
 import type {
+  ApprovalsAnswer,
   AsOf,
   ChangesEvent,
   ClusterAnswer,
@@ -24,6 +25,7 @@ import type {
   SchedulesAnswer,
   StartedAnswer,
   StreamAnswer,
+  StreamsAnswer,
   TriggeredAnswer,
   Value,
   WorkflowsAnswer,
@@ -81,7 +83,23 @@ const pendingOperation: v.GenericSchema<PendingOperationAnswer> = v.object({
   attempt: v.number(),
   nextAttemptAt: nullableNumber,
   lastError: nullableText,
+  startedAt: v.optional(nullableNumber),
+  nodeId: v.optional(v.string()),
+  lastHeartbeatAt: v.optional(v.number()),
+  lastHeartbeat: v.optional(value),
+  usualMs: v.optional(v.number()),
 });
+
+const stack = v.array(
+  v.object({
+    name: v.string(),
+    file: v.string(),
+    line: v.number(),
+    isLibrary: v.boolean(),
+    url: v.optional(v.string()),
+  }),
+);
+const streams = v.array(v.object({ name: v.string(), length: v.number() }));
 
 const shapePiece = v.object({
   startedAt: v.number(),
@@ -110,6 +128,10 @@ const rowEntries = {
   rootCause: nullableText,
   pendingOperations: v.array(pendingOperation),
   shape: v.optional(v.array(shapePiece)),
+  approvals: v.optional(
+    v.array(v.object({ id: v.string(), toolName: v.string(), input: v.optional(value) })),
+  ),
+  isHeld: v.optional(v.literal(true)),
 };
 
 const runRow: v.GenericSchema<RunRow> = v.object(rowEntries);
@@ -150,6 +172,27 @@ export const runAnswer: v.GenericSchema<RunAnswer> = v.object({
   isGraph: v.boolean(),
   forkedFrom: v.nullable(v.object({ ...runName, index: v.number() })),
   forkedTo: v.nullable(v.object(runName)),
+  stack,
+  parent: v.nullable(v.object(runName)),
+  ancestors: v.array(v.object(runName)),
+  children: v.array(v.object({ ...rowEntries, key: v.string() })),
+  childCount: v.number(),
+  failedBecauseOf: v.nullable(runRow),
+  awaitedSignals: v.array(v.object({ name: v.string(), schema: value })),
+  streams,
+});
+
+/** `GET /approvals`. */
+export const approvalsAnswer: v.GenericSchema<ApprovalsAnswer> = v.object({
+  asOf,
+  runs: v.array(runRow),
+});
+
+/** `GET /runs/{id}/streams`. */
+export const streamsAnswer: v.GenericSchema<StreamsAnswer> = v.object({
+  asOf,
+  ...runName,
+  streams,
 });
 
 const historyEvent: v.GenericSchema<HistoryEventAnswer> = v.object({
@@ -161,6 +204,14 @@ const historyEvent: v.GenericSchema<HistoryEventAnswer> = v.object({
   preview: v.optional(preview),
   startedAt: v.optional(v.number()),
   hasFailed: v.optional(v.literal(true)),
+  stack: v.optional(stack),
+  model: v.optional(
+    v.object({
+      inputTokens: v.number(),
+      outputTokens: v.number(),
+      toolCalls: v.array(v.object({ toolName: v.string(), input: v.string() })),
+    }),
+  ),
 });
 
 /** `GET /runs/{id}/history`. */

@@ -58,10 +58,64 @@ export interface AsOf {
   readonly nodeId: string;
 }
 
-/** An operation that a run waits for. */
-export type PendingOperationAnswer = PendingOperation;
+/** An operation that a run waits for. Only `GET /runs/{id}` has the optional fields, for a step whose node has answered. */
+export interface PendingOperationAnswer extends PendingOperation {
+  /** Start of the attempt in flight; null if the step waits to start. */
+  readonly startedAt?: number | null | undefined;
+  /** The node that runs the attempt. */
+  readonly nodeId?: string | undefined;
+  /** Time of the attempt's latest heartbeat. */
+  readonly lastHeartbeatAt?: number | undefined;
+  /** Details of that heartbeat. Absent if values are hidden or they exceed 4 KiB. */
+  readonly lastHeartbeat?: Value | undefined;
+  /** Mean duration of the step's attempts in the last day, if there were at least three. */
+  readonly usualMs?: number | undefined;
+}
 
-/** A segment of a run's activity strip in a list: a period in which a step was running. */
+/** One call in the stack of an error. */
+export interface StackFrame {
+  /** Name of the function; "" if it has none. */
+  readonly name: string;
+  /** Relative to the server's working directory, if it is inside that. */
+  readonly file: string;
+  readonly line: number;
+  /** True for code of Node.js, of Raftwork and in `node_modules`. */
+  readonly isLibrary: boolean;
+  /** Opens the line in the `editor` of `serve`; absent without that option. */
+  readonly url?: string | undefined;
+}
+
+/** A tool call for which an agent waits for approval. `POST /runs/{id}/approvals/{approval}` decides it. */
+export interface ApprovalAnswer {
+  readonly id: string;
+  readonly toolName: string;
+  /** Absent if values are hidden, and in lists if it exceeds 1 KiB. */
+  readonly input?: Value | undefined;
+}
+
+/** A declared signal that a run waits for. */
+export interface AwaitedSignal {
+  readonly name: string;
+  /** JSON Schema of its payload; null if it has no schema that can be converted. */
+  readonly schema: Value;
+}
+
+/** A stream of a run. */
+export interface StreamSummary {
+  readonly name: string;
+  /** Number of its parts. */
+  readonly length: number;
+}
+
+/** The usage and the tool calls in a model's response. */
+export interface ModelCallAnswer {
+  readonly inputTokens: number;
+  readonly outputTokens: number;
+  /** `input` is JSON text, truncated after 200 characters. */
+  readonly toolCalls: readonly { readonly toolName: string; readonly input: string }[];
+}
+
+/** A segment of a run's activity strip in a list: a period in which a step or a child was running. */
 export interface ShapePiece {
   readonly startedAt: number;
   readonly endedAt: number;
@@ -81,6 +135,30 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   readonly pendingOperations: readonly PendingOperationAnswer[];
   /** At most 24 pieces; only with `?shape=true`. */
   readonly shape?: readonly ShapePiece[] | undefined;
+  /** Pending approval requests of an agent, in lists at most 8; absent if there are none. */
+  readonly approvals?: readonly ApprovalAnswer[] | undefined;
+  /** Present on a running run while the cluster is held: none of its steps starts. */
+  readonly isHeld?: true | undefined;
+}
+
+/** A child of a run. */
+export interface ChildAnswer extends RunRow {
+  /** Key of the parent's operation that started it. */
+  readonly key: string;
+}
+
+/** `GET /approvals`: the runs that wait for an approval, newest first, at most 50. The newest 500 running runs of each workflow are searched. */
+export interface ApprovalsAnswer {
+  readonly asOf: AsOf;
+  readonly runs: readonly RunRow[];
+}
+
+/** `GET /runs/{id}/streams`: the newest 100 streams of a run, oldest first. */
+export interface StreamsAnswer {
+  readonly asOf: AsOf;
+  readonly workflowId: string;
+  readonly runNumber: number;
+  readonly streams: readonly StreamSummary[];
 }
 
 /**
@@ -134,6 +212,20 @@ export interface RunAnswer extends RunRow, Omit<RunDescription, "group"> {
   readonly areValuesHidden: boolean;
   /** True when the answering node has the workflow registered, and it is a graph. */
   readonly isGraph: boolean;
+  /** Stack of the error that ended or blocks the run, or of its most often failed step. Empty if there is none or values are hidden. */
+  readonly stack: readonly StackFrame[];
+  /** The run that started it as a child; null if there is none. */
+  readonly parent: ForkedRun | null;
+  /** The parent and up to 15 runs above it, outermost first. */
+  readonly ancestors: readonly ForkedRun[];
+  /** At most 50 children: first those that failed or keep failing, then those that have not reported their end. */
+  readonly children: readonly ChildAnswer[];
+  /** Number of all children, including those that are no longer stored. */
+  readonly childCount: number;
+  /** The run, at any depth below, whose failure made this one fail; null if there is none. */
+  readonly failedBecauseOf: RunRow | null;
+  readonly awaitedSignals: readonly AwaitedSignal[];
+  readonly streams: readonly StreamSummary[];
 }
 
 /** The source or the result of a fork. */
@@ -148,6 +240,10 @@ export interface HistoryEventAnswer extends Omit<HistoryEvent, "value" | "forked
   readonly value?: Value | undefined;
   /** Replaces a `value` that is longer than `valueBytesMax`. Errors and attributes are always whole. */
   readonly preview?: ValuePreview | undefined;
+  /** Stack of a failure; only with `?stacks=true`, and not if values are hidden. */
+  readonly stack?: readonly StackFrame[] | undefined;
+  /** Present if the event is the result of a model's step, and values are not hidden. */
+  readonly model?: ModelCallAnswer | undefined;
 }
 
 /**

@@ -7,7 +7,7 @@ import type { RunEvent } from "../model/history-event.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { RunWatcher } from "../workflow/calls/run-waits.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
-import type { FiguresAnswer } from "./answers.ts";
+import type { FiguresAnswer, StepFigures } from "./answers.ts";
 import { RunShapes } from "./histories.ts";
 import type { ServedNode } from "./served-node.ts";
 import { attemptOf, type StepAttempt } from "./step-attempts.ts";
@@ -36,6 +36,11 @@ export class Figures {
     const { figures } = this.#seen;
     figures.upTo(node.asOf().time);
     return figures;
+  }
+
+  /** Returns the step statistics of a workflow that have been collected so far. */
+  stepsOf(workflowName: string): StepFigures[] {
+    return this.#seen.figures.stepsOf(workflowName);
   }
 
   /** Stops collecting. */

@@ -5,12 +5,15 @@ import { type EncodedEvent, encodedEvent, originalOf } from "../api/history-view
 import type { RunTarget } from "../api/service.ts";
 import { WorkflowNotFoundError } from "../errors/index.ts";
 import type { RunEvent } from "../model/history-event.ts";
+import { isChildKey } from "../model/operation-key.ts";
 import { decodePayload } from "../model/payload-codec.ts";
 import { RECORDING_HEADER, RECORDING_TYPE, recordedLine } from "../model/recorded-history.ts";
 import { invariant } from "../util/assert.ts";
 import type { HistoryAnswer, HistoryEventAnswer, RunRow, ShapePiece } from "./answers.ts";
+import type { CheckedOptions } from "./serve-options.ts";
 import type { ServedNode } from "./served-node.ts";
-import { attemptOf } from "./step-attempts.ts";
+import { failureInEvent, stackOf } from "./stacks.ts";
+import { attemptOf, modelCallOf } from "./step-attempts.ts";
 import { jsonLinesResponse, linesResponse } from "./streaming.ts";
 import {
   ANSWER_VALUE_BYTES,
@@ -30,6 +33,8 @@ export interface HistoryPage {
   /** Longer values are sent as previews; undefined for no limit on values or on the page. */
   readonly valueBytesMax: number | undefined;
   readonly view: ValueView;
+  /** Undefined if failures are sent without their stacks. */
+  readonly stacks: Pick<CheckedOptions, "editor"> | undefined;
 }
 
 /** Request for events as lines. */
@@ -131,9 +136,11 @@ function storedEvent(event: HistoryEvent): RunEvent {
   return original;
 }
 
-/** An attempt of a step, and the index of the event that ended it. */
+/** An attempt of a step or a child, and the index of the event that ended it. */
 interface Attempt extends ShapePiece {
   readonly seq: number;
+  /** Key of a child. Its start is recorded as an instant, from which its end then takes the time. */
+  readonly childKey?: string;
 }
 
 /** The attempts among the last events before `historyLength`. */
@@ -143,7 +150,7 @@ interface ReadAttempts {
 }
 
 /**
- * Builds the shapes of listed runs: the periods in which their steps ran. For a long history only the end is used. No value is decoded or
+ * Builds the shapes of listed runs: the periods in which their steps and children ran. For a long history only the end is used. No value is decoded or
  * retained.
  */
 export class RunShapes {
@@ -183,7 +190,7 @@ export class RunShapes {
     const from = Math.max(first, known?.historyLength ?? 0);
     try {
       for await (const events of this.#node.events(row, from, end)) {
-        attempts.push(...events.flatMap(attemptIn));
+        for (const event of events) attempts.push(...attemptIn(event), ...childIn(event, attempts));
       }
     } catch (error) {
       // The run has been removed since it was listed, which must not fail the list.
@@ -227,12 +234,27 @@ function attemptIn(event: RunEvent): Attempt[] {
   ];
 }
 
-type ValueLimits = Pick<HistoryPage, "view" | "valueBytesMax">;
+function childIn(
+  { seq, command, machineTime: endedAt }: RunEvent,
+  earlier: readonly Attempt[],
+): Attempt[] {
+  if (command.type !== "ChildEnded" && (command.type !== "Sent" || !isChildKey(command.key)))
+    return [];
+  const childKey = command.key;
+  const isEnd = command.type === "ChildEnded";
+  const start = isEnd ? earlier.findLast((one) => one.childKey === childKey) : undefined;
+  const hasFailed = isEnd && command.status === "failed";
+  return [{ seq, childKey, startedAt: start?.startedAt ?? endedAt, endedAt, hasFailed }];
+}
+
+type ValueLimits = Pick<HistoryPage, "view" | "valueBytesMax" | "stacks">;
 
 function eventAnswer(stored: RunEvent, limits: ValueLimits): HistoryEventAnswer {
   const event = encodedEvent(stored);
   const { index, time, type, key, startedAt, hasFailed } = event;
   const { value, preview } = valueOf(event, limits);
+  const failure = limits.stacks && failureInEvent(stored.command);
+  const model = limits.view.areHidden ? null : modelCallOf(stored);
   return {
     index,
     time,
@@ -242,6 +264,8 @@ function eventAnswer(stored: RunEvent, limits: ValueLimits): HistoryEventAnswer 
     ...(preview === undefined ? {} : { preview }),
     ...(startedAt === undefined ? {} : { startedAt }),
     ...(hasFailed === undefined ? {} : { hasFailed }),
+    ...(failure && limits.stacks && { stack: stackOf(failure, limits.stacks.editor) }),
+    ...(model && { model }),
   };
 }
 

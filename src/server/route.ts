@@ -5,6 +5,7 @@ import type { Access, RequestBindings } from "./access.ts";
 import type { Role } from "./answers.ts";
 import type { ChangeFeed } from "./changes.ts";
 import type { Figures } from "./figures.ts";
+import type { CheckedOptions } from "./serve-options.ts";
 import type { ServedNode } from "./served-node.ts";
 import type { ValueView } from "./values.ts";
 
@@ -25,6 +26,7 @@ export interface RouteParts {
   readonly figures: Figures;
   /** Path prefix of the server; `/` for none. */
   readonly basePath: string;
+  readonly editor: CheckedOptions["editor"];
 }
 
 /** A validated request. */

@@ -1,6 +1,7 @@
 /** The table of all routes under `/api/v1`. */
 import * as v from "valibot";
 import { apiDocument } from "./api-document.ts";
+import { approvalRoutes } from "./approval-routes.ts";
 import { backupRoute } from "./backup-route.ts";
 import { clusterCalls, clusterReads } from "./cluster-routes.ts";
 import { queueCalls } from "./queue-calls.ts";
@@ -18,6 +19,7 @@ export const ROUTES: readonly Route[] = [
   ...runReads,
   ...streamReads,
   ...runCalls,
+  ...approvalRoutes,
   ...scheduleRoutes,
   ...clusterReads,
   ...clusterCalls,

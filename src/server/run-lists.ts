@@ -138,10 +138,12 @@ export function runRow(node: ServedNode, runStatus: RunStatusSummary, now: numbe
   const worstFirst = runStatus.pendingOperations.toSorted(
     (one, other) => other.attempt - one.attempt,
   );
+  const isHeld = runStatus.status === "running" && node.core.group.hold !== null ? true : undefined;
   return {
     ...summary,
+    ...(isHeld && { isHeld }),
     isNewest: node.core.group.reader.isNewest(runStatus),
-    standing: summarizeStatus(runStatus, now).text,
+    standing: summarizeStatus({ ...runStatus, isHeld }, now).text,
     pendingOperations: worstFirst.slice(0, PENDING_MAX),
   };
 }

@@ -1,13 +1,10 @@
 /** Routes that read runs: list, description, history, result. */
 import * as v from "valibot";
-import type { JsonObject } from "../api/description.ts";
 import type { RunTarget } from "../api/service.ts";
 import { InvalidArgumentError, WaitTimeoutError } from "../errors/index.ts";
 import type { Failure } from "../model/command.ts";
 import { failureOf } from "../model/failure.ts";
 import { LIST_RUNS_DEFAULT, LIST_RUNS_MAX } from "../model/limits.ts";
-import { GRAPH_VENDOR } from "../model/names.ts";
-import { decodePayload } from "../model/payload-codec.ts";
 import { RECORDING_TYPE } from "../model/recorded-history.ts";
 import {
   historyAnswer,
@@ -16,7 +13,7 @@ import {
   runCountsAnswer,
   runsAnswer,
 } from "./answer-schemas.ts";
-import type { FailureAnswer, ResultAnswer, RunAnswer } from "./answers.ts";
+import type { FailureAnswer, ResultAnswer } from "./answers.ts";
 import { RequestRefusedError } from "./errors.ts";
 import { eventLines, historyPage, recordingPage } from "./histories.ts";
 import {
@@ -30,17 +27,13 @@ import {
   wait,
   whole,
 } from "./query-schemas.ts";
+import { ApprovalSearch } from "./questions.ts";
 import { type Route, type RouteCall, route } from "./route.ts";
-import { countRows, csvResponse, filterIn, listRows, runRow } from "./run-lists.ts";
+import { describeRun } from "./run-description.ts";
+import { countRows, csvResponse, filterIn, listRows } from "./run-lists.ts";
 import type { ServedNode } from "./served-node.ts";
 import { acceptsLines } from "./streaming.ts";
-import {
-  exactFailure,
-  shownPayload,
-  shownPayloads,
-  shownValues,
-  type ValueView,
-} from "./values.ts";
+import { exactFailure, shownPayload, type ValueView } from "./values.ts";
 
 /** Maximum number of events in one response. */
 const EVENTS_MAX = 1000;
@@ -98,7 +91,8 @@ export const runReads: readonly Route[] = [
       const filter = filterIn(query, call.view);
       checkValueAccess(call, filter.attributes !== undefined);
       const limit = query.limit ?? LIST_RUNS_DEFAULT;
-      const body = await listRows(node, { ...query, filter, limit }, call.figures.shapes);
+      const page = await listRows(node, { ...query, filter, limit }, call.figures.shapes);
+      const body = { ...page, runs: await new ApprovalSearch(node, call.view).addTo(page.runs) };
       const isCsv = request.headers.get("accept")?.includes("text/csv") === true;
       return isCsv ? csvResponse(body) : { status: 200, body };
     },
@@ -137,9 +131,9 @@ export const runReads: readonly Route[] = [
     path: "/runs/{id}",
     role: "read",
     summary: "Describes the newest run of a workflow id, or the run with the given number",
-    query: { ...runSelection, valueBytesMax: byteCount, consistency },
+    query: { ...runSelection, valueBytesMax: byteCount, shape: flag, consistency },
     answers: { 200: runAnswer },
-    handle: async (call) => ({ status: 200, body: await describe(call.node, call) }),
+    handle: async (call) => ({ status: 200, body: await describeRun(call, targetOf(call)) }),
   }),
   route({
     method: "GET",
@@ -155,13 +149,15 @@ export const runReads: readonly Route[] = [
       follow: flag,
       wait,
       valueBytesMax: byteCount,
+      stacks: flag,
       consistency,
     },
     answers: { 200: historyAnswer },
     handle: async (call) => {
       const { node, query, view, request } = call;
       const { from, last, limit = EVENTS_DEFAULT, follow, valueBytesMax } = query;
-      const wanted = { target: targetOf(call), from, last, valueBytesMax, view };
+      const stacks = query.stacks && !view.areHidden ? { editor: call.editor } : undefined;
+      const wanted = { target: targetOf(call), from, last, valueBytesMax, view, stacks };
       const isRecording = request.headers.get("accept")?.includes(RECORDING_TYPE) === true;
       const areLines = isRecording || acceptsLines(request);
       checkValueAccess(call, isRecording, "a recorded history contains them");
@@ -220,42 +216,7 @@ function checkValueAccess(
   throw new RequestRefusedError({ status: 403, expected, found: `role ${caller.role}` });
 }
 
-type RunCall = RouteCall<
-  RunSelection & { wait?: number | undefined; valueBytesMax?: number | undefined },
-  unknown
->;
-
-async function describe(node: ServedNode, call: RunCall): Promise<RunAnswer> {
-  const { view } = call;
-  const { valueBytesMax } = call.query;
-  const described = await node.describe(targetOf(call));
-  const { summary, pendingOperations, queue, blockedBy, variables, attributes, memo, ...others } =
-    described;
-  const { leaderNodeId } = summary;
-  const { values, previews } = shownPayloads(variables, valueBytesMax, view);
-  const objectOf = (payload: Uint8Array | null, field: string): RunAnswer["memo"] =>
-    payload === null ? {} : shownValues(decodePayload(payload, field) as JsonObject, view);
-  const definition = node.core.registry.get(summary.workflowName, summary.workflowVersion);
-  const asOf = node.asOf();
-  const waitMs = node.core.group.reader.waitMs(summary, asOf.time);
-  return {
-    ...runRow(node, { ...summary, pendingOperations }, asOf.time),
-    asOf,
-    pendingOperations,
-    queue,
-    waitMs,
-    executionMs: Math.max(0, (summary.closedAt ?? asOf.time) - summary.startedAt - waitMs),
-    blockedBy,
-    variables: values,
-    ...(valueBytesMax === undefined ? {} : { variablePreviews: previews }),
-    attributes: objectOf(attributes, "attributes"),
-    memo: objectOf(memo, "memo"),
-    areValuesHidden: view.areHidden,
-    leaderNodeId,
-    isGraph: definition?.input?.["~standard"].vendor === GRAPH_VENDOR,
-    ...others,
-  };
-}
+type RunCall = RouteCall<RunSelection & { wait?: number | undefined }, unknown>;
 
 async function resultOf(node: ServedNode, call: RunCall): Promise<ResultAnswer> {
   const { view, request, query } = call;

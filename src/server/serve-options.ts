@@ -69,6 +69,8 @@ export interface ServeOptions {
   readonly values?: "shown" | "hidden" | undefined;
   /** If false, the API is served without the page. @defaultValue true */
   readonly dashboard?: boolean | undefined;
+  /** Editor in which a click on a line of a stack opens it. It needs the files at the same paths as the node. @defaultValue "none" */
+  readonly editor?: "none" | "vscode" | "cursor" | undefined;
   readonly metrics?: MetricsOptions | undefined;
   /** Key that chains the audit lines, so that `raftwork audit verify` finds changes. @defaultValue none: they are not chained */
   readonly audit?: AuditOptions | undefined;
@@ -102,6 +104,7 @@ export interface CheckedOptions {
   readonly auth: AuthOptions | null;
   readonly values: "shown" | "hidden";
   readonly dashboard: boolean;
+  readonly editor: "none" | "vscode" | "cursor";
   readonly metrics: MetricsOptions;
   readonly audit: AuditOptions | null;
 }
@@ -116,6 +119,7 @@ const KNOWN = [
   "auth",
   "values",
   "dashboard",
+  "editor",
   "metrics",
   "audit",
 ];
@@ -146,6 +150,7 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
     auth: checkAuth(given.auth, tls),
     values: oneOf("serve.values", given.values, ["shown", "hidden"]),
     dashboard: checkSwitch("dashboard", given.dashboard),
+    editor: oneOf("serve.editor", given.editor, ["none", "vscode", "cursor"]),
     metrics: checkMetrics(given.metrics),
     audit: checkAudit(given.audit),
   };

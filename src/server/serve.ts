@@ -92,6 +92,7 @@ export async function serve(
     audit,
     page: dashboard ? new PageFiles() : null,
     routes: ROUTES,
+    editor: checked.editor,
     basePath,
   });
   const fetch = (request: Request, env?: object): Promise<Response> => app.fetch(request, env);

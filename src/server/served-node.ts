@@ -7,6 +7,7 @@ import { assertWellFormed } from "../model/names.ts";
 import type { RunName } from "../model/state-keys.ts";
 import type { NodeCore } from "../runtime/node-core.ts";
 import type { WorkflowRuntime } from "../runtime/workflow-runtime.ts";
+import type { EventVisitor } from "../workflow/calls/run-reader.ts";
 import type { AsOf } from "./answers.ts";
 
 /** How long a read may wait for a majority, in ms. */
@@ -50,6 +51,13 @@ export class ServedNode {
     return Math.min(waitMs, WAIT_MS_MAX);
   }
 
+  /** Lets other work run in the middle of a long read. */
+  pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.core.scheduler.setImmediate(resolve);
+    });
+  }
+
   /** Reads a page of events or stream parts. If there are none yet, waits up to `waitMs` for one. */
   async poll<T>(
     { waitMs, signal }: { readonly waitMs: number; readonly signal: AbortSignal },
@@ -85,9 +93,9 @@ export class ServedNode {
   }
 
   /** Describes a run without decoding its values. @throws {WorkflowNotFoundError} @throws {NoQuorumError} */
-  describe(target: RunTarget): Promise<DescribedRun> {
+  describe(target: RunTarget, visit?: EventVisitor): Promise<DescribedRun> {
     assertWellFormed(target.workflowId, "workflowId");
-    return this.core.group.calls.describe(target, this.bounds());
+    return this.core.group.calls.describe(target, this.bounds(), visit);
   }
 
   /**

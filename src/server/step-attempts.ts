@@ -1,7 +1,10 @@
-/** Extracts step attempts from history events. */
+/** Extracts step attempts and model calls from history events. */
+import * as v from "valibot";
 import type { Failure } from "../model/command.ts";
 import type { RunEvent } from "../model/history-event.ts";
 import { parseOperationKey } from "../model/operation-key.ts";
+import type { ModelCallAnswer } from "./answers.ts";
+import { shownPayload } from "./values.ts";
 
 /** An attempt that has ended. */
 export interface StepAttempt {
@@ -29,4 +32,52 @@ export function attemptOf({ command }: RunEvent): StepAttempt | null {
 function nameIn(key: string, from: number): string {
   const name = key.slice(from, key.lastIndexOf("#"));
   return name.includes("%") ? (parseOperationKey(key).name ?? name) : name;
+}
+
+const TOOL_INPUT_CHARACTERS_MAX = 200;
+/** Version 2 of the AI SDK's specification has a number where later versions have an object. */
+const tokens = v.fallback(
+  v.union([
+    v.number(),
+    v.pipe(
+      v.object({ total: v.number() }),
+      v.transform(({ total }) => total),
+    ),
+  ]),
+  0,
+);
+const modelResponse = v.object({
+  content: v.array(v.unknown()),
+  usage: v.object({ inputTokens: tokens, outputTokens: tokens }),
+});
+const toolCall = v.object({
+  type: v.literal("tool-call"),
+  toolName: v.string(),
+  input: v.string(),
+});
+
+/** Returns the usage and the tool calls of a model's step; null for any other event. */
+export function modelCallOf({ command }: RunEvent): ModelCallAnswer | null {
+  if (command.type !== "Checkpoint" || command.outcome.type !== "value") return null;
+  const { payload } = command.outcome;
+  // Search the bytes first, so that the results of other steps are not parsed.
+  const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.length);
+  if (!bytes.includes('"finishReason":') || parseOperationKey(command.key).kind !== "step")
+    return null;
+  const response = v.safeParse(
+    modelResponse,
+    shownPayload(payload, { isExact: false, areHidden: false }),
+  );
+  if (!response.success) return null;
+  const { usage, content } = response.output;
+  const toolCalls = content
+    .filter((part) => v.is(toolCall, part))
+    .map(({ toolName, input }) => ({
+      toolName,
+      input:
+        input.length > TOOL_INPUT_CHARACTERS_MAX
+          ? `${input.slice(0, TOOL_INPUT_CHARACTERS_MAX)}…`
+          : input,
+    }));
+  return { ...usage, toolCalls };
 }

@@ -1,10 +1,11 @@
-/** The route that reads streams. */
+/** The routes that read streams. */
 import type { StreamPart } from "../api/streams.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
-import { streamAnswer } from "./answer-schemas.ts";
+import { streamAnswer, streamsAnswer } from "./answer-schemas.ts";
 import type { StreamPartAnswer } from "./answers.ts";
 import { consistency, flag, runSelection, wait, whole } from "./query-schemas.ts";
 import { type Route, route } from "./route.ts";
+import { streamsOfRun } from "./run-description.ts";
 import { targetOf } from "./run-reads.ts";
 import { acceptsLines, jsonLinesResponse } from "./streaming.ts";
 import { shownValue, type ValueView } from "./values.ts";
@@ -15,6 +16,20 @@ const PARTS_DEFAULT = 500;
 
 /** The stream routes. */
 export const streamReads: readonly Route[] = [
+  route({
+    method: "GET",
+    path: "/runs/{id}/streams",
+    role: "read",
+    summary: "Lists the streams of a run",
+    query: { ...runSelection, consistency },
+    answers: { 200: streamsAnswer },
+    handle: async (call) => {
+      const { node } = call;
+      const { workflowId, runNumber } = await node.find(targetOf(call));
+      const streams = streamsOfRun(node, { workflowId, runNumber });
+      return { status: 200, body: { asOf: node.asOf(), workflowId, runNumber, streams } };
+    },
+  }),
   route({
     method: "GET",
     path: "/runs/{id}/streams/{name}",

@@ -6,12 +6,25 @@ import { operationName } from "./operation-name.ts";
 /** A run needs attention once a step has failed this many times. */
 export const ATTENTION_AFTER_ATTEMPTS = 3;
 
+/** A pending operation, with the progress of a step if the server knows it. */
+export interface ShownOperation extends PendingOperation {
+  /** Null if the step waits to start. */
+  readonly startedAt?: number | null | undefined;
+  readonly nodeId?: string | undefined;
+  readonly lastHeartbeatAt?: number | undefined;
+  readonly lastHeartbeat?: unknown;
+  readonly usualMs?: number | undefined;
+}
+
 /** The fields of a run that the sentence is built from. */
 export interface StatusInput
   extends Pick<RunSummary, "status" | "waitingFor" | "pauseReason" | "startedAt">,
     Partial<Pick<RunSummary, "needsLook">> {
   readonly closedAt: number | null;
-  readonly pendingOperations: readonly PendingOperation[];
+  readonly pendingOperations: readonly ShownOperation[];
+  readonly approvals?: readonly { readonly toolName: string }[] | undefined;
+  /** True while the cluster is held. */
+  readonly isHeld?: true | undefined;
   /** The underlying error, without its wrappers; null if there is none. */
   readonly rootCause: string | null;
 }
@@ -72,10 +85,8 @@ export function summarizeStatus(run: StatusInput, now: number): StatusSummary {
   }
 }
 
-function runningOf(
-  { waitingFor, rootCause, pauseReason, pendingOperations }: StatusInput,
-  now: number,
-): StatusSummary {
+function runningOf(run: StatusInput, now: number): StatusSummary {
+  const { waitingFor, rootCause, pauseReason, pendingOperations, approvals = [] } = run;
   if (waitingFor === "definition") {
     return { mark: "look", text: "Workflow not registered on any node", cause: rootCause };
   }
@@ -101,17 +112,29 @@ function runningOf(
   const [worst] = operations
     .filter(({ attempt }) => attempt > 0)
     .sort((one, other) => other.attempt - one.attempt);
+  if (run.isHeld === true) return { mark: "waits", text: heldText(operations), cause: null };
   if (worst !== undefined && worst.attempt >= ATTENTION_AFTER_ATTEMPTS) {
     return { mark: "look", text: failingText(worst, now), cause: worst.lastError };
   }
-  const atWork = operations.filter(
+  if (approvals.length > 0) {
+    const others = approvals.length === 1 ? "" : ` And ${approvals.length - 1} more`;
+    return {
+      mark: "waits",
+      text: `Asks: may it call ${approvals[0]?.toolName}?${others}`,
+      cause: null,
+    };
+  }
+  const due = operations.filter(
     ({ kind, nextAttemptAt }) =>
       kind === "step" && (nextAttemptAt === null || nextAttemptAt <= now),
   );
+  const atWork = due.filter(({ startedAt }) => startedAt !== null);
   if (atWork.length > 0) return { mark: "works", text: workText(atWork), cause: null };
   if (worst !== undefined) {
     return { mark: "waits", text: failingText(worst, now), cause: worst.lastError };
   }
+  if (due.length > 0)
+    return { mark: "waits", text: `Waiting to start ${namesText(due)}`, cause: null };
   if (operations.length === 0) return { mark: "works", text: "Running", cause: null };
   return { mark: "waits", text: waitText(operations, now), cause: null };
 }
@@ -121,6 +144,17 @@ function failingText({ key, attempt, nextAttemptAt }: PendingOperation, now: num
   return nextAttemptAt === null || nextAttemptAt <= now
     ? `${failed}, retrying now`
     : `${failed}, retrying in ${lengthText(nextAttemptAt - now)}`;
+}
+
+function heldText(operations: readonly PendingOperation[]): string {
+  const steps = operations.filter(({ kind }) => kind === "step");
+  if (steps.length === 0) return "Held until the cluster is released";
+  return `Held: ${namesText(steps)} will start when the cluster is released`;
+}
+
+function namesText(steps: readonly PendingOperation[]): string {
+  const { name } = operationName(steps[0]?.key ?? "");
+  return steps.length === 1 ? name : `${name} and ${steps.length - 1} more`;
 }
 
 function workText(steps: readonly PendingOperation[]): string {

@@ -15,7 +15,13 @@ import { AppliedEffects } from "./cache/applied-effects.ts";
 import { CachedRuns, RunSlots } from "./cache/cached-runs.ts";
 import type { EngineListener, EngineOptions, EngineSettings } from "./cache/engine-options.ts";
 import { isParked } from "./cache/eviction.ts";
-import { type QueryResult, queryRun, RunStatusReader } from "./cache/run-status.ts";
+import {
+  type QueryResult,
+  queryRun,
+  RunStatusReader,
+  type StepsOnNode,
+  stepsOnNode,
+} from "./cache/run-status.ts";
 import { Dispatcher } from "./dispatch/dispatcher.ts";
 import type { RunSlot } from "./dispatch/run-slot.ts";
 import type { StepDependencies } from "./dispatch/step-link.ts";
@@ -194,6 +200,13 @@ export class WorkflowEngine implements ExecutorHost {
     if (this.#stopped) return true;
     const task = this.#slots.get(run)?.tasks.get(key);
     return task === undefined ? run.pending(key) !== undefined : task.hasEnded !== true;
+  }
+
+  /** Reports what this node knows about the steps of a run, as the leader and as a worker. */
+  stepsOf(name: RunName): StepsOnNode {
+    const run = this.#slots.active(name);
+    const tasks = this.#slots.get(name)?.tasks.values() ?? [];
+    return stepsOnNode(tasks, (run && this.assigned?.attemptsOf(run)) ?? []);
   }
 
   /** Resumes the runs of a definition that was just registered. */

@@ -31,6 +31,13 @@ const failing = defineWorkflow({ name: "failing", version: 1 }, async (ctx) => {
   const retry = { initialInterval: "1d", maximumInterval: "1d", maximumAttempts: 9 } as const;
   await ctx.step("fail", () => Promise.reject(new Error("down")), { retry });
 });
+const asking = defineWorkflow({ name: "asking", version: 1 }, async (ctx) => {
+  const approvals = await ctx.replicatedVar<object>("approvals", {
+    a: { toolName: "buy", toolCallId: "0" },
+  });
+  await ctx.waitForSignal("approval");
+  await approvals.set({});
+});
 const queue = defineQueue({ name: "mail", concurrency: 1 });
 const queued = defineWorkflow({ name: "queued", version: 1, queue }, async () => {});
 
@@ -89,7 +96,7 @@ interface Case {
   /** The routes of its requests. */
   readonly routes: readonly string[];
   /** The workflow whose run has the id before the call. @defaultValue open */
-  readonly before?: "short" | "failing" | "schedule" | null;
+  readonly before?: "short" | "failing" | "asking" | "schedule" | null;
   readonly call: (id: string) => Promise<unknown>;
   /** Runs between the lost response and the repeat. */
   readonly meanwhile?: (id: string) => Promise<unknown>;
@@ -328,6 +335,15 @@ const CHANGES: readonly Case[] = [
     after: 1,
   },
   {
+    name: "approval over HTTP",
+    routes: ["POST /runs/{id}/approvals/{approval}"],
+    before: "asking",
+    call: (id) => http("POST", `/runs/${id}/approvals/a`, { approved: true }),
+    meanwhile: () => node.sleep("1s"),
+    result: [204, ""],
+    after: ["RunStart,Signal"],
+  },
+  {
     name: "trigger of a schedule over HTTP",
     routes: ["POST /schedules/{schedule}/trigger"],
     before: "schedule",
@@ -464,7 +480,7 @@ describe("with a lost response", () => {
     } as const;
     client = await ClientRuntime.open(
       mode,
-      { workflows: [open, short, failing, queued] },
+      { workflows: [open, short, failing, asking, queued] },
       (fetch) => {
         direct = fetch;
         return lossy;

@@ -8,8 +8,11 @@ import type { ActiveRun } from "../../machine/effects.ts";
 import { waitingQueueEntry } from "../../machine/queues.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import type { RunSlot } from "../dispatch/run-slot.ts";
+import type { AttemptProgress } from "../dispatch/step-attempt.ts";
+import type { Task } from "../dispatch/task.ts";
 import type { RunExecutor } from "../execution/executor.ts";
 import type { Registry } from "../execution/registry.ts";
+import type { AssignedAttempt } from "../worker/assigned-attempt.ts";
 import type { CachedRuns, RunSlots } from "./cached-runs.ts";
 
 /** A run's status on this node. */
@@ -96,6 +99,48 @@ export class RunStatusReader {
   pendingKeys(run: RunName): readonly string[] {
     return Array.from(this.#slots.get(run)?.executor?.pending() ?? [], ({ key }) => key);
   }
+}
+
+/** What one node knows about the pending steps of a run. */
+export interface StepsOnNode {
+  /** Attempts that run on this node. */
+  readonly running: (AttemptProgress & { readonly key: string })[];
+  /** On the leader: replica ids of the workers to which attempts are assigned. */
+  readonly workers: number[];
+  /** On the leader: keys of the steps that have no attempt in flight. */
+  readonly waiting: string[];
+}
+
+/** Maximum number of running attempts that a node reports for one run. */
+const REPORTED_ATTEMPTS_MAX = 100;
+/** Larger details of a heartbeat are not reported. */
+const REPORTED_HEARTBEAT_BYTES_MAX = 4096;
+
+/** Builds the report from the leader's tasks and the worker's attempts. */
+export function stepsOnNode(
+  tasks: Iterable<Task>,
+  assigned: Iterable<AssignedAttempt>,
+): StepsOnNode {
+  const steps: StepsOnNode = { running: [], workers: [], waiting: [] };
+  const add = (key: string, progress: AttemptProgress | null): void => {
+    if (progress === null || steps.running.length === REPORTED_ATTEMPTS_MAX) return;
+    const { tookMs, heartbeat } = progress;
+    const isLarge =
+      heartbeat !== null && (heartbeat.details?.length ?? 0) > REPORTED_HEARTBEAT_BYTES_MAX;
+    steps.running.push({
+      key,
+      tookMs,
+      heartbeat: isLarge ? { ...heartbeat, details: null } : heartbeat,
+    });
+  };
+  for (const { operation, currentAttempt: attempt, hasEnded } of tasks) {
+    if (attempt === undefined || hasEnded === true) continue;
+    if (attempt === null) steps.waiting.push(operation.key);
+    else if ("progress" in attempt) add(operation.key, attempt.progress);
+    else if (!steps.workers.includes(attempt.replicaId)) steps.workers.push(attempt.replicaId);
+  }
+  for (const { assignment, progress } of assigned) add(assignment.key, progress);
+  return steps;
 }
 
 /** Result of a query. */

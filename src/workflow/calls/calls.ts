@@ -84,7 +84,7 @@ import {
   type ProposedCallOptions,
 } from "./proposed-call.ts";
 import { QueryCalls, type QueryCallsOptions } from "./query-calls.ts";
-import type { RunReader } from "./run-reader.ts";
+import type { EventVisitor, RunReader } from "./run-reader.ts";
 import { type FollowingDependencies, RunWaits, readEvents } from "./run-waits.ts";
 import { StreamCalls } from "./stream-calls.ts";
 import { UpdateCalls, UpdateGate, type UpdateGateOptions } from "./update-calls.ts";
@@ -270,8 +270,8 @@ export class GroupCalls implements WorkflowService {
     return this.#read(bounds, () => describedQueue(name, this.#options));
   }
 
-  describe(target: RunTarget, bounds: ReadBounds): Promise<DescribedRun> {
-    return this.#read(bounds, (reader) => reader.describe(this.#find(target)));
+  describe(target: RunTarget, bounds: ReadBounds, visit?: EventVisitor): Promise<DescribedRun> {
+    return this.#read(bounds, (reader) => reader.describe(this.#find(target), visit));
   }
 
   async retry(target: RunTarget, bounds: CallBounds): Promise<void> {

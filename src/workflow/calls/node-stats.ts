@@ -6,7 +6,8 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { raftwork } from "../../gen/raftwork.js";
 import { decodePayload, encodePayload } from "../../model/payload-codec.ts";
-import { decodeWith, flag } from "../../model/wire.ts";
+import type { RunName } from "../../model/state-keys.ts";
+import { decodeWith, flag, text, uint64 } from "../../model/wire.ts";
 import { ownVersion } from "../../util/own-version.ts";
 
 /** Statistics of one node. */
@@ -33,18 +34,20 @@ export interface NodeStatsSource {
   readonly dataDir: string | undefined;
 }
 
-/** Encodes a request for a node's stats. */
-export function encodeStatsQuestion(): Uint8Array {
-  return raftwork.AskRequest.encode({ stats: true }).finish();
+/** Encodes a request for a node's stats, or for its steps of a run. An older version ignores the run and answers with its stats. */
+export function encodeStatsQuestion(run?: RunName): Uint8Array {
+  return raftwork.AskRequest.encode({ ...run, stats: true }).finish();
 }
 
 /**
- * Whether a request asks for a node's stats.
+ * Decodes a request for stats; null for another request. The workflow id is empty unless it asks for the steps of a run.
  * @throws {MalformedBytesError} when it cannot be decoded.
  */
-export function isStatsQuestion(encoded: Uint8Array): boolean {
+export function decodeStatsQuestion(encoded: Uint8Array): RunName | null {
   const wire = decodeWith("AskRequest", () => raftwork.AskRequest.decode(encoded));
-  return flag(wire.stats, "AskRequest.stats");
+  if (!flag(wire.stats, "AskRequest.stats")) return null;
+  const workflowId = text(wire.workflowId, "AskRequest.workflowId");
+  return { workflowId, runNumber: uint64(wire.runNumber, "AskRequest.runNumber") };
 }
 
 /** Collects the stats of this node. */

@@ -19,12 +19,13 @@ import { errorOf, failureOf } from "../../model/failure.ts";
 import { failureFromWire, failureToWire } from "../../model/failure-wire.ts";
 import type { RunEvent } from "../../model/history-event.ts";
 import { GRAPH_VENDOR } from "../../model/names.ts";
+import { decodePayload, encodePayload } from "../../model/payload-codec.ts";
 import { isPublished } from "../../model/published.ts";
 import type { RunName } from "../../model/state-keys.ts";
 import { bytes, choice, decodeWith, flag, name, uint64 } from "../../model/wire.ts";
 import type { Logger } from "../../util/logger.ts";
 import type { Scheduler } from "../../util/scheduler.ts";
-import type { QueryResult } from "../cache/run-status.ts";
+import type { QueryResult, StepsOnNode } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { asActive, EndedRuns, ReplayedRun } from "../execution/ended-runs.ts";
 import type { ExecutorSettings, RunExecutor } from "../execution/executor.ts";
@@ -37,9 +38,9 @@ import { foundRun } from "./call-answers.ts";
 import type { LeaderLink } from "./leader-link.ts";
 import {
   decodeStats,
+  decodeStatsQuestion,
   encodeStats,
   encodeStatsQuestion,
-  isStatsQuestion,
   type NodeStats,
   ownStats,
 } from "./node-stats.ts";
@@ -50,6 +51,7 @@ export interface QueryCallsOptions extends RemoteQueriesOptions {
   readonly registry: Registry;
   readonly engine: {
     query<T>(run: RunName, question: (executor: RunExecutor) => T): Promise<QueryResult<T>>;
+    stepsOf(run: RunName): StepsOnNode;
   };
   readonly settings: ExecutorSettings;
   readonly guard: RunGuard;
@@ -129,9 +131,13 @@ export class QueryCalls {
    * @throws {MalformedBytesError} when the bytes are not a query.
    */
   async answer(encoded: Uint8Array): Promise<Uint8Array> {
-    const { host } = this.#options;
-    if (isStatsQuestion(encoded)) {
-      const answer = encodeStats(await this.#ownStats());
+    const { host, engine } = this.#options;
+    const about = decodeStatsQuestion(encoded);
+    if (about !== null) {
+      const answer =
+        about.workflowId === ""
+          ? encodeStats(await this.#ownStats())
+          : encodePayload(engine.stepsOf(about), { field: "steps", limitBytes: Infinity });
       return encodeQueryResponse({ type: "answered", answer });
     }
     const request = decodeQuery(encoded);
@@ -146,12 +152,28 @@ export class QueryCalls {
 
   /** Returns a node's stats; null if it does not report them within `timeoutMs`. */
   async statsOf(nodeId: string, timeoutMs: number): Promise<NodeStats | null> {
-    const { link, nodeId: own } = this.#options;
-    if (nodeId === own) return this.#ownStats();
+    if (nodeId === this.#options.nodeId) return this.#ownStats();
+    return this.#request(nodeId, { question: encodeStatsQuestion(), timeoutMs }, decodeStats);
+  }
+
+  /** Returns what a node knows about the steps of a run; null if it does not report that within `timeoutMs`. */
+  async stepsOf(nodeId: string, run: RunName, timeoutMs: number): Promise<StepsOnNode | null> {
+    if (nodeId === this.#options.nodeId) return this.#options.engine.stepsOf(run);
+    return this.#request(nodeId, { question: encodeStatsQuestion(run), timeoutMs }, (answer) => {
+      const steps = decodePayload(answer, "steps") as StepsOnNode;
+      return [steps.running, steps.workers, steps.waiting].every(Array.isArray) ? steps : null;
+    });
+  }
+
+  async #request<T>(
+    nodeId: string,
+    { question, timeoutMs }: { readonly question: Uint8Array; readonly timeoutMs: number },
+    decode: (answer: Uint8Array) => T | null,
+  ): Promise<T | null> {
     try {
-      const response = await link?.query(nodeId, encodeStatsQuestion(), timeoutMs);
+      const response = await this.#options.link?.query(nodeId, question, timeoutMs);
       const answer = response === undefined ? null : decodeQueryResponse(response);
-      return answer?.type === "answered" ? decodeStats(answer.answer) : null;
+      return answer?.type === "answered" ? decode(answer.answer) : null;
     } catch {
       // The node is unreachable, or its version does not know the request.
       return null;

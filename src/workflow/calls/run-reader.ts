@@ -53,6 +53,9 @@ export interface RunStatusSummary extends RunSummary {
   readonly pendingOperations: readonly PendingOperation[];
 }
 
+/** Called for each event of a history, in order. */
+export type EventVisitor = (event: RunEvent) => void;
+
 interface RunReaderOptions {
   readonly group: number;
   readonly host: StateHost;
@@ -75,6 +78,25 @@ export class RunReader {
 
   constructor(options: RunReaderOptions) {
     this.#options = options;
+  }
+
+  /** The applied state, for the reads that only the server makes. A snapshot replaces it, so it must not be kept across an `await`. */
+  get state(): Pick<StateHost, "machine" | "overlay"> {
+    return this.#options.host;
+  }
+
+  /** Returns why a run is blocked on this node; null if it is not. */
+  blockedBy(run: RunName): Error | null {
+    return this.#options.runStatus.standstill(run);
+  }
+
+  /** Returns one event of a run; undefined if it has been deleted. */
+  eventAt(run: RunView, seq: number): RunEvent | undefined {
+    const { host, group } = this.#options;
+    const row = run.isPacked ? (run.endSeq ?? 0) : seq;
+    return readValue(host.overlay, historyKey(run, row), (value) =>
+      decodeRunEvents(row, value, { group, index: row }),
+    )?.find((event) => event.seq === seq);
   }
 
   /** Returns the command of an ended run's last event. */
@@ -114,7 +136,7 @@ export class RunReader {
    * Describes a run in full.
    * @throws {WorkflowNotFoundError} when it has been deleted meanwhile.
    */
-  async describe(found: RunView): Promise<DescribedRun> {
+  async describe(found: RunView, visit?: EventVisitor): Promise<DescribedRun> {
     const { runStatus, host } = this.#options;
     const { workflowId, runNumber } = found;
     const inspection = found.status === "running" ? await runStatus.inspect(found) : ENDED;
@@ -126,7 +148,9 @@ export class RunReader {
     const variables = new Map<string, { payload: Uint8Array; count: number }>();
     let start: Command | undefined;
     for await (const events of this.#eventsOf(run, run.firstSeq)) {
-      for (const { command } of events) {
+      for (const event of events) {
+        visit?.(event);
+        const { command } = event;
         start ??= command;
         if (command.type === "Checkpoint" && command.outcome.type === "value") {
           noteVariable(variables, command.key, command.outcome.payload);

@@ -34,6 +34,16 @@ export interface AttemptHost extends StepRunHost {
   attemptEnded(attempt: StepAttempt, end: AttemptEnd): void;
 }
 
+/** The progress of an attempt. It has ages instead of times, because the clocks of nodes differ. */
+export interface AttemptProgress {
+  readonly tookMs: number;
+  /** The latest heartbeat of this attempt, with its details as a payload; null if there is none. */
+  readonly heartbeat: { readonly ageMs: number; readonly details: Uint8Array | null } | null;
+}
+
+/** Monotonic time of each attempt's latest heartbeat. Not a field, because most attempts have none. */
+const heartbeatTimes = new WeakMap<StepAttempt, number>();
+
 /** One attempt of a step on this node. */
 export class StepAttempt {
   readonly number: number;
@@ -54,6 +64,14 @@ export class StepAttempt {
   /** Time since the function was called, in whole ms. */
   get tookMs(): number {
     return Math.floor(this.#options.scheduler.now() - this.#startedAt);
+  }
+
+  get progress(): AttemptProgress {
+    const { scheduler, host } = this.#options;
+    const at = heartbeatTimes.get(this);
+    if (at === undefined) return { tookMs: this.tookMs, heartbeat: null };
+    const heartbeat = { ageMs: Math.floor(scheduler.now() - at), details: host.heartbeatBefore() };
+    return { tookMs: this.tookMs, heartbeat };
   }
 
   /** Calls the function. */
@@ -101,6 +119,7 @@ export class StepAttempt {
 
   /** Records a heartbeat. */
   beat(): void {
+    heartbeatTimes.set(this, this.#options.scheduler.now());
     this.#clock?.beat();
   }
 

@@ -104,6 +104,10 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     return this.#newest ?? 0;
   }
 
+  get currentAttempt(): StepAttempt | RemoteAttempt | null {
+    return this.#attempt;
+  }
+
   get hasRows(): boolean {
     return this.#hasRows;
   }

@@ -16,6 +16,7 @@ import type { Operation, SendHost, StepWork } from "../execution/operation.ts";
 import type { FailureLog } from "./failure-log.ts";
 import type { ProposalOwner } from "./proposals.ts";
 import type { RunSlot } from "./run-slot.ts";
+import type { AttemptProgress } from "./step-attempt.ts";
 import { totalTimeout } from "./step-attempt.ts";
 import type { StepNode } from "./step-run.ts";
 import type { StepPlacement, Workers } from "./workers.ts";
@@ -42,6 +43,11 @@ export interface Task {
   readonly isIdle: boolean;
   /** The outcome has been proposed, or the task was abandoned. Only steps have it. */
   readonly hasEnded?: boolean;
+  /** The attempt in flight: on this node, or on the worker with that replica id. Only steps have it. */
+  readonly currentAttempt?:
+    | { readonly progress: AttemptProgress }
+    | { readonly replicaId: number }
+    | null;
   /** True once the slow-step warning has been logged. */
   isKnownSlow: boolean;
   /** Starts the task, or continues from where an earlier leader stopped. */

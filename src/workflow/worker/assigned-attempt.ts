@@ -14,6 +14,7 @@ import type { RunSlot } from "../dispatch/run-slot.ts";
 import {
   type AttemptEnd,
   type AttemptHost,
+  type AttemptProgress,
   StepAttempt,
   totalLeftMs,
 } from "../dispatch/step-attempt.ts";
@@ -112,6 +113,11 @@ export class AssignedAttempt implements AttemptHost {
 
   get hasEnded(): boolean {
     return this.#end !== null;
+  }
+
+  /** Null unless its function is running. */
+  get progress(): AttemptProgress | null {
+    return this.#attempt?.progress ?? null;
   }
 
   /** True if the start deadline has passed. */

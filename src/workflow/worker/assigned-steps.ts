@@ -97,6 +97,11 @@ export class AssignedSteps {
     return this.#attempts.size;
   }
 
+  /** Returns the tracked attempts of a run. */
+  attemptsOf(run: ActiveRun): Iterable<AssignedAttempt> {
+    return this.#attempts.ofRun(run.runId);
+  }
+
   /** Handles assignments and returns the response. @throws {MalformedBytesError} */
   assigned(payload: Uint8Array): Uint8Array {
     const assignments = decodeStepAssignments(payload);

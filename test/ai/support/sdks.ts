@@ -45,7 +45,7 @@ export const USAGE = {
   outputTokens: { total: 5, text: 5, reasoning: 0 },
 };
 
-function methods(answer: Answer): ConstructorParameters<typeof MockLanguageModelV4>[0] {
+export function methods(answer: Answer): ConstructorParameters<typeof MockLanguageModelV4>[0] {
   const generate = async (call: MockCall) => {
     const content = await answer(call);
     const unified = content.some(({ type }) => type === "tool-call") ? "tool-calls" : "stop";

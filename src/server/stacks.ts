@@ -1,0 +1,66 @@
+/** Parses the stacks of failures, and separates the user's code from that of libraries. */
+import { isAbsolute, relative, sep } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { type Command, decodeCommand, type Failure } from "../model/command.ts";
+import type { StackFrame } from "./answers.ts";
+import type { CheckedOptions } from "./serve-options.ts";
+
+/** `at name (location)` or `at location`. */
+const CALL = /^\s+at (?:async )?(?:(.*?) \((.+):(\d+):(\d+)\)|(.+):(\d+):(\d+))$/;
+const LIBRARY = /^node:|(^|[\\/])node_modules[\\/]/;
+/** The folder with this package's code, which is not in `node_modules` if it is linked. Undefined if it is in the user's bundle. */
+const OWN_FOLDER = /^.*\/(?=server\/stacks\.[jt]s$)|^.*\/lib\/(?=raftwork-[\w-]+\.js$)/.exec(
+  import.meta.url,
+)?.[0];
+
+/** Returns the failure in an event; null if it has none. */
+export function failureInEvent(command: Command): Failure | null {
+  if ("failure" in command) return command.failure;
+  if (command.type === "ChildEnded")
+    return failureInEvent(decodeCommand(command.end, { group: 0, index: 0 }));
+  const outcome = "outcome" in command ? command.outcome : null;
+  return typeof outcome === "object" && outcome?.type === "failure" ? outcome.failure : null;
+}
+
+/** Returns the stack of the innermost cause that has a frame of the user's code, or otherwise that of the root cause. */
+export function stackOf(failure: Failure | null, editor: CheckedOptions["editor"]): StackFrame[] {
+  if (failure === null) return [];
+  const inner = stackOf(failure.cause, editor);
+  if (inner.some(({ isLibrary }) => !isLibrary)) return inner;
+  const { stack, message } = failure;
+  // The message may have lines that look like frames.
+  const messageAt = stack.indexOf(message);
+  const lines = stack.slice(messageAt < 0 ? 0 : messageAt + message.length).split("\n");
+  const own = lines.flatMap((line) => frameOf(line, editor) ?? []);
+  return inner.length === 0 || own.some(({ isLibrary }) => !isLibrary) ? own : inner;
+}
+
+function frameOf(text: string, editor: CheckedOptions["editor"]): StackFrame | null {
+  const found = CALL.exec(text);
+  if (found === null) return null;
+  // The engine calls the function of a step as the method `fn` of an object.
+  const name = (found[1] ?? "").replace(/^Object\.(fn$)?| \[as \w+\]$/g, "");
+  const [location = "", line, column] = found.slice(found[2] === undefined ? 5 : 2);
+  const path = pathOf(location);
+  const url = isAbsolute(path) && !/^[\\/]{2}/.test(path) ? pathToFileURL(path) : null;
+  const isOwn = OWN_FOLDER !== undefined && url?.href.startsWith(OWN_FOLDER) === true;
+  const isLibrary = isOwn || LIBRARY.test(path);
+  const inside = url === null ? path : relative(process.cwd(), path);
+  const frame = {
+    name,
+    file: inside.startsWith(`..${sep}`) ? path : inside,
+    line: Number(line),
+    isLibrary,
+  };
+  if (editor === "none" || url === null) return frame;
+  return { ...frame, url: `${editor}://file${url.pathname}:${line}:${column}` };
+}
+
+function pathOf(location: string): string {
+  try {
+    return location.startsWith("file:") ? fileURLToPath(location) : location;
+  } catch {
+    // The URL is not valid on this operating system.
+    return location;
+  }
+}
