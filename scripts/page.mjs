@@ -1,21 +1,22 @@
 /**
- * Builds the dashboard from ui/ into lib/ui, from where the server serves it: one script, one stylesheet, and the font with its licence.
+ * Builds the dashboard from ui/ into lib/ui, from where the server serves it: scripts, one stylesheet, and the font with its licence.
  * The build fails above the size limit, because the page must load at once, even on a phone.
  */
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 
-/** Limit for script and stylesheet together, in compressed bytes. */
+/** Limit for the scripts and the stylesheet of the first load together, in compressed bytes. */
 const PACKED_MAX = 45 * 1024;
 const FONTS = "node_modules/@fontsource-variable/atkinson-hyperlegible";
 
 /** Writes the page. */
 export async function page(root) {
   const to = join(root, "lib/ui");
+  rmSync(to, { recursive: true, force: true });
   mkdirSync(to, { recursive: true });
-  await build({
+  const { metafile } = await build({
     absWorkingDir: root,
     entryPoints: { page: "ui/main.tsx", style: "ui/style/page.css" },
     entryNames: "[name]",
@@ -24,7 +25,8 @@ export async function page(root) {
     minify: true,
     format: "esm",
     splitting: true,
-    chunkNames: "part-[name]",
+    chunkNames: "part-[name]-[hash]",
+    metafile: true,
     target: "es2022",
     jsx: "automatic",
     jsxImportSource: "preact",
@@ -45,9 +47,13 @@ export async function page(root) {
     copyFileSync(join(root, `${FONTS}-${font}`, file), join(to, `${name}.woff2`));
   }
   copyFileSync(join(root, `${FONTS}-next`, "LICENSE"), join(to, "fonts-licence.txt"));
-  const sizes = ["page.js", "style.css"].map(
-    (name) => gzipSync(readFileSync(join(to, name))).length,
-  );
+  const first = new Set(["lib/ui/page.js", "lib/ui/style.css"]);
+  for (const file of first) {
+    for (const { path, kind } of metafile.outputs[file].imports) {
+      if (kind === "import-statement") first.add(path);
+    }
+  }
+  const sizes = [...first].map((file) => gzipSync(readFileSync(join(root, file))).length);
   const packed = sizes.reduce((sum, size) => sum + size, 0);
   if (packed > PACKED_MAX) {
     throw new Error(

@@ -8,12 +8,16 @@ import { areShortcutsShown, listenToKeys } from "./app/keys.ts";
 import { connect, connection, isSignedOut, me, signOut } from "./app/live.ts";
 import { ShortcutsDialog } from "./app/shortcuts-dialog.tsx";
 import { SignIn } from "./app/sign-in.tsx";
-import { ClusterPage } from "./cluster/cluster-page.tsx";
 import { cluster, watchCluster } from "./cluster/cluster-state.ts";
 import { HeldBanner } from "./cluster/held-banner.tsx";
 import { Raft } from "./parts/icons.tsx";
+import { lazy } from "./parts/lazy.tsx";
 import { RunsPage } from "./runs/runs-page.tsx";
-import { WorkflowsPage } from "./workflows/workflows-page.tsx";
+
+const WorkflowsPage = lazy(
+  async () => (await import("./workflows/workflows-page.tsx")).WorkflowsPage,
+);
+const ClusterPage = lazy(async () => (await import("./cluster/cluster-page.tsx")).ClusterPage);
 
 const PAGES = [
   ["runs", "Runs"],
