@@ -17,11 +17,15 @@ import { RunsPage } from "./runs/runs-page.tsx";
 const WorkflowsPage = lazy(
   async () => (await import("./workflows/workflows-page.tsx")).WorkflowsPage,
 );
+const QueuesPage = lazy(async () => (await import("./queues/queues-page.tsx")).QueuesPage);
+const SchedulesPage = lazy(async () => (await import("./schedules/schedules.tsx")).SchedulesPage);
 const ClusterPage = lazy(async () => (await import("./cluster/cluster-page.tsx")).ClusterPage);
 
 const PAGES = [
   ["runs", "Runs"],
   ["workflows", "Workflows"],
+  ["queues", "Queues"],
+  ["schedules", "Schedules"],
   ["cluster", "Cluster"],
 ] as const;
 
@@ -100,6 +104,8 @@ function App() {
       <HeldBanner />
       {page === "runs" && <RunsPage />}
       {page === "workflows" && <WorkflowsPage />}
+      {page === "queues" && <QueuesPage />}
+      {page === "schedules" && <SchedulesPage />}
       {page === "cluster" && <ClusterPage />}
       {areShortcutsShown.value && <ShortcutsDialog />}
     </>

@@ -61,6 +61,9 @@ const TIMEOUT_MS = 60_000;
 const REPEAT_MS = 10_000;
 /** Paths whose changes take a request id. */
 const DEDUPLICATED = /^\/(runs|schedules|queues)\b/;
+/** A refused query parameter that the caller knows as a flag of the same name. */
+const FLAG_IN_QUERY =
+  /^Expected (status|by|from|to|last|run|attribute)(?: in the query)? (?=to be)/;
 /** A command gives up after this many consecutive attempts that reach no node. */
 const RECONNECTS_MAX = 60;
 
@@ -282,7 +285,7 @@ function checkReply(reply: Reply, hasConsistencyFlag: boolean): Reply {
   const exitCode = EXIT_BY_CODE.get(code) ?? EXIT_BY_STATUS.get(status) ?? EXIT.refused;
   const text = isUnknown
     ? "This node runs an older version that does not support the command"
-    : detail;
+    : detail.replace(FLAG_IN_QUERY, "Expected --$1 ");
   throw new CommandError(`${text} (${code})${lines.join("")}`, isUnknown ? EXIT.refused : exitCode);
 }
 

@@ -31,6 +31,10 @@ export function addRunCommands(raftwork: Command): void {
 function withRunFilters(command: Command): Command {
   const gather = (term: string, before: readonly string[] = []): string[] => [...before, term];
   return withServerFlags(command)
+    .argument(
+      "[text...]",
+      "text in the id, workflow, attributes or error, or terms such as customer=c-7",
+    )
     .option("-s, --status <status>", "filter by status, such as running or running,failed")
     .option("-w, --workflow <name>", "filter by workflow, such as order or order@3")
     .option("-p, --prefix <text>", "filter by workflow id prefix")
@@ -40,7 +44,12 @@ function withRunFilters(command: Command): Command {
       gather,
     )
     .option("--needs-look", "only runs that need attention")
-    .option("--since <time>", "only runs started within a duration such as 2h, or since a time");
+    .option("--since <time>", "only runs started within a duration such as 2h, or since a time")
+    .option(
+      "--from <time>",
+      "only runs that ended, or started and still run, from this time, such as 14:00 or 2h",
+    )
+    .option("--to <time>", "the same, before this time");
 }
 
 function addLists(raftwork: Command): void {
@@ -51,17 +60,17 @@ function addLists(raftwork: Command): void {
     .option("-q, --quiet", "print ids only")
     .option("-0, --null", "print ids only, for xargs -0")
     .addOption(watchOption("refresh every second"))
-    .action(async (flags: ListFlags) => {
+    .action(async (words: readonly string[], flags: ListFlags) => {
       const { list } = await import("./list.ts");
-      await list(flags);
+      await list({ ...flags, words });
     });
   withRunFilters(raftwork.command("count").description("count runs"))
     .addOption(consistencyOption())
     .option("--by <what>", "group by status, workflow or attribute:name")
     .option("--watch", "refresh every second")
-    .action(async (flags: CountFlags) => {
+    .action(async (words: readonly string[], flags: CountFlags) => {
       const { count } = await import("./list.ts");
-      await count(flags);
+      await count({ ...flags, words });
     });
   withServerFlags(raftwork.command("workflows").description("list workflows with their versions"))
     .addOption(consistencyOption())

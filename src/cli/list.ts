@@ -3,12 +3,14 @@ import type { RunCountsAnswer, RunRow, RunsAnswer } from "../server/answers.ts";
 import { durationOfText, parseDuration } from "../util/duration.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
 import { lengthText } from "../view/format.ts";
+import { PERIOD_FORMS, parsePeriod } from "../view/period.ts";
 import { briefOf, type Mark, summarizeStatus } from "../view/status.ts";
 import { ApiClient, type Parameters, type ServerFlags } from "./api-client.ts";
 import { integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { type Frame, jsonLines, Screen, type Style, writeIds } from "./screen.ts";
+import { suggestName } from "./suggestions.ts";
 import { type Cell, tableLines } from "./table.ts";
 
 /** Flags that filter runs. */
@@ -19,6 +21,10 @@ interface SelectionFlags {
   readonly attribute?: readonly string[] | undefined;
   readonly needsLook?: boolean | undefined;
   readonly since?: string | undefined;
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  /** The words of the search. */
+  readonly words?: readonly string[] | undefined;
 }
 
 /** Flags of `list`. */
@@ -32,6 +38,7 @@ const PAGE = 1000;
 const HEADINGS = ["WORKFLOW ID", "WORKFLOW", "STATUS", "STARTED", "DETAILS"].map((name) => ({
   name,
 }));
+const MATCH_HEADINGS = HEADINGS.toSpliced(-1, 0, { name: "FOUND IN" });
 const STYLES: Readonly<Record<Mark, Style>> = {
   works: "plain",
   waits: "plain",
@@ -61,8 +68,9 @@ export async function list(flags: ListFlags): Promise<void> {
     const { runs, now, notes } = await find(client, query, countMax);
     if (flags.json) return { lines: jsonLines(runs), notes };
     const rows = runs.map((run) => rowOf(run, now));
-    if (rows.length === 0) return { lines: [], notes: ["No runs found."] };
-    return { lines: tableLines(HEADINGS, rows, screen), notes };
+    if (rows.length === 0) return { lines: [], notes: ["No runs found.", ...notes] };
+    const headings = runs.some(({ match }) => match !== undefined) ? MATCH_HEADINGS : HEADINGS;
+    return { lines: tableLines(headings, rows, screen), notes };
   }, flags.watch);
 }
 
@@ -73,7 +81,15 @@ export function styleOf(mark: Mark): Style {
 
 /** Converts the filter flags to query parameters. @throws {CommandError} */
 export function queryOf(flags: SelectionFlags): Parameters {
-  const { status, workflow, prefix, attribute, needsLook, since } = flags;
+  const { status, workflow, prefix, attribute, needsLook, since, words = [] } = flags;
+  const period = parsePeriod(flags.from ?? "", flags.to ?? "", Date.now());
+  for (const flag of ["from", "to"] as const) {
+    if (!Number.isNaN(period[flag])) continue;
+    throw new CommandError(`--${flag}: expected ${PERIOD_FORMS}, found ${flags[flag]}`, EXIT.usage);
+  }
+  if ((period.to ?? Infinity) < (period.from ?? 0)) {
+    throw new CommandError(`--to: expected a time after --from, found ${flags.to}`, EXIT.usage);
+  }
   // The name itself may contain an @.
   const [, name = workflow, version] = /^(.*)@(\d+)$/.exec(workflow ?? "") ?? [];
   return {
@@ -83,6 +99,8 @@ export function queryOf(flags: SelectionFlags): Parameters {
     prefix,
     attribute,
     needsLook,
+    q: words.length === 0 ? undefined : words.join(" "),
+    ...period,
     startedAfter: since === undefined ? undefined : timeOf(since),
   };
 }
@@ -115,18 +133,29 @@ async function find(
       cursor = nextCursor;
       continue;
     }
+    if (runs.length === 0) return { runs, now: asOf.time, notes: await suggestions(client, query) };
     const note = `Showing the newest ${countMax}. Use --limit or --all to list more.`;
     return { runs, now: asOf.time, notes: nextCursor === null ? [] : [note] };
   }
 }
 
+/** Suggests a workflow when nothing matches. */
+async function suggestions(client: ApiClient, { workflow, q }: Parameters): Promise<string[]> {
+  const name = workflow ?? q;
+  return typeof name === "string" ? suggestName(client, "workflows", name) : [];
+}
+
 function rowOf(run: RunRow, now: number): Cell[] {
+  const { match } = run;
   const standing = summarizeStatus(run, now);
   return [
     run.workflowId,
     `${run.workflowName}@${run.workflowVersion}`,
     { text: run.status, style: STYLES[standing.mark] },
     `${lengthText(now - run.startedAt)} ago`,
+    ...(match === undefined
+      ? []
+      : [match.name === null ? match.field : `${match.name}=${match.excerpt}`]),
     briefOf(standing),
   ];
 }
@@ -145,15 +174,17 @@ export async function count(flags: CountFlags): Promise<void> {
   const screen = new Screen();
   await screen.show(async (): Promise<Frame> => {
     const answer = await client.request<RunCountsAnswer>("/run-counts", { query });
+    const isNone = (answer.count ?? Object.keys(answer.groups ?? {}).length) === 0;
+    const notes = isNone ? await suggestions(client, query) : [];
     if (answer.groups === null) {
       const { count: all } = answer;
-      return { lines: flags.json ? jsonLines([{ count: all }]) : [`${all}`] };
+      return { lines: flags.json ? jsonLines([{ count: all }]) : [`${all}`], notes };
     }
     const groups = Object.entries(answer.groups);
     if (flags.json) {
       return { lines: jsonLines(groups.map(([name, runs]) => ({ name, count: runs }))) };
     }
-    if (groups.length === 0) return { lines: [], notes: ["No runs found."] };
+    if (isNone) return { lines: [], notes: ["No runs found.", ...notes] };
     return {
       lines: tableLines(
         GROUP_HEADINGS,

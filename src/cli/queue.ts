@@ -1,11 +1,12 @@
 /** `raftwork queue describe`, `pause`, `resume` and `limit`: queues of runs. */
 import type { QueueAnswer, QueueLimitsAnswer } from "../server/answers.ts";
-import { lengthText } from "../view/format.ts";
+import { limitsText } from "../view/queue.ts";
 import { ApiClient, pathOf, type ServerFlags } from "./api-client.ts";
 import { durationArgument, integerArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, Screen, writeLines } from "./screen.ts";
+import { suggestName } from "./suggestions.ts";
 import { oneLine, tableLines } from "./table.ts";
 
 /** Flags of `queue limit`: numbers, and rates such as `100/1m`. */
@@ -30,12 +31,14 @@ export async function describeQueue(name: string, flags: ServerFlags & OutputFla
   const screen = new Screen();
   await screen.show(async () => {
     const queue = await client.request<QueueAnswer>(pathOf("queues", name));
-    if (flags.json) return { lines: jsonLines([queue]) };
+    const warnings = await undefinedNotes(client, queue);
+    if (flags.json) return { lines: jsonLines([queue]), notes: warnings };
     const { waiting, running, isPaused, limits, areLimitsSet, keys } = queue;
     const counts = `${waiting} waiting, ${running} running`;
     const notes = [
       isPaused ? `${counts}; the queue is paused` : counts,
       limits === null ? "no limits" : limitsText(limits) + (areLimitsSet ? " (overridden)" : ""),
+      ...warnings,
     ];
     const rows = (keys ?? []).map((one) => [one.key ?? "", `${one.waiting}`, `${one.running}`]);
     return { lines: rows.length === 0 ? [] : tableLines(HEADINGS, rows, screen), notes };
@@ -51,6 +54,7 @@ export async function pauseQueue(
   const client = await ApiClient.open(flags);
   await client.request(pathOf("queues", name, what), { body: {} });
   printDone(name, what === "pause" ? "paused" : "resumed", flags);
+  await warnIfUndefined(client, name);
 }
 
 /** Sets the limits of a queue. @throws {CommandError} */
@@ -59,6 +63,7 @@ export async function limitQueue(name: string, flags: LimitFlags): Promise<void>
   const client = await ApiClient.open(flags);
   await client.request(pathOf("queues", name, "limits"), { body: { limits } });
   printDone(name, limits === null ? "limits reset" : "limits set", flags);
+  await warnIfUndefined(client, name);
 }
 
 function printDone(name: string, done: string, { json }: OutputFlags): void {
@@ -96,15 +101,17 @@ function one(
   };
 }
 
-function limitsText({ concurrency, rate, perKey }: QueueLimitsAnswer): string {
-  const parts = [
-    concurrency === undefined ? "" : `${concurrency} at a time`,
-    rate === undefined ? "" : `${rate.limit} per ${shownLength(rate.per)}`,
-    perKey === undefined ? "" : `per key: ${limitsText(perKey)}`,
-  ];
-  return parts.filter((part) => part !== "").join(", ");
+/** Warns of a queue that is not defined. That is no error, because a queue can be set up before a deployment. */
+async function undefinedNotes(client: ApiClient, queue: QueueAnswer): Promise<string[]> {
+  // A node of an older version does not send the field.
+  if ((queue as Partial<QueueAnswer>).isDefined !== false) return [];
+  const note = `No workflow on this node uses the queue ${oneLine(queue.name)}.`;
+  return [[note, ...(await suggestName(client, "queues", queue.name))].join(" ")];
 }
 
-function shownLength(per: number | string): string {
-  return typeof per === "number" ? lengthText(per) : per;
+async function warnIfUndefined(client: ApiClient, name: string): Promise<void> {
+  // The change is done, so a failure of this read must not fail the command.
+  const queue = await client.request<QueueAnswer>(pathOf("queues", name)).catch(() => null);
+  const notes = queue === null ? [] : await undefinedNotes(client, queue);
+  for (const note of notes) process.stderr.write(`${note}\n`);
 }

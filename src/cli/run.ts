@@ -6,6 +6,7 @@ import { durationArgument, jsonArgument, numberArgument } from "./arguments.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { jsonLines, writeIds, writeLines } from "./screen.ts";
+import { suggestName } from "./suggestions.ts";
 import { oneLine } from "./table.ts";
 
 /** Flags of `run`. */
@@ -51,7 +52,13 @@ export async function run(
     memo: await valuesOf(flags.memo, "--memo"),
   };
   const client = await ApiClient.open(flags);
-  const started = await client.request<StartedAnswer>("/runs", { body });
+  const started = await client
+    .request<StartedAnswer>("/runs", { body })
+    .catch(async (error: unknown) => {
+      if (!(error instanceof CommandError) || error.exitCode !== EXIT.notFound) throw error;
+      const lines = [error.message, ...(await suggestName(client, "workflows", name))];
+      throw new CommandError(lines.join("\n"), error.exitCode);
+    });
   if (wait) {
     // Print the id that the server generated.
     if (workflowId === undefined) process.stderr.write(`${oneLine(started.workflowId)}\n`);

@@ -45,6 +45,7 @@ export interface ServerConfig {
   readonly auth?:
     | { readonly tokensFile?: string | undefined; readonly anonymous?: string | undefined }
     | undefined;
+  readonly cors?: readonly string[] | undefined;
   readonly audit?: { readonly keyFile?: string | undefined } | undefined;
   readonly values?: string | undefined;
   readonly dashboard?: boolean | undefined;

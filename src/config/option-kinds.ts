@@ -80,6 +80,7 @@ export const OPTION_KINDS: ReadonlyMap<string, OptionKind> = new Map<string, Opt
   ["server.keyFile", "path"],
   ["server.auth.tokensFile", "path"],
   ["server.auth.anonymous", "choice"],
+  ["server.cors", "list"],
   ["server.audit.keyFile", "path"],
   ["server.values", "choice"],
   ["server.dashboard", "switch"],

@@ -62,6 +62,8 @@ export interface ListingSource<Run> {
   /** Returns the current state of a run; undefined if it was deleted. */
   readonly find: (name: RunName) => Run | undefined;
   readonly attributesOf: (run: Run) => readonly Attribute[];
+  /** Returns true if the search should yield `PAUSE`, because it has held the thread long enough. @defaultValue never */
+  readonly isSliceOver?: (() => boolean) | undefined;
 }
 
 /** A scan to run, in descending key order. */
@@ -75,6 +77,15 @@ export interface ListingScan {
   /** Returns the run's position in start order. @throws {MalformedBytesError} if the row is malformed. */
   readonly positionOf: (row: StateRow) => string;
 }
+
+/** A scan of no rows. It lets the caller give the thread to other work. */
+export const PAUSE: ListingScan = {
+  status: null,
+  range: { gte: "", lt: "" },
+  span: { startedFrom: null, startedBefore: null, below: null },
+  limit: 0,
+  positionOf: ({ key }) => key,
+};
 
 /** One page of runs. */
 interface ListedPage<Run> {
@@ -165,6 +176,7 @@ export function* searchRuns<Run extends ListedRun>(
     round ??= yield* readRound(index, { ...spanOf(conditions), below: above }, limit);
     const { positions, floor } = round;
     for (const position of positions) {
+      if (source.isSliceOver?.() === true) yield PAUSE;
       const name = nameAt(position);
       const run = isRequestedId(name.workflowId, conditions.workflowId)
         ? source.find(name)
@@ -241,7 +253,9 @@ function isNarrower(one: Round, other: Round): boolean {
 function indexesOf(conditions: RunConditions): readonly Index[] {
   const { statuses, workflowName, workflowVersion, workflowId, needsLook = false } = conditions;
   const { attributes = [] } = conditions;
-  const isOfAll = workflowName === null && workflowVersion === null && workflowId === undefined;
+  const isOfAll =
+    (workflowName ?? workflowVersion ?? workflowId ?? conditions.text ?? conditions.period) ===
+    undefined;
   // Running runs are scanned first: see the invariants.
   const byStatus: Index = {
     parts: RUN_STATUSES.filter((one) => statuses?.includes(one) !== false).map((status) => ({

@@ -25,6 +25,19 @@ export type AttributeCondition = { readonly name: string } & (
   | { readonly isMissing: true }
 );
 
+/** Plain text to find, in any case, in the workflow id or the workflow name. */
+export interface TextCondition {
+  readonly text: string;
+  /** If true, attribute values and the run's error are searched too. */
+  readonly inValues: boolean;
+}
+
+/** A period in ms of machine time, including `from` and excluding `to`. */
+export interface Period {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** A filter for runs. */
 export interface RunConditions {
   /** Null for all. */
@@ -41,6 +54,10 @@ export interface RunConditions {
   readonly workflowId?: IdCondition | undefined;
   /** All of them must match. @defaultValue none */
   readonly attributes?: readonly AttributeCondition[] | undefined;
+  /** `find` returns no runs without this text. @defaultValue any */
+  readonly text?: TextCondition | undefined;
+  /** See `isInPeriod`; `find` returns no other runs. @defaultValue any */
+  readonly period?: Period | undefined;
 }
 
 /** The fields of a run that a filter reads. */
@@ -72,6 +89,15 @@ export function isLeftOut(run: Pick<ListedRun, "workflowName">, query: RunCondit
   if (run.workflowName !== SCHEDULE_WORKFLOW) return false;
   const { workflowName, workflowId, needsLook } = query;
   return workflowName === null && workflowId === undefined && needsLook !== true;
+}
+
+/** True if a run ended in the period, or started in it and is still running. */
+export function isInPeriod(
+  { startedAt, closedAt }: { readonly startedAt: number; readonly closedAt: number | null },
+  period: Period | undefined,
+): boolean {
+  const time = closedAt ?? startedAt;
+  return period === undefined || (time >= period.from && time < period.to);
 }
 
 /** True if a workflow id matches. */
@@ -109,6 +135,8 @@ export function textOfConditions(query: RunConditions): string {
   if (query.needsLook === true) filter.push("needsLook");
   if (query.workflowId !== undefined) filter.push(query.workflowId);
   if (query.attributes !== undefined) filter.push({ attributes: query.attributes });
+  if (query.text !== undefined) filter.push(query.text);
+  if (query.period !== undefined) filter.push(query.period);
   return JSON.stringify(filter);
 }
 

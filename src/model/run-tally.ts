@@ -14,6 +14,7 @@ import type { RunStatusName } from "./history-event.ts";
 import { allWith } from "./key-parts.ts";
 import { ALL_RUNS, SCHEDULE_RUN_PREFIX } from "./names.ts";
 import {
+  isInPeriod,
   isLeftOut,
   isRequestedId,
   type ListedRun,
@@ -67,6 +68,12 @@ function tallyOf(
 ): (Tally & { readonly isByStatus?: true }) | null {
   const { attributes = [], workflowName, workflowVersion } = query;
   if (query.needsLook === true) return null;
+  if (query.text !== undefined) return null;
+  if (query.period !== undefined) {
+    // Only the record has the time of the end.
+    const isByRecord = attributes.length === 0 && (by === null || typeof by === "string");
+    return isByRecord ? byRecord(query, by, query) : null;
+  }
   const isOfAny = workflowName === null && workflowVersion === null;
   if (typeof by === "object" && by !== null) {
     const isByKeys = isOfAny && query.statuses === null && attributes.length === 0;
@@ -139,7 +146,7 @@ function byRecord(
       if (version !== null && record.workflowVersion !== version) return null;
       if (statuses?.includes(record.status) === false) return null;
       if (!isInSpan(query, () => record.startedAt)) return null;
-      return groupOfRun(record, by);
+      return isInPeriod(record, query.period) ? groupOfRun(record, by) : null;
     },
   };
 }

@@ -34,7 +34,7 @@ const LOCAL_NAME = /^(localhost|127\.0\.0\.1|\[::1\])$/i;
 const LOCAL_ADDRESS = /^(::ffff:)?127\.|^::1$/;
 
 export interface AccessOptions
-  extends Pick<CheckedOptions, "auth" | "publicUrl" | "tls" | "values"> {
+  extends Pick<CheckedOptions, "auth" | "cors" | "publicUrl" | "tls" | "values"> {
   /** Null if there is no tokens file. */
   readonly tokens: Tokens | null;
 }
@@ -61,18 +61,30 @@ export class Access {
     throw new RoleTooLowError({ neededRole: needed, role: caller.role });
   }
 
-  /** Refuses cross-site requests (CSRF protection). */
-  checkChange(request: Request): void {
+  /** Returns the origin of a request from another site that `cors` allows; otherwise null. */
+  corsOrigin(request: Request): string | null {
+    const { cors } = this.#options;
+    const origin = cors.length === 0 ? null : request.headers.get("origin");
+    return origin !== null && cors.includes(origin) && !this.#isOwn(origin, request)
+      ? origin
+      : null;
+  }
+
+  #isOwn(origin: string, request: Request): boolean {
+    if (origin === this.#options.publicUrl?.origin) return true;
+    return URL.canParse(origin) && new URL(origin).host === hostOf(request).host;
+  }
+
+  /** Refuses cross-site requests (CSRF protection), except those of an origin in `cors` that `allow` has authenticated. */
+  checkChange(request: Request, isAuthenticated: boolean): void {
     const type = request.headers.get("content-type") ?? "none";
     if (request.method === "POST" && !/^application\/json\s*(;|$)/i.test(type)) {
       const expected = "content-type: application/json";
       throw new RequestRefusedError({ status: 415, expected, found: JSON.stringify(type) });
     }
     const origin = request.headers.get("origin");
-    if (origin === null) return;
-    const { publicUrl } = this.#options;
-    const isOwn = URL.canParse(origin) && new URL(origin).host === hostOf(request).host;
-    if (isOwn || origin === publicUrl?.origin) return;
+    if (origin === null || this.#isOwn(origin, request)) return;
+    if (isAuthenticated && this.corsOrigin(request) !== null) return;
     const expected = "a same-origin request";
     throw new RequestRefusedError({ status: 403, expected, found: `origin ${origin}` });
   }
@@ -110,9 +122,12 @@ export class Access {
   async #callerOf(request: Request, env: RequestBindings): Promise<Caller | null> {
     const { auth, tokens } = this.#options;
     if (auth === null) return this.#localCaller(request, env);
-    const own = (await auth.authenticate?.(request)) ?? null;
-    if (own !== null) return this.#admitNamed(own);
     const bearer = /^Bearer +(\S+)$/i.exec(request.headers.get("authorization") ?? "")?.[1];
+    // A browser adds cookies and client certificates by itself, so from another origin only a token counts.
+    const isForeign = this.corsOrigin(request) !== null;
+    if (isForeign && bearer === undefined) return null;
+    const own = (await auth.authenticate?.(isForeign ? withoutCookies(request) : request)) ?? null;
+    if (own !== null) return this.#admitNamed(own);
     if (bearer !== undefined) {
       return this.#admitToken(await this.#tokenOf(bearer, this.addressOf(request, env)), false);
     }
@@ -198,6 +213,10 @@ function rateInCode(rate: RateOptions): RequestRate {
   } catch (cause) {
     throw new Error("serve.auth.authenticate returned an invalid rate", { cause });
   }
+}
+
+function withoutCookies({ url, method, headers }: Request): Request {
+  return new Request(url, { method, headers: [...headers].filter(([name]) => name !== "cookie") });
 }
 
 function hostOf(request: Request): URL {

@@ -14,6 +14,7 @@ import type {
   PendingOperationAnswer,
   ProblemAnswer,
   QueueAnswer,
+  QueuesAnswer,
   ResultAnswer,
   Role,
   RunAnswer,
@@ -128,6 +129,13 @@ const rowEntries = {
   rootCause: nullableText,
   pendingOperations: v.array(pendingOperation),
   shape: v.optional(v.array(shapePiece)),
+  match: v.optional(
+    v.object({
+      field: v.picklist(["id", "workflow", "attribute", "error"]),
+      name: nullableText,
+      excerpt: v.string(),
+    }),
+  ),
   approvals: v.optional(
     v.array(v.object({ id: v.string(), toolName: v.string(), input: v.optional(value) })),
   ),
@@ -354,17 +362,30 @@ const limitsOfOne = {
   rate: v.optional(v.object({ limit: v.number(), per: v.union([v.number(), v.string()]) })),
 };
 
-/** `GET /queues/{name}`. */
-export const queueAnswer: v.GenericSchema<QueueAnswer> = v.object({
+const queueEntries = {
   name: v.string(),
+  isDefined: v.boolean(),
   isPaused: v.boolean(),
   waiting: v.number(),
   running: v.number(),
   limits: v.nullable(v.object({ ...limitsOfOne, perKey: v.optional(v.object(limitsOfOne)) })),
   areLimitsSet: v.boolean(),
-  keys: v.nullable(
-    v.array(v.object({ key: nullableText, waiting: v.number(), running: v.number() })),
-  ),
+};
+const queueKeys = v.array(
+  v.object({ key: nullableText, waiting: v.number(), running: v.number() }),
+);
+
+/** `GET /queues/{name}`. */
+export const queueAnswer: v.GenericSchema<QueueAnswer> = v.object({
+  ...queueEntries,
+  keys: v.nullable(queueKeys),
+  position: v.optional(nullableNumber),
+});
+
+/** `GET /queues`. */
+export const queuesAnswer: v.GenericSchema<QueuesAnswer> = v.object({
+  asOf,
+  queues: v.array(v.object({ ...queueEntries, longestKeys: queueKeys, keyCount: v.number() })),
 });
 
 /** `POST /runs`. */
@@ -412,6 +433,7 @@ export const scheduleAnswer: v.GenericSchema<ScheduleAnswer> = v.object({
       workflowId: v.string(),
       runNumber: v.number(),
       scheduledTime: v.number(),
+      status: v.optional(v.nullable(status)),
       startedAt: v.number(),
     }),
   ),

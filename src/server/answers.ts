@@ -14,7 +14,9 @@ import type {
   RunStatus,
   RunSummary,
   ScheduleDescription,
+  ScheduledRun,
 } from "../api/description.ts";
+import type { RunMatch } from "../util/search-text.ts";
 
 /** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
@@ -135,6 +137,8 @@ export interface RunRow extends Omit<RunSummary, "group" | "leaderNodeId"> {
   readonly pendingOperations: readonly PendingOperationAnswer[];
   /** At most 24 pieces; only with `?shape=true`. */
   readonly shape?: readonly ShapePiece[] | undefined;
+  /** Where the text of `?q=` was found. */
+  readonly match?: RunMatch | undefined;
   /** Pending approval requests of an agent, in lists at most 8; absent if there are none. */
   readonly approvals?: readonly ApprovalAnswer[] | undefined;
   /** Present on a running run while the cluster is held: none of its steps starts. */
@@ -164,7 +168,8 @@ export interface StreamsAnswer {
 /**
  * `GET /runs?status=&workflow=&version=&prefix=&attribute=&needsLook=true&startedAfter=&startedBefore=&limit=&cursor=&shape=true`, newest
  * first. `status` is a comma-separated list. `attribute` can be repeated, and is `name=value`, `name^=prefix`, `name>=min`, `name<end`, or
- * `!name` for runs without that attribute.
+ * `!name` for runs without that attribute. `q` is plain text or such terms. `from` and `to` select runs by their end, or by their start if they
+ * are running.
  */
 export interface RunsAnswer {
   readonly asOf: AsOf;
@@ -457,6 +462,8 @@ export interface QueueLimitsAnswer {
 /** `GET /queues/{name}`. */
 export interface QueueAnswer {
   readonly name: string;
+  /** False if no workflow on the answering node uses the queue. It can still be paused before a deployment. */
+  readonly isDefined: boolean;
   /** No run starts while the queue is paused. */
   readonly isPaused: boolean;
   /** Number of runs waiting to start. */
@@ -475,12 +482,34 @@ export interface QueueAnswer {
         readonly running: number;
       }[]
     | null;
+  /**
+   * Only with `?workflowId=`: the estimated position of that run, from 1. Null if it is not ready to start in this queue, or if the cluster
+   * has more than 200,000 open runs.
+   */
+  readonly position?: number | null | undefined;
+}
+
+/** `GET /queues`: the queues that are defined or have runs or settings, by name. */
+export interface QueuesAnswer {
+  readonly asOf: AsOf;
+  readonly queues: readonly (Omit<QueueAnswer, "keys" | "position"> & {
+    /** The ten keys with the most waiting runs. */
+    readonly longestKeys: NonNullable<QueueAnswer["keys"]>;
+    /** Number of keys that have runs. */
+    readonly keyCount: number;
+  })[];
 }
 
 // Schedules.
 
+/** `GET /schedules?status=true` adds the status of each recent run; null if the run is no longer retained. */
+export interface ScheduledRunAnswer extends ScheduledRun {
+  readonly status?: RunStatusText | null | undefined;
+}
+
 /** A schedule. Times are in ms since 1970, durations in ms. */
 export interface ScheduleAnswer extends Omit<ScheduleDescription, "input"> {
+  readonly recentRuns: readonly ScheduledRunAnswer[];
   /** Input of the runs that it starts. Absent if there is none or values are hidden. */
   readonly input?: Value | undefined;
   readonly attributes: Readonly<Record<string, Value>>;

@@ -12,6 +12,7 @@ import {
   PayloadTooLargeError,
   RaftworkError,
   ValidationError,
+  WorkflowNotFoundError,
 } from "../errors/index.ts";
 import { failureOf } from "../model/failure.ts";
 import { scheduleRunId } from "../schedules/schedule.ts";
@@ -130,6 +131,9 @@ export class ServerApp {
     hono.get("*", ({ req, env }) => this.#pageAnswer(req.path, req.raw, env));
     hono.onError((error, { req }) => {
       if (!(error instanceof RaftworkError)) {
+        // The caller has disconnected, which is no failure of the node. The status is that of nginx.
+        if (req.raw.signal.aborted && [error, error.cause].includes(req.raw.signal.reason))
+          return new Response(null, { status: 499 });
         node.core.logger.error({ err: error }, "a request failed");
       }
       const areHidden = !this.#seesValues.has(req.raw);
@@ -142,10 +146,21 @@ export class ServerApp {
 
   /** Handles one request. `env` has its socket, if there is one. */
   async fetch(request: Request, env: RequestBindings = {}): Promise<Response> {
-    const { basePath, metrics } = this.#options;
+    const { access, basePath, metrics } = this.#options;
     const startedAt = performance.now();
-    const response = await this.#hono.fetch(request, env);
-    const route = this.#routes.get(request) ?? fallbackRoute(pathBelow(basePath, request.url));
+    const path = pathBelow(basePath, request.url);
+    const origin = path.startsWith(`${API_PATH}/`) ? access.corsOrigin(request) : null;
+    const isPreflight = origin !== null && request.method === "OPTIONS";
+    const response = isPreflight
+      ? preflightResponse(request)
+      : await this.#hono.fetch(request, env);
+    if (origin !== null) {
+      // Without access-control-allow-credentials, a browser withholds the response to a request with cookies.
+      response.headers.set("access-control-allow-origin", origin);
+      response.headers.set("access-control-expose-headers", "*");
+      response.headers.append("vary", "origin");
+    }
+    const route = this.#routes.get(request) ?? fallbackRoute(path);
     metrics.answered({ route, code: response.status }, performance.now() - startedAt);
     for (const [name, value] of Object.entries(HEADERS)) response.headers.set(name, value);
     if (!response.headers.has("cache-control")) response.headers.set("cache-control", "no-store");
@@ -157,7 +172,7 @@ export class ServerApp {
     const { method, role } = route;
     this.#routes.set(request, `${method} ${route.path}`);
     const caller = role === null ? UNAUTHENTICATED : await access.allow(request, env, role);
-    if (method !== "GET") access.checkChange(request);
+    if (method !== "GET") access.checkChange(request, role !== null);
     const context: RequestContext = { request, env, caller, about: { workflowId: null } };
     // A backup changes nothing, but it contains every value.
     if (!isChange(route) && role !== "admin") return this.#answer(route, context);
@@ -295,6 +310,16 @@ function fallbackRoute(path: string): string {
   return path.startsWith(`${API_PATH}/`) ? "none" : "page";
 }
 
+/** Tells a browser what a page of an origin in `cors` may send. */
+function preflightResponse(request: Request): Response {
+  const headers = {
+    "access-control-allow-methods": "GET, POST, DELETE",
+    "access-control-allow-headers": request.headers.get("access-control-request-headers") ?? "",
+    "access-control-max-age": "600",
+  };
+  return new Response(null, { status: 204, headers });
+}
+
 /** The 405 for a path that exists with other methods. */
 function wrongMethod(found: string, methods: readonly string[]): Response {
   const allow = methods.flatMap((method) => (method === "GET" ? [method, "HEAD"] : [method]));
@@ -381,7 +406,15 @@ function problemOf(error: unknown): ProblemAnswer {
     const detail = "Internal server error; see the node's log";
     return problem({ status: 500, code: "ERR_INTERNAL", detail, retryable: false });
   }
-  const { code, message: detail, retryable } = error;
+  const { code, message, retryable } = error;
+  // To callers of the API, a workflow is a definition. The error's own text stays, because workflow code sees it again in replays.
+  const isRun = error instanceof WorkflowNotFoundError;
+  const detail = isRun
+    ? message.replace(
+        /no workflow (".*")(?: run (\d+))?$/su,
+        (_, id, run) => `no run ${run === undefined ? id : `${run} of ${id}`}`,
+      )
+    : message;
   const status =
     error instanceof RequestRefusedError ? error.status : (STATUS_BY_CODE.get(code) ?? 500);
   const known = problem({ status, code, detail, retryable });
@@ -438,11 +471,15 @@ function checked<T>(schema: v.GenericSchema<unknown, T>, input: unknown, what: s
   if (result.success) return result.output;
   const [issue] = result.issues;
   const { message, received: found } = issue;
-  const path = v.getDotPath(issue);
+  // A parameter's list is one text to the caller, so an index would not help.
+  const path = what === "the query" ? (issue.path?.[0]?.key as string) : v.getDotPath(issue);
   const field = path === null ? what : `${path} in ${what}`;
   if (issue.expected === "never") {
     const known = "entries" in schema ? Object.keys(schema.entries as object).join(", ") : "";
     throw new InvalidArgumentError({ field, expected: `one of ${known || "none"}`, found });
+  }
+  if (issue.path?.at(-1)?.origin === "key" && issue.input === undefined) {
+    throw new InvalidArgumentError({ field, expected: "present", found: "nothing" });
   }
   // Our messages start with "Expected ". Those of valibot also include the received value.
   const isOwn = message.startsWith("Expected ") && !message.includes(" but received ");

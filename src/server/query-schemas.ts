@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { type Duration, parseDuration } from "../util/duration.ts";
 import { plainName } from "../util/plain-name.ts";
 import { parseTime, TIME_FORMS } from "../util/time-text.ts";
-import { STATUSES, status } from "./answer-schemas.ts";
+import { STATUSES } from "./answer-schemas.ts";
 import type { RunStatusText } from "./answers.ts";
 
 /** Schema of a parameter. */
@@ -82,7 +82,7 @@ export const statuses: Parameter<RunStatusText[] | undefined> = v.optional(
     v.transform((input) =>
       input.split(",").map((one) => STATUS_BY_NAME.get(plainName(one)) ?? one),
     ),
-    v.array(status),
+    v.array(v.picklist(STATUSES, `Expected one of ${STATUSES.join(", ")}`)),
   ),
 );
 

@@ -5,8 +5,10 @@ import { describeValue } from "../api/options.ts";
 import type { WantedAttribute, WantedRange, WantedValue } from "../api/run-filter.ts";
 import { InvalidArgumentError } from "../errors/index.ts";
 import { ALL_RUNS, SCHEDULE_WORKFLOW } from "../model/names.ts";
+import type { RunConditions } from "../model/run-query.ts";
 import type { CountBy } from "../model/run-tally.ts";
 import { isRoundedInteger, parseJson } from "../util/json-text.ts";
+import { parseSearch } from "../util/search-text.ts";
 import { summarizeStatus } from "../view/status.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer, Value } from "./answers.ts";
@@ -23,6 +25,10 @@ interface Selection {
   readonly prefix?: string | undefined;
   /** Attribute terms; see `attributesIn`. */
   readonly attribute?: readonly string[] | undefined;
+  /** Plain text or attribute terms; see `parseSearch`. */
+  readonly q?: string | undefined;
+  readonly from?: number | undefined;
+  readonly to?: number | undefined;
   readonly needsLook: boolean;
   readonly startedAfter?: number | undefined;
   readonly startedBefore?: number | undefined;
@@ -30,15 +36,21 @@ interface Selection {
   readonly filter?: string | undefined;
 }
 
-interface RowsRequest {
+/** A filter, and the parts of a search that a RunFilter cannot express. */
+interface SearchRequest extends Pick<Selection, "q" | "from" | "to"> {
   readonly filter: RunFilter;
+  readonly view: ValueView;
+  /** Stops the search when the caller disconnects. */
+  readonly abortSignal: AbortSignal;
+}
+
+interface RowsRequest extends SearchRequest {
   readonly limit: number;
   readonly cursor?: string | undefined;
   readonly shape: boolean;
 }
 
-interface CountsRequest {
-  readonly filter: RunFilter;
+interface CountsRequest extends SearchRequest {
   /** `status`, `workflow`, or `attribute:` followed by a name. */
   readonly by?: string | undefined;
 }
@@ -52,14 +64,16 @@ export async function listRows(
   request: RowsRequest,
   shapes: RunShapes,
 ): Promise<RunsAnswer> {
-  const { limit, cursor } = request;
-  const query = listRequest(request.filter, { limit, cursor });
+  const { limit, cursor, abortSignal } = request;
+  const query = withSearch(listRequest(request.filter, { limit, cursor }), request);
   const { group } = node.core;
-  const page = await group.calls.list(query, node.bounds());
+  const page = await group.calls.list(query, { ...node.bounds(), abortSignal });
   const asOf = node.asOf();
+  const matchOf = query.text && group.reader.matcher(query.text);
   const rows = page.runs.flatMap((run) => {
     const runStatus = group.reader.statusSummary(run);
-    return runStatus === null ? [] : [runRow(node, runStatus, asOf.time)];
+    if (runStatus === null) return [];
+    return [{ ...runRow(node, runStatus, asOf.time), match: matchOf?.(run) ?? undefined }];
   });
   const withShape = async (row: RunRow): Promise<RunRow> => ({
     ...row,
@@ -80,13 +94,35 @@ export async function countRows(
   node: ServedNode,
   request: CountsRequest,
 ): Promise<RunCountsAnswer> {
-  const { filter } = request;
+  const { filter, abortSignal } = request;
   const by = groupingOf(request.by);
-  const conditions = runConditions("the query", filter);
-  const counts = await node.core.group.calls.count({ conditions, by }, node.bounds());
+  const conditions = withSearch(runConditions("the query", filter), request);
+  const counts = await node.core.group.calls.count(
+    { conditions, by },
+    { ...node.bounds(), abortSignal },
+  );
   if (by === null) return { asOf: node.asOf(), count: counts.get(ALL_RUNS) ?? 0, groups: null };
   const groups = shownCounts(counts);
   return { asOf: node.asOf(), count: null, groups };
+}
+
+/** Adds the text and the period of a search. @throws {InvalidArgumentError} if the period ends before it starts. */
+function withSearch<T extends RunConditions>(conditions: T, request: SearchRequest): T {
+  const { q = "", from = 0, to = Number.MAX_SAFE_INTEGER, view } = request;
+  if (to < from) {
+    const [expected, found] = [`at or after from (${from})`, `${to}`];
+    throw new InvalidArgumentError({ field: "to in the query", expected, found });
+  }
+  const { text } = parseSearch(q);
+  const { startedBefore } = conditions;
+  return {
+    ...conditions,
+    // Whether a run matches would reveal its values.
+    text: text === "" ? undefined : { text, inValues: !view.areHidden },
+    period: (request.from ?? request.to) === undefined ? undefined : { from, to },
+    // A run that started after the period cannot be in it.
+    startedBefore: request.to === undefined ? startedBefore : Math.min(startedBefore ?? to, to),
+  };
 }
 
 /** Returns the filter of a request. @throws {InvalidArgumentError} */
@@ -105,14 +141,15 @@ export function filterIn(selection: Selection, { isExact }: ValueView): RunFilte
 }
 
 function filterOf(selection: Selection): RunFilter {
-  const { status, workflow, version, prefix, attribute, ...others } = selection;
+  const { status, workflow, version, prefix, attribute = [], ...others } = selection;
+  const terms = [...attribute, ...parseSearch(selection.q ?? "").terms];
   const { needsLook, startedAfter, startedBefore } = others;
   return {
     status,
     workflowId: prefix === undefined ? undefined : { prefix },
     workflowName: workflow,
     workflowVersion: version,
-    attributes: attribute === undefined ? undefined : attributesIn(attribute),
+    attributes: terms.length === 0 ? undefined : attributesIn(terms),
     needsLook,
     startedAfter,
     startedBefore,
@@ -185,7 +222,8 @@ function cellOf(text: string): string {
 // Attribute filters in a URL or on the command line: `customer=c-7`, `city^=Ber`, `total>=100`, `total<200`, `!hold`. Terms are untyped,
 // so `total=12` matches both the number and the string.
 
-const TERM = /^(.+?)(\^=|>=|<|=)(.*)$/su;
+/** Spaces after the operator belong to the value, unless there is one before it too. */
+const TERM = /^(.+?)(?: (\^=|>=|<|=) *|(\^=|>=|<|=))(.*)$/su;
 const TIME = /^\d{4}-\d\d-\d\d(T\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)?)?$/u;
 const NUMBER = /^-?\d+(\.\d+)?(e[+-]?\d+)?$/iu;
 
@@ -210,7 +248,7 @@ export function attributesIn(terms: readonly string[]): RunFilter["attributes"] 
 }
 
 function partsOf(term: string): readonly [name: string, wanted: WantedAttribute] {
-  const [, name = "", operator, text = ""] = TERM.exec(term) ?? [];
+  const [, name = "", spaced, operator = spaced, text = ""] = TERM.exec(term) ?? [];
   // Refuse `total<=5`, `stage!=done` and `!hold=true`: they would parse as unintended names or values and match nothing.
   const isOther = (operator === "<" && text.startsWith("=")) || /^!|!$/.test(name);
   switch (isOther ? null : operator) {

@@ -38,6 +38,7 @@ import { exactFailure, shownPayload, type ValueView } from "./values.ts";
 /** Maximum number of events in one response. */
 const EVENTS_MAX = 1000;
 const EVENTS_DEFAULT = 500;
+const SEARCH_MAX = 1000;
 
 const index = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const byteCount = whole({ min: 0, max: Number.MAX_SAFE_INTEGER });
@@ -49,6 +50,13 @@ const selection = {
   version: whole({ min: 1, max: Number.MAX_SAFE_INTEGER }),
   prefix: text,
   attribute: texts,
+  q: v.pipe(
+    text,
+    v.check((q = "") => q.length <= SEARCH_MAX, `Expected at most ${SEARCH_MAX} characters`),
+    v.description("Text in the id, the workflow, an attribute or the error; or attribute terms"),
+  ),
+  from: v.pipe(time, v.description("Runs that ended, or started and still run, from this time")),
+  to: v.pipe(time, v.description("Runs that ended, or started and still run, before this time")),
   needsLook: flag,
   startedAfter: time,
   startedBefore: time,
@@ -91,7 +99,8 @@ export const runReads: readonly Route[] = [
       const filter = filterIn(query, call.view);
       checkValueAccess(call, filter.attributes !== undefined);
       const limit = query.limit ?? LIST_RUNS_DEFAULT;
-      const page = await listRows(node, { ...query, filter, limit }, call.figures.shapes);
+      const search = { ...query, filter, view: call.view, abortSignal: request.signal };
+      const page = await listRows(node, { ...search, limit }, call.figures.shapes);
       const body = { ...page, runs: await new ApprovalSearch(node, call.view).addTo(page.runs) };
       const isCsv = request.headers.get("accept")?.includes("text/csv") === true;
       return isCsv ? csvResponse(body) : { status: 200, body };
@@ -111,7 +120,8 @@ export const runReads: readonly Route[] = [
         call,
         filter.attributes !== undefined || query.by?.startsWith("attribute:") === true,
       );
-      return { status: 200, body: await countRows(node, { ...query, filter }) };
+      const search = { ...query, filter, view: call.view, abortSignal: call.request.signal };
+      return { status: 200, body: await countRows(node, search) };
     },
   }),
   route({

@@ -6,7 +6,7 @@ import { LIST_RUNS_MAX } from "../model/limits.ts";
 import { parseTime } from "../util/time-text.ts";
 import { scheduleAnswer, schedulesAnswer, triggeredAnswer } from "./answer-schemas.ts";
 import type { BackfillBody, ReasonBody, ScheduleAnswer } from "./answers.ts";
-import { consistency, text, whole } from "./query-schemas.ts";
+import { consistency, flag, text, whole } from "./query-schemas.ts";
 import { ONCE, type Route, type RouteCall, route } from "./route.ts";
 import { shownValue, shownValues, type ValueView } from "./values.ts";
 
@@ -28,11 +28,28 @@ export const scheduleRoutes: readonly Route[] = [
     path: "/schedules",
     role: "read",
     summary: "Lists schedules, newest first",
-    query: { limit: whole({ min: 1, max: LIST_RUNS_MAX }), cursor: text, consistency },
+    query: {
+      limit: whole({ min: 1, max: LIST_RUNS_MAX }),
+      cursor: text,
+      status: v.pipe(flag, v.description("true: adds the status of each recent run")),
+      consistency,
+    },
     answers: { 200: schedulesAnswer },
     handle: async ({ node, query, view }) => {
-      const { schedules, nextCursor } = await node.runtime.listSchedules(query);
+      const { status, ...page } = query;
+      const { schedules, nextCursor } = await node.runtime.listSchedules(page);
       const shown = schedules.map((schedule) => answerOf(schedule, view));
+      for (const [at, schedule] of status ? shown.entries() : []) {
+        const recentRuns = await node.core.group.calls.readMachine(
+          node.local().bounds(),
+          (machine) =>
+            schedule.recentRuns.map((run) => ({
+              ...run,
+              status: machine.findRun(run.workflowId, run.runNumber)?.status ?? null,
+            })),
+        );
+        shown[at] = { ...schedule, recentRuns };
+      }
       return { status: 200, body: { asOf: node.asOf(), schedules: shown, nextCursor } };
     },
   }),

@@ -65,6 +65,12 @@ export interface ServeOptions {
   readonly tls?: ServeTlsOptions | "terminatedElsewhere" | undefined;
   /** @defaultValue none: local callers may do everything */
   readonly auth?: AuthOptions | undefined;
+  /**
+   * Origins whose pages may call the API, such as `https://admin.example.com`. They must send a bearer token; cookies do not count.
+   *
+   * @defaultValue none
+   */
+  readonly cors?: readonly string[] | undefined;
   /** With `hidden`, only admins see inputs, results and variables. @defaultValue "shown" */
   readonly values?: "shown" | "hidden" | undefined;
   /** If false, the API is served without the page. @defaultValue true */
@@ -102,6 +108,7 @@ export interface CheckedOptions {
   readonly publicUrl: URL | null;
   readonly tls: ServeTlsOptions | "terminatedElsewhere" | null;
   readonly auth: AuthOptions | null;
+  readonly cors: readonly string[];
   readonly values: "shown" | "hidden";
   readonly dashboard: boolean;
   readonly editor: "none" | "vscode" | "cursor";
@@ -117,6 +124,7 @@ const KNOWN = [
   "publicUrl",
   "tls",
   "auth",
+  "cors",
   "values",
   "dashboard",
   "editor",
@@ -148,6 +156,7 @@ export function checkServeOptions(options: ServeOptions | undefined): CheckedOpt
     publicUrl: checkUrl(given.publicUrl),
     tls: checkTls(tls),
     auth: checkAuth(given.auth, tls),
+    cors: checkCors(given),
     values: oneOf("serve.values", given.values, ["shown", "hidden"]),
     dashboard: checkSwitch("dashboard", given.dashboard),
     editor: oneOf("serve.editor", given.editor, ["none", "vscode", "cursor"]),
@@ -178,6 +187,24 @@ function checkUrl(given: string | undefined): URL | null {
   const url = typeof given === "string" && URL.canParse(given) ? new URL(given) : null;
   if (url !== null && /^https?:$/.test(url.protocol)) return url;
   return refuse("publicUrl", "an address such as https://flows.example.com/", given);
+}
+
+function checkCors({ cors = [], auth }: ServeOptions): readonly string[] {
+  if (!Array.isArray(cors)) refuse("cors", "an array of origins", cors);
+  for (const [at, origin] of (cors as readonly unknown[]).entries()) {
+    const isUrl =
+      typeof origin === "string" && /^https?:[^*]*$/.test(origin) && URL.canParse(origin);
+    if (isUrl && new URL(origin).origin === origin) continue;
+    refuse(
+      `cors[${at}]`,
+      'an origin such as "https://admin.example.com", without a path or a wildcard',
+      origin,
+    );
+  }
+  if (cors.length > 0 && (auth?.tokensFile ?? auth?.authenticate) === undefined) {
+    refuse("auth", "tokensFile or authenticate when cors is set", auth);
+  }
+  return [...(cors as readonly string[])];
 }
 
 function checkTls(given: ServeOptions["tls"] | null): CheckedOptions["tls"] {

@@ -194,12 +194,9 @@ export class WorkflowGroup {
         listener.leaderChanged({ ...known, leaderNodeId: nodeIdOf(known.leaderReplicaId) });
       },
     });
-    const reader: RunReader = new RunReader({
-      group: log.group,
-      host,
-      runStatus: engine.runStatus,
-      leaderNodeId: () => nodeIdOf(host.leaderReplicaId),
-    });
+    const leaderNodeId = (): string | null => nodeIdOf(host.leaderReplicaId);
+    const readerOptions = { group: log.group, host, runStatus: engine.runStatus, scheduler };
+    const reader: RunReader = new RunReader({ ...readerOptions, leaderNodeId });
     const missed: MissedEnds = new MissedEnds({ host, reader, listener: events });
     const calls: GroupCalls = new GroupCalls({
       ...options,

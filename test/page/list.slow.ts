@@ -85,7 +85,7 @@ test("a run that is too old for the search is found by its id", async () => {
   await place(runtime, orderOf(40_001, "well"));
   const { page } = await openPage(browser, server.url);
   // The server's answer when none of the newest 20,000 runs matches. many.full.ts has that many.
-  await page.route(/\/api\/v1\/runs\?/, async (route) => {
+  await page.route(/\/api\/v1\/runs\?q=/, async (route) => {
     const answer = (await (await route.fetch()).json()) as object;
     await route.fulfill({ json: { ...answer, runs: [], nextCursor: "older" } });
   });

@@ -117,6 +117,11 @@ test("retrying a run that is not blocked is harmless", async () => {
   expect((await served.post("/runs/c-6/retry")).status).toBe(204);
 });
 
+test("a missing field is named as missing", async () => {
+  const { detail } = (await served.post("/runs", {})).body;
+  expect(detail).toBe("Expected workflow in the body to be present, got nothing");
+});
+
 test.each([
   ["/runs", { workflow: "none" }, 404, "ERR_WORKFLOW_NOT_REGISTERED"],
   ["/runs", { workflow: "cart", workflowid: "x" }, 400, "ERR_INVALID_ARGUMENT"],

@@ -1,6 +1,6 @@
 /** Goal: the HTTP API shows and changes queues. Method: a real node and JSON. */
 import { defineQueue, defineWorkflow } from "raftwork";
-import type { QueueAnswer, RunAnswer } from "raftwork/server";
+import type { QueueAnswer, QueuesAnswer, RunAnswer } from "raftwork/server";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openServed, type Served } from "./support/served.ts";
 
@@ -28,6 +28,7 @@ test("a queue is described, paused, limited and resumed; a run reports that it i
   expect((await served.post(`${path}/limits`, { limits })).status).toBe(204);
   expect((await served.get<QueueAnswer>(path)).body).toEqual({
     name: "a / mail",
+    isDefined: true,
     isPaused: true,
     waiting: 1,
     running: 1,
@@ -63,4 +64,50 @@ test("a fork waits in its queue on request", async () => {
     400,
     expect.stringContaining("queued"),
   ]);
+});
+
+test("the list has the defined queues and those with settings, with their longest keys", async () => {
+  await using node = await openServed([mail]);
+  const list = async () => (await node.get<QueuesAnswer>("/queues")).body.queues;
+  expect(await list()).toMatchObject([{ name: "a / mail", isDefined: true, waiting: 0 }]);
+  await node.runtime.getQueue("a / mail").pause();
+  await node.runtime.getQueue("later").pause();
+  const keys = [...Array.from({ length: 12 }, (_, at) => `key-${at}`), "key-11", "key-11", "key-4"];
+  await Promise.all(
+    keys.map((queueKey) => node.runtime.startWorkflow(mail, undefined, { queueKey })),
+  );
+  const [first, second] = await list();
+  expect(first).toMatchObject({ waiting: 15, keyCount: 12, limits: { concurrency: 1 } });
+  expect(first?.longestKeys.map(({ waiting }) => waiting)).toEqual([3, 2, 1, 1, 1, 1, 1, 1, 1, 1]);
+  expect(first?.longestKeys[0]?.key).toBe("key-11");
+  expect(second).toMatchObject({ name: "later", isDefined: false, isPaused: true, limits: null });
+  expect(await node.get("/queues/unknown")).toMatchObject({
+    status: 200,
+    body: { isDefined: false },
+  });
+});
+
+test("the positions of queued runs are the order in which they start", async () => {
+  await using node = await openServed([mail]);
+  const { runtime } = node;
+  await runtime.getQueue("a / mail").pause();
+  for (const workflowId of ["a1", "a2", "a3", "b1", "b2", "c1", "urgent"]) {
+    const options = {
+      workflowId,
+      queueKey: workflowId[0],
+      priority: workflowId === "urgent" ? 1 : 0,
+    };
+    await runtime.startWorkflow(mail, undefined, options);
+  }
+  const positionOf = async (workflowId: string) =>
+    (await node.get<QueueAnswer>(`/queues/a%20%2F%20mail?workflowId=${workflowId}`)).body.position;
+  const order = ["urgent", "a1", "b1", "c1", "a2", "b2", "a3"];
+  expect(await Promise.all(order.map(positionOf))).toEqual([1, 2, 3, 4, 5, 6, 7]);
+  await runtime.getQueue("a / mail").resume();
+  // One runs at a time, so any other order would wait here for ever.
+  for (const workflowId of order) {
+    await runtime.getRun(workflowId).signal("sent");
+    await runtime.getRun(workflowId).waitForCompletion();
+  }
+  expect([await positionOf("a1"), await positionOf("unknown")]).toEqual([null, null]);
 });

@@ -208,7 +208,12 @@ test.each([
   ["/runs/order%2Fwaits?run=7", 404, "ERR_WORKFLOW_NOT_FOUND", "7"],
   ["/runs?limt=3", 400, "ERR_INVALID_ARGUMENT", "limt in the query to be one of status"],
   ["/runs?limit=0", 400, "ERR_INVALID_ARGUMENT", "an integer from 1 to 1000"],
-  ["/runs?status=done", 400, "ERR_INVALID_ARGUMENT", '"running"'],
+  [
+    "/runs?status=done",
+    400,
+    "ERR_INVALID_ARGUMENT",
+    "status in the query to be one of running, completed",
+  ],
   ["/runs?startedAfter=day+5", 400, "ERR_INVALID_ARGUMENT", '"day 5"'],
   ["/runs/order%2Fwaits/history?from=1&last=2", 400, "ERR_INVALID_ARGUMENT", "last"],
   ["/runs/order%2Fwaits/history?follow=true", 400, "ERR_INVALID_ARGUMENT", "x-ndjson"],

@@ -1,7 +1,8 @@
-/** Goal: lists and counts by attributes over HTTP. Method: a node with its server, and runs that have attributes of all kinds. */
+/** Goal: lists and counts by attributes, text and time over HTTP. Method: a node with its server, and runs that have attributes of all kinds. */
 import { defineWorkflow } from "raftwork";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { RunCountsAnswer, RunsAnswer } from "../../src/server/answers.ts";
+import { EVENTUALLY } from "../support/waiting.ts";
 import { openServed, type Served } from "./support/served.ts";
 
 const order = defineWorkflow({ name: "order", version: 1 }, async () => "done");
@@ -73,4 +74,90 @@ test("a caller without permission to see values cannot search by attributes", as
     expect((await hidden.get(path)).status).toBe(403);
   }
   expect((await hidden.get("/run-counts?by=status")).status).toBe(200);
+});
+
+const invoice = defineWorkflow({ name: "send_invoice", version: 1 }, async (ctx, error: string) => {
+  await ctx.waitForSignal("go");
+  if (error !== "") throw new TypeError(error);
+});
+
+async function idsOf(node: Served, query: Record<string, string | number>): Promise<string[]> {
+  const text = Object.entries(query)
+    .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
+    .join("&");
+  const { runs } = (await node.get<RunsAnswer>(`/runs?${text}`)).body;
+  expect((await node.get<RunCountsAnswer>(`/run-counts?${text}`)).body.count).toBe(runs.length);
+  return runs.map(({ workflowId }) => workflowId);
+}
+
+/** Ends a waiting invoice, and returns the time of its end once the clock has passed it. */
+async function end({ runtime, get }: Served, workflowId: string): Promise<number> {
+  const run = runtime.getRun(workflowId);
+  await run.signal("go");
+  await run.waitForCompletion().catch(() => {});
+  const closedAt = (await run.describe()).closedAt ?? 0;
+  const time = async () => (await get<RunsAnswer>("/runs")).body.asOf.time;
+  await expect.poll(time, EVENTUALLY).toBeGreaterThan(closedAt + 1);
+  return closedAt;
+}
+
+test.each([
+  { q: "FUND-", found: { "refund-3": ["id", null, "refund-3"] } },
+  { q: "berl", found: { "order-1": ["attribute", "city", "Berlin"] } },
+  { q: "gift", found: { "order-2": ["attribute", "tags", "gift"] } },
+  { q: "200", found: { "order-2": ["attribute", "total", "200"] } },
+  { q: '"c=8"', found: { "refund-3": ["attribute", "customer", "c=8"] } },
+  { q: "c.7", found: {} },
+  { q: "(", found: {} },
+])("the text $q is found, and the row says where", async ({ q, found }) => {
+  const { runs } = (await served.get<RunsAnswer>(`/runs?q=${encodeURIComponent(q)}`)).body;
+  const matches = runs.map(({ workflowId, match }) => [workflowId, Object.values(match ?? {})]);
+  expect(Object.fromEntries(matches)).toEqual(found);
+});
+
+test("spaces around an operator make no difference", async () => {
+  expect(await idsOf(served, { q: "customer = c-7" })).toEqual(["order-2", "order-1"]);
+  expect(await idsOf(served, { q: "customer= c-7  total >= 150" })).toEqual(["order-2"]);
+  expect(await idsOf(served, { attribute: "city = Ulm" })).toEqual(["refund-3"]);
+  expect(await idsOf(served, { attribute: "city= Ulm" })).toEqual([]);
+});
+
+test("a text search has pages, and its cursor fits no other search", async () => {
+  const { nextCursor } = (await served.get<RunsAnswer>("/runs?q=c-7&limit=1")).body;
+  const { runs } = (await served.get<RunsAnswer>(`/runs?q=c-7&cursor=${nextCursor}`)).body;
+  expect(runs.map(({ workflowId }) => workflowId)).toEqual(["order-1"]);
+  expect((await served.get(`/runs?q=Ber&cursor=${nextCursor}`)).status).toBe(400);
+});
+
+test("a period selects runs by their end, and running ones by their start", async () => {
+  await using node = await openServed([invoice]);
+  const start = (workflowId: string, error: string) =>
+    node.runtime.startWorkflow(invoice, error, { workflowId, attributes: { shop: "a" } });
+  for (const id of ["early", "within", "late", "open"]) await start(id, "no paper");
+  const from = (await end(node, "early")) + 1;
+  await start("new", "");
+  const to = (await end(node, "within")) + 1;
+  await end(node, "late");
+  expect(await idsOf(node, { from, to })).toEqual(["new", "within"]);
+  expect(await idsOf(node, { from, to, status: "failed" })).toEqual(["within"]);
+  expect(await idsOf(node, { from, to, q: "shop=a" })).toEqual(["new", "within"]);
+  expect((await idsOf(node, { from, q: "PAPER" })).toSorted()).toEqual(["late", "within"]);
+  expect((await idsOf(node, { to: from })).toSorted()).toEqual(["early", "open"]);
+  expect((await node.get(`/runs?from=${to}&to=${from - 1}`)).status).toBe(400);
+});
+
+test.each([
+  { values: "shown", found: ["invoice-1"] },
+  { values: "hidden", found: [] },
+] as const)("with values $values, a search in values finds $found", async ({ values, found }) => {
+  await using node = await openServed([invoice], { values, auth: { anonymous: "read" } });
+  const options = { workflowId: "invoice-1", attributes: { customer: "c_1071" } };
+  const error = "Cannot read properties of undefined (reading 'vatId')";
+  await node.runtime.startWorkflow(invoice, error, options);
+  await end(node, "invoice-1");
+  for (const q of ["c_1071", "vatid"]) expect(await idsOf(node, { q })).toEqual(found);
+  expect(await idsOf(node, { q: "send_inv" })).toEqual(["invoice-1"]);
+  expect((await node.get("/runs?q=customer=c_1071")).status).toBe(values === "shown" ? 200 : 403);
+  const { runs } = (await node.get<RunsAnswer>("/runs?q=vatid")).body;
+  expect(runs.map(({ match }) => match?.excerpt)).toEqual(found.map(() => "…d (reading 'vatId')"));
 });

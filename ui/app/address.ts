@@ -4,13 +4,14 @@
  */
 import { signal } from "@preact/signals";
 import type { RunRow } from "../../src/server/answers.ts";
+import { isAge } from "../../src/view/period.ts";
 
 /** Status filter of the run list. */
-export type Show = "all" | "look" | "running" | "ended";
+export type Show = "all" | "look" | "running" | "failed" | "ended";
 
 /** The state encoded in the URL. */
 export interface Address {
-  readonly page: "runs" | "workflows" | "cluster";
+  readonly page: (typeof PAGES)[number];
   /** Workflow id of the open run; null for none. */
   readonly run: string | null;
   /** Run number; null for the newest run of the id. */
@@ -19,11 +20,16 @@ export interface Address {
   readonly at: number | null;
   readonly q: string;
   readonly show: Show;
+  /** Start of the period: a time, or an age such as `2h`, which the URL calls `since`. Empty for none. */
+  readonly from: string;
+  /** End of the period; empty for none. */
+  readonly to: string;
   /** The workflow that is open on the workflows page; null for the first one. */
   readonly workflow: string | null;
 }
 
-const SHOWS: readonly Show[] = ["all", "look", "running", "ended"];
+const PAGES = ["runs", "workflows", "queues", "schedules", "cluster"] as const;
+const SHOWS: readonly Show[] = ["all", "look", "running", "failed", "ended"];
 
 /** The current address. */
 export const address = signal<Address>(read(location.search));
@@ -34,7 +40,7 @@ addEventListener("popstate", () => {
 
 /** Returns a link to the current address with `changes` applied. */
 export function linkTo(changes: Partial<Address>): string {
-  const { page, run, number, at, q, show, workflow } = { ...address.peek(), ...changes };
+  const { page, run, number, at, q, show, from, to, workflow } = { ...address.peek(), ...changes };
   const params = new URLSearchParams();
   if (page !== "runs") params.set("page", page);
   if (run !== null) params.set("run", run);
@@ -42,6 +48,8 @@ export function linkTo(changes: Partial<Address>): string {
   if (at !== null) params.set("at", String(at));
   if (q !== "") params.set("q", q);
   if (show !== "all") params.set("show", show);
+  if (from !== "") params.set(isAge(from) ? "since" : "from", from);
+  if (to !== "") params.set("to", to);
   if (workflow !== null && page === "workflows") params.set("workflow", workflow);
   const text = params.toString();
   return text === "" ? location.pathname : `?${text}`;
@@ -85,12 +93,14 @@ function read(search: string): Address {
   const page = params.get("page");
   const show = params.get("show");
   return {
-    page: page === "workflows" || page === "cluster" ? page : "runs",
+    page: PAGES.find((known) => known === page) ?? "runs",
     run: params.get("run"),
     number: whole(params.get("number")),
     at: whole(params.get("at")),
     q: params.get("q") ?? "",
     show: SHOWS.find((known) => known === show) ?? "all",
+    from: params.get("since") ?? params.get("from") ?? "",
+    to: params.get("to") ?? "",
     workflow: params.get("workflow"),
   };
 }

@@ -9,6 +9,15 @@ export function clockText(time: number): string {
   return (isToday ? TODAY : OTHER_DAY).format(time);
 }
 
+/** Formats a time so that it can be typed again: `14:00` if that means this time, otherwise `2026-12-17 14:00`. */
+export function fieldTimeText(time: number): string {
+  const date = new Date(time);
+  const local = new Date(time - date.getTimezoneOffset() * 60_000).toISOString();
+  const clock = local.slice(11, date.getSeconds() === 0 ? 16 : 19);
+  const isEarlierToday = date.toDateString() === new Date().toDateString() && time <= Date.now();
+  return isEarlierToday ? clock : `${local.slice(0, 10)} ${clock}`;
+}
+
 /** Within this distance from now, a weekday is shown instead of the date. */
 const WEEKDAY_MS = 5 * 24 * 3_600_000;
 

@@ -11,6 +11,8 @@ const PAGE = 60;
 const NEXT_PAGE = 200;
 /** Maximum number of changed runs beyond the first page that are fetched again individually. */
 const SINGLES_MAX = 20;
+/** A response may be short although older runs match. The first load continues for at most this many more. */
+const SHORT_PAGES_MAX = 9;
 
 /** Returns a key made of the run number and the workflow id. */
 export function rowKey({
@@ -33,7 +35,7 @@ export class Feed {
   readonly isSearchCutShort: Signal<boolean> = signal(false);
   readonly #params: Params;
   #cursor: string | null = null;
-  #isLoading = false;
+  #loading: Promise<void> | null = null;
   readonly #aborting = new AbortController();
 
   constructor(params: Params) {
@@ -42,11 +44,12 @@ export class Feed {
 
   /** Loads or reloads the first page. */
   async refresh(mayMove: boolean): Promise<void> {
+    const isFirstLoad = this.counts.peek() === null;
     const answer = await this.#page(null);
     this.counts.value = answer.counts;
     if (answer.runs.length > 0 || answer.nextCursor === null) this.isSearchCutShort.value = false;
     const old = this.rows.peek();
-    const isFirst = old.length === 0;
+    const isFirst = isFirstLoad || (old.length === 0 && answer.runs.length > 0);
     const fresh = new Map(answer.runs.map((row) => [rowKey(row), row]));
     const known = new Set(old.map(rowKey));
     const oldest = answer.runs.at(-1);
@@ -65,12 +68,19 @@ export class Feed {
       return now !== undefined ? [now] : reaches(row) ? [] : [row];
     });
     this.rows.value = this.held.value > 0 ? kept : sorted([...started, ...kept]);
+    for (let pages = 0; isFirstLoad && pages < SHORT_PAGES_MAX; pages += 1) {
+      if (this.#cursor === null || this.rows.peek().length >= PAGE) return;
+      await this.more();
+    }
   }
 
   /** Loads the next page, if there is one. */
-  async more(): Promise<void> {
-    if (this.#isLoading || this.#cursor === null) return;
-    this.#isLoading = true;
+  more(): Promise<void> {
+    if (this.#cursor !== null) this.#loading ??= this.#loadNext();
+    return this.#loading ?? Promise.resolve();
+  }
+
+  async #loadNext(): Promise<void> {
     try {
       const { runs, nextCursor } = await this.#page(this.#cursor);
       this.#cursor = nextCursor;
@@ -80,7 +90,7 @@ export class Feed {
       const others = runs.filter((row) => !known.has(rowKey(row)));
       this.rows.value = [...this.rows.peek(), ...others];
     } finally {
-      this.#isLoading = false;
+      this.#loading = null;
     }
   }
 

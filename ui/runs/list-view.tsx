@@ -3,12 +3,12 @@ import { computed, type Signal, useSignal } from "@preact/signals";
 import type { RefObject } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import type { RunRow } from "../../src/server/answers.ts";
-import { address, follow, isOpen, linkTo, navigate, type Show } from "../app/address.ts";
+import { address, follow, isOpen, linkTo, type Show } from "../app/address.ts";
 import { Loading } from "../parts/icons.tsx";
 import { rowKey } from "./feed.ts";
+import { EmptyState, Filters } from "./filters.tsx";
 import { RunLink } from "./run-link.tsx";
 import {
-  counts,
   heldRuns,
   isAtTop,
   isEmpty,
@@ -19,7 +19,6 @@ import {
   loadMore,
   mayFindMore,
   showHeld,
-  termsIn,
 } from "./run-list.ts";
 import { failures, selected, toggle } from "./selection.ts";
 import { SelectionBar } from "./selection-bar.tsx";
@@ -31,42 +30,19 @@ const OVERSCAN = 6;
 /** The next page is loaded when fewer than this many lines remain below. */
 const AHEAD = 40;
 
-const SHOWS: readonly (readonly [Show, string])[] = [
-  ["all", "All"],
-  ["look", "Needs attention"],
-  ["running", "Running"],
-  ["ended", "Ended"],
-];
-
 /** Search, filters and the list. */
 export function RunList() {
-  const { q, show } = address.value;
   return (
     <section class="list" aria-label="Runs">
       <h1 class="visually-hidden">Runs</h1>
-      <input
-        id="search"
-        type="search"
-        value={q}
-        placeholder="Search by id, workflow or attribute=value"
-        aria-label="Search runs by id, workflow or attribute=value"
-        onInput={(event) =>
-          navigate({ q: event.currentTarget.value.trim() }, { addsHistoryEntry: false })
-        }
-      />
-      <nav class="filters" aria-label="Filter runs">
-        {SHOWS.map(([name, text]) => (
-          <a
-            key={name}
-            href={linkTo({ show: name })}
-            aria-current={name === show ? "true" : undefined}
-            onClick={follow({ show: name })}
-          >
-            {text} <b>{counts.value[name]}</b>
-          </a>
-        ))}
-      </nav>
-      {listError.value === null ? <Lines /> : <p class="problem">{listError}</p>}
+      <Filters />
+      {listError.value === null ? (
+        <Lines />
+      ) : (
+        <p class="problem" role="alert">
+          {listError}
+        </p>
+      )}
       <SelectionBar />
     </section>
   );
@@ -193,14 +169,6 @@ function Heading({ text, show }: { readonly text: string; readonly show: Show | 
       )}
     </h2>
   );
-}
-
-function EmptyState() {
-  const { q, show } = address.value;
-  if (termsIn(q) !== null) return <p class="empty">No runs match these attributes.</p>;
-  if (q !== "") return <p class="empty">No runs match this id prefix or workflow name.</p>;
-  if (show === "look") return <p class="empty">No runs need attention.</p>;
-  return <p class="empty">No runs yet. They appear as soon as they start.</p>;
 }
 
 function Row({ row }: { readonly row: RunRow }) {

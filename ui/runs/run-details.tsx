@@ -9,6 +9,7 @@ import { isGraph } from "../graph/graph-run.ts";
 import { GraphView } from "../graph/graph-view.tsx";
 import { clockText } from "../parts/clock-text.ts";
 import { Loading, StatusIcon } from "../parts/icons.tsx";
+import { QueuePosition } from "../queues/queue-position.tsx";
 import { Actions } from "./actions.tsx";
 import { rowKey } from "./feed.ts";
 import { HistoryView } from "./history-view.tsx";
@@ -136,7 +137,12 @@ function StatusBanner({ run: open }: { readonly run: RunAnswer }) {
   return (
     <div class={`status-banner ${mark}`}>
       <StatusIcon mark={mark} />
-      <p>{text}</p>
+      <p>
+        {text}
+        {open.waitingFor === "queue" && open.queue !== null && (
+          <QueuePosition key={rowKey(open)} workflowId={open.workflowId} queue={open.queue} />
+        )}
+      </p>
       {cause !== null && <code>{cause}</code>}
     </div>
   );

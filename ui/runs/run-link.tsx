@@ -2,9 +2,11 @@
 import type { RunRow } from "../../src/server/answers.ts";
 import { lengthText } from "../../src/view/format.ts";
 import { briefOf, summarizeStatus } from "../../src/view/status.ts";
-import { follow, isOpen, linkTo, runAddress } from "../app/address.ts";
+import { address, follow, isOpen, linkTo, runAddress } from "../app/address.ts";
 import { now } from "../app/clock.ts";
+import { clockText } from "../parts/clock-text.ts";
 import { StatusIcon } from "../parts/icons.tsx";
+import { Marked, Match } from "./match.tsx";
 import { Strip } from "./strip.tsx";
 
 interface RunLinkProps {
@@ -15,7 +17,9 @@ interface RunLinkProps {
 
 /** A list row that links to the run. */
 export function RunLink({ row, refusal }: RunLinkProps) {
-  const { workflowId, startedAt } = row;
+  const { workflowId, startedAt, closedAt, match } = row;
+  const { page, from, to } = address.value;
+  const hasPeriod = page === "runs" && (from !== "" || to !== "");
   const standing = summarizeStatus(row, now.value);
   const { mark } = standing;
   const target = runAddress(row);
@@ -27,16 +31,26 @@ export function RunLink({ row, refusal }: RunLinkProps) {
       onClick={follow(target)}
     >
       <StatusIcon mark={mark} />
-      <span class="id">{workflowId}</span>
-      <span class="age">{lengthText(now.value - startedAt)}</span>
+      <span class="id">{match?.field === "id" ? <Marked text={workflowId} /> : workflowId}</span>
+      <span class="age">
+        {hasPeriod
+          ? `${closedAt === null ? "started" : "ended"} ${clockText(closedAt ?? startedAt)}`
+          : lengthText(now.value - startedAt)}
+      </span>
       {refusal === undefined ? (
-        <span class={`summary ${mark}`}>{briefOf(standing)}</span>
+        <span class={`summary ${mark}`}>
+          {match?.field === "error" ? <Match match={match} /> : briefOf(standing)}
+        </span>
       ) : (
         <span class="summary failed" title={refusal}>
           {refusal}
         </span>
       )}
-      <Strip row={row} />
+      {match?.field === "attribute" || match?.field === "workflow" ? (
+        <Match match={match} />
+      ) : (
+        <Strip row={row} />
+      )}
     </a>
   );
 }

@@ -1,26 +1,34 @@
 /** State of the run list for the filter in the URL: runs that need attention first, then all others. */
-import { computed, effect, type ReadonlySignal, signal } from "@preact/signals";
-import type { RunRow, WorkflowsAnswer } from "../../src/server/answers.ts";
+import { computed, effect, type ReadonlySignal, signal, untracked } from "@preact/signals";
+import type {
+  RunCountsAnswer,
+  RunRow,
+  RunsAnswer,
+  WorkflowsAnswer,
+} from "../../src/server/answers.ts";
+import { PERIOD_FORMS, parsePeriod } from "../../src/view/period.ts";
 import { address, type Show } from "../app/address.ts";
-import {
-  errorText,
-  type Params,
-  ProblemError,
-  read,
-  runPath,
-  UnreachableError,
-} from "../app/api.ts";
+import { errorText, type Params, ProblemError, read, UnreachableError } from "../app/api.ts";
+import { now } from "../app/clock.ts";
 import { onChanges } from "../app/live.ts";
 import { Feed, rowKey } from "./feed.ts";
 
 /** Maximum number of runs needing attention that are pinned to the top. A link shows the rest. */
 const ATTENTION_ROWS_MAX = 8;
-/** Maximum number of workflows whose runs are listed because their name matches the search. */
-const NAMES_MAX = 3;
 /** Minimum delay between refreshes, in ms. It grows to three times the duration of the last refresh. */
 const PAUSE_MS = 300;
-const TERM = /^[^\s=<>^]+(\^=|>=|<|=)|^![^\s]/;
+/** Minimum delay between two counts of the tabs, in ms. A count reads every run, so it grows to twenty times the duration of the last. */
+const COUNT_PAUSE_MS = 2000;
+const FAILED = "failed,timedOut";
 const ENDED = "completed,failed,cancelled,terminated,timedOut,continuedAsNew";
+
+const TABS: Readonly<Record<Show, Params>> = {
+  all: {},
+  look: { needsLook: true },
+  running: { status: "running" },
+  failed: { status: FAILED },
+  ended: { status: ENDED },
+};
 
 /** A line of the list. */
 export type Line =
@@ -35,26 +43,21 @@ export const listError = signal<string | null>(null);
 export const isAtTop = signal(true);
 
 const attentionFeed = signal<Feed | null>(null);
-/** The queries whose rows make up the list. A search has several, and their rows may overlap. */
+/** The query whose rows make up the list; none while the filter is invalid. */
 export const feeds = signal<readonly Feed[]>([]);
 /** False until the first response for the current filter. */
 export const isLoaded = signal(false);
 
-/** The run whose id equals the search text. It is fetched directly, however old it is. */
+/** The run whose id equals the search text. It is fetched directly, however old it is, and listed first. */
 const exact = signal<RunRow | null>(null);
 
 /** All rows except those pinned to the top. */
 const others = computed(() => {
   const top = new Set(topRows.value.map(rowKey));
-  const lists = feeds.value.map((feed) => feed.rows.value);
-  if (exact.value !== null) lists.unshift([exact.value]);
-  const [first = []] = lists;
-  if (lists.length === 1)
-    return top.size === 0 ? first : first.filter((row) => !top.has(rowKey(row)));
-  const all = new Map(lists.flat().map((row) => [rowKey(row), row]));
-  return [...all.values()]
-    .filter((row) => !top.has(rowKey(row)))
-    .sort((one, other) => other.startedAt - one.startedAt);
+  const rows = feeds.value.flatMap((feed) => feed.rows.value);
+  const first = exact.value;
+  if (first === null) return top.size === 0 ? rows : rows.filter((row) => !top.has(rowKey(row)));
+  return [first, ...rows.filter((row) => rowKey(row) !== rowKey(first))];
 });
 
 const topRows: ReadonlySignal<readonly RunRow[]> = computed(
@@ -81,25 +84,92 @@ export const lines: ReadonlySignal<readonly Line[]> = computed(() => {
 export const heldRuns = computed(() => feeds.value.reduce((sum, feed) => sum + feed.held.value, 0));
 
 /** True if older runs may match too. Searching them is slow, so the user has to request it. */
-export const mayFindMore = computed(() => feeds.value.some((feed) => feed.isSearchCutShort.value));
+export const mayFindMore = computed(
+  () => isLoaded.value && feeds.value.some((feed) => feed.isSearchCutShort.value),
+);
 
 /** True if no run matches. */
 export const isEmpty = computed(() => isLoaded.value && lines.value.length === 0);
 
-/** Run counts for each status filter, where known. */
-export const counts: ReadonlySignal<Readonly<Partial<Record<Show, number>>>> = computed(() => {
-  const { show, q } = address.value;
-  const [feed] = feeds.value;
-  const known = feed?.counts.value ?? null;
-  if (feed === undefined || known === null) return {};
-  const { running, needsLook: look } = known;
-  const isFullList = feed.isComplete.value && q === "";
-  const all = isFullList && show === "all" ? feed.rows.value.length + feed.held.value : null;
-  if (all !== null) return { all, look, running, ended: all - running };
-  return isFullList && show === "ended"
-    ? { look, running, ended: feed.rows.value.length }
-    : { look, running };
+const periodFrom = computed(() => address.value.from);
+const periodTo = computed(() => address.value.to);
+/** The period in the address. An age such as `2h` is resolved once, so that all pages of the list have the same filter. */
+export const period = computed(() => parsePeriod(periodFrom.value, periodTo.value, now.peek()));
+
+/** The search and the period as JSON of query parameters, without the tab. */
+const searchKey = computed(() => {
+  const { from = null, to = null } = period.value;
+  return JSON.stringify({ q: address.value.q, from, to });
 });
+const isSearching = computed(() => `${address.value.q}${periodFrom.value}${periodTo.value}` !== "");
+const periodError = computed(() => {
+  const { from = 0, to = Infinity } = period.value;
+  if (Number.isNaN(from + to)) return `Enter ${PERIOD_FORMS}.`;
+  return to < from ? "The period ends before it starts." : null;
+});
+
+/** The query of the list as JSON, or the error of its period. */
+const queryKey = computed(() => {
+  const search = JSON.parse(searchKey.value) as Params;
+  return periodError.value ?? JSON.stringify({ ...search, ...TABS[address.value.show] });
+});
+const loadedKey = signal<string | null>(null);
+/** True if the lines are those of the current address. */
+export const isCurrent = computed(() => loadedKey.value === queryKey.value);
+
+const counted = signal<Readonly<Partial<Record<Show, number>>>>({});
+
+/** Numbers of matching runs for each tab, where known. Without a search, each response of the list has two of them. */
+export const counts: ReadonlySignal<Readonly<Partial<Record<Show, number>>>> = computed(() => {
+  const known = isSearching.value ? null : (feeds.value[0]?.counts.value ?? null);
+  if (known === null) return counted.value;
+  return { ...counted.value, running: known.running, look: known.needsLook };
+});
+
+/** Counts the matching runs, and again after changes, until the returned function is called. */
+function watchCounts(search: Params): () => void {
+  const aborting = new AbortController();
+  const count = (params: Params) =>
+    read<RunCountsAnswer>("/run-counts", { ...search, ...params }, aborting.signal);
+  let [isStale, isBusy] = [false, false];
+  const recount = async (): Promise<void> => {
+    isStale = true;
+    if (isBusy) return;
+    isBusy = true;
+    while (isStale && !aborting.signal.aborted) {
+      isStale = false;
+      const startedAt = performance.now();
+      try {
+        const { groups } = await count({ by: "status" });
+        const look = isSearching.peek() ? (await count({ needsLook: true })).count : 0;
+        const sum = (statuses: string): number =>
+          statuses.split(",").reduce((all, status) => all + (groups?.[status] ?? 0), 0);
+        const [running, ended] = [sum("running"), sum(ENDED)];
+        counted.value = {
+          all: running + ended,
+          look: look ?? 0,
+          running,
+          failed: sum(FAILED),
+          ended,
+        };
+      } catch {
+        // The tabs keep their numbers. The list reports errors.
+      }
+      const pause = Math.max(COUNT_PAUSE_MS, 20 * (performance.now() - startedAt));
+      await new Promise((resolve) => setTimeout(resolve, pause));
+    }
+    isBusy = false;
+  };
+  counted.value = {};
+  untracked(() => void recount());
+  const stopListening = onChanges(({ runs, more }) => {
+    if (more || runs.length > 0) void recount();
+  });
+  return () => {
+    aborting.abort();
+    stopListening();
+  };
+}
 
 /** Shows the runs that were held back. */
 export function showHeld(): void {
@@ -123,20 +193,25 @@ export async function refreshWorkflows(): Promise<void> {
 
 /** Keeps the list up to date with the address until the returned function is called. */
 export function watchRuns(): () => void {
-  const queryKey = computed(() => {
-    const { q, show } = address.value;
-    return JSON.stringify(queriesFor(q, show, names(q)));
-  });
   const stopLoading = effect(() => {
-    const requested = JSON.parse(queryKey.value) as Params[];
+    const key = queryKey.value;
     for (const feed of [...feeds.peek(), attentionFeed.peek()]) feed?.close();
     isLoaded.value = false;
-    const { show, q } = address.peek();
-    attentionFeed.value = show === "all" && q === "" ? new Feed({ needsLook: true }) : null;
-    feeds.value = requested.map((params) => new Feed(params));
+    loadedKey.value = null;
+    const { show, q, from, to } = address.peek();
+    attentionFeed.value =
+      show === "all" && !isSearching.peek() ? new Feed({ needsLook: true }) : null;
+    listError.value = periodError.peek();
+    feeds.value = periodError.peek() === null ? [new Feed(JSON.parse(key) as Params)] : [];
     exact.value = null;
-    if (q !== "" && termsIn(q) === null) void findExact(q);
-    void refresh(null);
+    const isPlain = q !== "" && show === "all" && from === "" && to === "";
+    // The run with this id comes first, because a wide screen opens the first line.
+    void (isPlain ? findExact(q).then(() => refresh(null)) : refresh(null));
+  });
+  const stopCounting = effect(() => {
+    if (periodError.value === null) return watchCounts(JSON.parse(searchKey.value) as Params);
+    counted.value = {};
+    return undefined;
   });
   const stopListening = onChanges(({ runs, more, cluster }) => {
     changed(runs, more);
@@ -144,42 +219,20 @@ export function watchRuns(): () => void {
   });
   return () => {
     stopLoading();
+    stopCounting();
     stopListening();
   };
 }
 
 async function findExact(workflowId: string): Promise<void> {
+  const requested = feeds.peek();
   try {
-    const found = await read<RunRow>(runPath(workflowId));
-    if (address.peek().q === workflowId) exact.value = found;
+    const filter = JSON.stringify({ workflowId });
+    const { runs } = await read<RunsAnswer>("/runs", { filter, limit: 1, shape: true });
+    if (requested === feeds.peek()) exact.value = runs[0] ?? null;
   } catch (error) {
     if (!(error instanceof ProblemError || error instanceof UnreachableError)) throw error;
   }
-}
-
-/** Splits a search such as `customer=c-7 total>=100` into attribute terms; returns null if it is an id or a workflow name. */
-export function termsIn(q: string): readonly string[] | null {
-  if (!TERM.test(q)) return null;
-  // A value may contain spaces, so split only before a name that is followed by an operator.
-  return q.split(/\s+(?=!?[^\s=<>^]+(?:\^=|>=|<|=))/);
-}
-
-function queriesFor(q: string, show: Show, found: readonly string[]): Params[] {
-  const shown: Params =
-    show === "look"
-      ? { needsLook: true }
-      : { status: show === "running" ? "running" : show === "ended" ? ENDED : null };
-  const attribute = termsIn(q);
-  if (attribute !== null) return [{ ...shown, attribute }];
-  return [{ ...shown, prefix: q }, ...found.map((workflow) => ({ ...shown, workflow }))];
-}
-
-/** Returns the workflow names that contain the search text. */
-function names(q: string): string[] {
-  if (q === "" || termsIn(q) !== null) return [];
-  const text = q.toLowerCase();
-  const all = workflows.value?.workflows.map(({ name }) => name) ?? [];
-  return all.filter((name) => name.toLowerCase().includes(text)).slice(0, NAMES_MAX);
 }
 
 let changedRuns = new Set<string>();
@@ -211,6 +264,7 @@ async function refreshAgain(): Promise<void> {
 /** Reloads the list. `runs` are the workflow ids that are known to have changed. */
 async function refresh(runs: ReadonlySet<string> | null): Promise<void> {
   const requested = feeds.peek();
+  if (requested.length === 0) return;
   const mayMove = isAtTop.peek();
   try {
     await Promise.all([
@@ -218,8 +272,10 @@ async function refresh(runs: ReadonlySet<string> | null): Promise<void> {
       ...requested.map((feed) => feed.refresh(mayMove)),
       ...(runs === null ? [] : requested.map((feed) => feed.refreshSome(runs))),
     ]);
+    if (requested !== feeds.peek()) return;
     listError.value = null;
-    if (requested === feeds.peek()) isLoaded.value = true;
+    isLoaded.value = true;
+    loadedKey.value = queryKey.peek();
   } catch (error) {
     failed(error);
   }

@@ -6,7 +6,7 @@ import { address, navigate, runAddress } from "../app/address.ts";
 import { RunList } from "./list-view.tsx";
 import { watchRun } from "./open-run.ts";
 import { RunDetails } from "./run-details.tsx";
-import { lines, watchRuns } from "./run-list.ts";
+import { isCurrent, lines, watchRuns } from "./run-list.ts";
 
 /** Matches if both panes are visible, as in style/narrow.css. */
 const wide = matchMedia("(min-width: 801px)");
@@ -45,7 +45,7 @@ function useListScroll(isList: boolean): void {
 function openFirst(): () => void {
   return effect(() => {
     const { run, page } = address.value;
-    if (run !== null || page !== "runs" || !wide.matches) return;
+    if (run !== null || page !== "runs" || !wide.matches || !isCurrent.value) return;
     const first = lines.value.find((line) => line.type === "run");
     if (first?.type === "run") navigate(runAddress(first.row), { addsHistoryEntry: false });
   });

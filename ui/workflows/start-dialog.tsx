@@ -32,7 +32,16 @@ export function StartDialog({ workflow, onClose }: StartProps) {
       ifClosed: "startNew",
     };
     const answer = await send<StartedAnswer>("/runs", request);
-    navigate({ page: "runs", run: answer.workflowId, number: null, at: null, q: "", show: "all" });
+    navigate({
+      page: "runs",
+      run: answer.workflowId,
+      number: null,
+      at: null,
+      q: "",
+      show: "all",
+      from: "",
+      to: "",
+    });
   };
   return (
     <Dialog

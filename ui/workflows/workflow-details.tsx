@@ -6,8 +6,8 @@ import { follow, linkTo } from "../app/address.ts";
 import { now } from "../app/clock.ts";
 import { mayOperate } from "../app/live.ts";
 import { clockText } from "../parts/clock-text.ts";
+import { Schedules } from "../schedules/schedules.tsx";
 import { NewestRuns } from "./newest-runs.tsx";
-import { Schedules } from "./schedules.tsx";
 import { StartDialog } from "./start-dialog.tsx";
 
 const DAY_MS = 24 * 60 * 60_000;
@@ -22,7 +22,7 @@ interface WorkflowProps {
 export function WorkflowDetails({ workflow, since }: WorkflowProps) {
   const isStarting = useSignal(false);
   const { name, versions, steps } = workflow;
-  const runs = { page: "runs", run: null, q: name, show: "all" } as const;
+  const runs = { page: "runs", run: null, q: name, show: "all", from: "", to: "" } as const;
   const isRegistered = versions.some(({ nodeIds }) => nodeIds.length > 0);
   const isDay = now.value - since > 0.95 * DAY_MS;
   return (

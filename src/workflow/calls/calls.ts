@@ -270,6 +270,11 @@ export class GroupCalls implements WorkflowService {
     return this.#read(bounds, () => describedQueue(name, this.#options));
   }
 
+  /** Reads what the state machine has in memory. */
+  readMachine<T>(bounds: ReadBounds, read: (machine: Machine) => T): Promise<T> {
+    return this.#read(bounds, () => read(this.#options.host.machine));
+  }
+
   describe(target: RunTarget, bounds: ReadBounds, visit?: EventVisitor): Promise<DescribedRun> {
     return this.#read(bounds, (reader) => reader.describe(this.#find(target), visit));
   }
@@ -297,7 +302,7 @@ export class GroupCalls implements WorkflowService {
   }
 
   list(request: RunQuery, bounds: ReadBounds): Promise<ListAnswer> {
-    return this.#read(bounds, (reader) => reader.list(request));
+    return this.#read(bounds, (reader, isOver) => reader.list(request, isOver));
   }
 
   count(request: CountRequest, bounds: ReadBounds): Promise<ReadonlyMap<string, number>> {

@@ -25,11 +25,17 @@ import {
   type ListingScan,
   type ListingSource,
   listRuns,
+  PAUSE,
   type RunQuery,
   type Search,
   searchRuns,
 } from "../../model/run-listing.ts";
-import { runAt } from "../../model/run-query.ts";
+import {
+  isInPeriod,
+  type RunConditions,
+  runAt,
+  type TextCondition,
+} from "../../model/run-query.ts";
 import { decodeLastEvent, decodeRunEvents } from "../../model/run-record.ts";
 import { type CountRequest, groupsOf, talliesOf } from "../../model/run-tally.ts";
 import {
@@ -42,10 +48,13 @@ import {
 import type { StateRow } from "../../model/state-reader.ts";
 import { readRow, readValue } from "../../model/state-rows.ts";
 import { invariant } from "../../util/assert.ts";
+import type { Scheduler } from "../../util/scheduler.ts";
+import type { RunMatch } from "../../util/search-text.ts";
 import { compareUtf8 } from "../../util/utf8-order.ts";
 import type { RunInspection, RunStatusReader } from "../cache/run-status.ts";
 import type { StateHost } from "../cache/state-host.ts";
 import { NeedsAttention } from "./needs-attention.ts";
+import { textMatcher } from "./text-search.ts";
 
 /** A run's summary with its pending operations. */
 export interface RunStatusSummary extends RunSummary {
@@ -60,6 +69,7 @@ interface RunReaderOptions {
   readonly group: number;
   readonly host: StateHost;
   readonly runStatus: RunStatusReader;
+  readonly scheduler: Scheduler;
   readonly leaderNodeId: () => string | null;
 }
 
@@ -71,10 +81,14 @@ const EVENTS_MAX = 1000;
 const EVENTS_BYTES = 1024 * 1024;
 /** Rows per scan when runs are counted. */
 const COUNTED_ROWS = 1000;
+/** A search gives the thread to other work after this time, in ms. */
+const SLICE_MS = 5;
 
 /** Reads of one group on this node. */
 export class RunReader {
   readonly #options: RunReaderOptions;
+  /** Time at which a search last got the thread back. */
+  #sliceStartedAt = 0;
 
   constructor(options: RunReaderOptions) {
     this.#options = options;
@@ -206,13 +220,13 @@ export class RunReader {
   }
 
   /** One page of runs. @throws {InvalidArgumentError} for a cursor of another listing. */
-  async list(request: RunQuery): Promise<ListAnswer> {
+  async list(request: RunQuery, isOver: () => boolean): Promise<ListAnswer> {
     const needsAttention = this.#needsAttention();
     const needed = request.needsLook === true ? needsAttention : null;
-    const listing = listRuns(request, this.#listingSource(needed));
+    const listing = listRuns(request, this.#listingSource(needed, request));
     const { runs, nextCursor } = await this.#runSearch(listing, {
       needsAttention: needed,
-      isOver: () => false,
+      isOver,
     });
     const { machineTime } = this.#options.host.machine;
     return { runs: runs.map((run) => this.#summary(run, needsAttention)), nextCursor, machineTime };
@@ -231,7 +245,7 @@ export class RunReader {
     const tallies = talliesOf(conditions, by);
     if (tallies === null) {
       const needsAttention = conditions.needsLook === true ? this.#needsAttention() : null;
-      const source = this.#listingSource(needsAttention);
+      const source = this.#listingSource(needsAttention, conditions);
       const visit = (run: RunView): boolean => {
         for (const group of groupsOf(run, by, () => source.attributesOf(run))) add(group);
         return false;
@@ -252,15 +266,40 @@ export class RunReader {
     return counts;
   }
 
-  /** Returns the source of runs for a search. With `look`, it has only those that need attention. */
-  #listingSource(needsAttention: NeedsAttention | null): ListingSource<RunView> {
-    const { machine, overlay } = this.#options.host;
+  /** Returns a function that says where a run has a text. */
+  matcher(text: TextCondition): (name: RunName) => RunMatch | null {
+    const matchOf = this.#textMatcher(text);
+    return ({ workflowId, runNumber }) => {
+      const run = this.#options.host.machine.findRun(workflowId, runNumber);
+      return run === undefined ? null : matchOf(run);
+    };
+  }
+
+  #textMatcher(text: TextCondition): (run: RunView) => RunMatch | null {
+    const attention = this.#needsAttention();
+    return textMatcher<RunView>(text, {
+      attributesOf: (run) => attributesOf(this.#options.host.overlay, run),
+      // A failed run keeps its error after it was repaired.
+      errorOf: (run) =>
+        attention.rootCauseOf(run, run.status === "failed" ? "failed" : attention.reasonOf(run)),
+    });
+  }
+
+  /** Returns the source of runs for a search. With `needsAttention`, it has only those that need attention. */
+  #listingSource(
+    needsAttention: NeedsAttention | null,
+    { text, period }: RunConditions,
+  ): ListingSource<RunView> {
+    const { host, scheduler } = this.#options;
+    const { machine, overlay } = host;
+    const matchOf = text === undefined ? null : this.#textMatcher(text);
     return {
       find: ({ workflowId, runNumber }) => {
         const run = machine.findRun(workflowId, runNumber);
-        if (run === undefined || needsAttention === null) return run;
-        return needsAttention.reasonOf(run) === null ? undefined : run;
+        if (run === undefined || !isInPeriod(run, period)) return undefined;
+        return needsAttention?.reasonOf(run) === null || matchOf?.(run) === null ? undefined : run;
       },
+      isSliceOver: () => scheduler.now() - this.#sliceStartedAt > SLICE_MS,
       attributesOf: (run) => attributesOf(overlay, run),
     };
   }
@@ -273,18 +312,28 @@ export class RunReader {
       isOver,
     }: { readonly needsAttention: NeedsAttention | null; readonly isOver: () => boolean },
   ): Promise<T> {
-    const { machine, overlay } = this.#options.host;
+    const { host, scheduler } = this.#options;
+    const { machine, overlay } = host;
+    this.#sliceStartedAt = scheduler.now();
     let next = search.next();
     while (next.done !== true) {
       const scan = next.value;
       const { range, limit } = scan;
-      const rows: StateRow[] = [];
-      const known = isOver() ? [] : (needsAttention?.rowsOf(scan) ?? runningRows(machine, scan));
-      if (known) rows.push(...known);
-      else {
-        for await (const page of overlay.scan(range, { limit, reverse: true })) rows.push(...page);
+      if (scan === PAUSE) {
+        await new Promise<void>((resolve) => scheduler.setImmediate(resolve));
+        this.#sliceStartedAt = scheduler.now();
       }
-      next = search.next(rows.map((row) => readRow(overlay, row, scan.positionOf)));
+      const known =
+        scan === PAUSE || isOver()
+          ? []
+          : (needsAttention?.rowsOf(scan) ?? runningRows(machine, scan));
+      const positions: string[] = [];
+      const add = (rows: readonly StateRow[]): void => {
+        for (const row of rows) positions.push(readRow(overlay, row, scan.positionOf));
+      };
+      if (known) add(known);
+      else for await (const page of overlay.scan(range, { limit, reverse: true })) add(page);
+      next = search.next(positions);
     }
     return next.value;
   }

@@ -86,6 +86,11 @@ export class Registry {
     return this.#queues.get(queue)?.limits;
   }
 
+  /** Returns the names of the queues that the registered definitions use. */
+  queueNames(): Iterable<string> {
+    return this.#queues.keys();
+  }
+
   /** The definition of this name and version. */
   get(name: string, version: number): RegisteredWorkflow | undefined {
     return this.#byName.get(name)?.get(version);

@@ -1,0 +1,105 @@
+/** The queues page: run counts, limits and longest keys of each queue. */
+import type { QueuesAnswer } from "../../src/server/answers.ts";
+import { pathPart } from "../../src/util/path-part.ts";
+import { limitsText } from "../../src/view/queue.ts";
+import { read, send } from "../app/api.ts";
+import { mayOperate } from "../app/live.ts";
+import { usePolled } from "../app/polling.ts";
+import { Loading } from "../parts/icons.tsx";
+
+type Queue = QueuesAnswer["queues"][number];
+
+const PAUSE_MS = 2000;
+
+/** Shows all queues. */
+export function QueuesPage() {
+  const { data, problem, change } = usePolled(() => read<QueuesAnswer>("/queues"), PAUSE_MS);
+  const queues = data.value?.queues;
+  const toggle = ({ name, isPaused }: Queue): void =>
+    void change(() => send(`/queues/${pathPart(name)}/${isPaused ? "resume" : "pause"}`));
+  return (
+    <main class="sheet page">
+      <h1>Queues</h1>
+      {problem !== null && (
+        <p class="problem" role="alert">
+          {problem}
+        </p>
+      )}
+      {queues === undefined && <Loading />}
+      {queues?.length === 0 && (
+        <p class="empty">
+          No workflow has a queue. Use <code>defineQueue</code> to limit how many runs execute at
+          once.
+        </p>
+      )}
+      <ul class="cards">
+        {queues?.map((queue) => (
+          <Card key={queue.name} queue={queue} onToggle={() => toggle(queue)} />
+        ))}
+      </ul>
+    </main>
+  );
+}
+
+function Card({ queue, onToggle }: { readonly queue: Queue; readonly onToggle: () => void }) {
+  const { name, isPaused, isDefined, waiting, running, limits, areLimitsSet } = queue;
+  const verb = isPaused ? "Resume" : "Pause";
+  return (
+    <li class="card">
+      <h2>{name}</h2>
+      <p class="queue-counts">
+        <span>
+          <b>{waiting.toLocaleString("en")}</b> waiting
+        </span>{" "}
+        <span>
+          <b>{running.toLocaleString("en")}</b> running
+        </span>
+      </p>
+      <div>
+        <p class="hint">
+          {limitsText(limits ?? {}) || "No limits"}
+          {areLimitsSet && " (overrides the code)"}
+        </p>
+        {isPaused && <p class="warning">Paused: no waiting run starts</p>}
+        {!isDefined && <p class="warning">No workflow on this node uses this queue</p>}
+      </div>
+      {mayOperate.value && (
+        <div class="actions">
+          <button type="button" aria-label={`${verb} ${name}`} onClick={onToggle}>
+            {verb}
+          </button>
+        </div>
+      )}
+      <Keys queue={queue} />
+    </li>
+  );
+}
+
+function Keys({ queue: { longestKeys, keyCount } }: { readonly queue: Queue }) {
+  if (longestKeys.every(({ key }) => key === null)) return null;
+  const most = Math.max(1, longestKeys[0]?.waiting ?? 0);
+  return (
+    <section>
+      <h3>
+        {keyCount > longestKeys.length
+          ? `The ${longestKeys.length} longest of ${keyCount.toLocaleString("en")} keys`
+          : "Keys"}
+      </h3>
+      <ul class="steps queue-keys">
+        {longestKeys.map(({ key, waiting, running }) => (
+          <li key={key}>
+            <span class="name" title={key ?? undefined}>
+              {key ?? <i>no key</i>}
+            </span>
+            <span class="track">
+              <i style={{ width: `${(100 * waiting) / most}%` }} />
+            </span>
+            <span class="summary">
+              {waiting.toLocaleString("en")} waiting, {running.toLocaleString("en")} running
+            </span>
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
