@@ -2,7 +2,6 @@
  * Encodes and decodes checkpoints with a value. Not generated, because this runs for every step on every node; a test compares it with the
  * generated code.
  */
-import { Buffer } from "node:buffer";
 import { latin1Of, Piece } from "../util/slab.ts";
 import type { Checkpoint, RunRef } from "./command.ts";
 import { ID_BYTES } from "./limits.ts";

@@ -55,14 +55,12 @@ export function historyLimitStatus(
   limits: HistoryLimits,
   addedBytes: number | null = null,
 ): "fine" | "large" | "full" {
-  const events = share(historyLength + (addedBytes === null ? 0 : 1), limits.historyEventsMax);
-  const bytes = share(historyBytes + (addedBytes ?? 0), limits.historyBytesMax);
+  // A limit of 0 means none.
+  const events =
+    (historyLength + (addedBytes === null ? 0 : 1)) / (limits.historyEventsMax || Infinity);
+  const bytes = (historyBytes + (addedBytes ?? 0)) / (limits.historyBytesMax || Infinity);
   if (events > 1 || bytes > 1) return "full";
   return events >= HISTORY_WARNING_RATIO || bytes >= HISTORY_WARNING_RATIO ? "large" : "fine";
-}
-
-function share(value: number, max: number): number {
-  return max === 0 ? 0 : value / max;
 }
 
 /** How long a request id and its first outcome are stored, in ms of machine time. A longer deadline is rejected. */

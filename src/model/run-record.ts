@@ -379,9 +379,10 @@ export function encodeHistoryRecord({
   piece.field(TAG_COMMAND, command.length);
   piece.bytes(command);
   piece.byte(TAG_HISTORY_BYTES);
-  piece.uint32(historyBytes % TWO_32);
-  piece.uint32(Math.floor(historyBytes / TWO_32));
-  return piece.finish();
+  piece.at += 8;
+  const record = piece.finish();
+  setHistoryBytes(record, historyBytes);
+  return record;
 }
 
 /** Returns a view of the command in a record that was just encoded. */
@@ -405,8 +406,13 @@ export function decodeCommandOf(
 
 /** Fills in the size of the history, once the event's run is known. */
 export function setHistoryBytes(record: Uint8Array, historyBytes: number): void {
-  writeUint32(record, record.length - 8, historyBytes % TWO_32);
-  writeUint32(record, record.length - 4, Math.floor(historyBytes / TWO_32));
+  const at = record.length - 8;
+  const low = historyBytes % TWO_32;
+  const high = Math.floor(historyBytes / TWO_32);
+  for (let byte = 0; byte < 4; byte += 1) {
+    record[at + byte] = low >>> (8 * byte);
+    record[at + 4 + byte] = high >>> (8 * byte);
+  }
 }
 
 /** Decodes a history record. @throws {MalformedBytesError} if it is malformed. */
@@ -501,13 +507,6 @@ function expectTag(cursor: Cursor, tag: number): void {
   const found = cursor.bytes[cursor.at];
   if (found !== tag) malformed(FIELD, `tag ${tag}`, `${found}`);
   cursor.at += 1;
-}
-
-function writeUint32(target: Uint8Array, at: number, value: number): void {
-  target[at] = value & 0xff;
-  target[at + 1] = (value >>> 8) & 0xff;
-  target[at + 2] = (value >>> 16) & 0xff;
-  target[at + 3] = value >>> 24;
 }
 
 function readUint32(bytes: Uint8Array, at: number): number {

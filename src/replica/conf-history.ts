@@ -17,6 +17,8 @@ export class ConfHistory {
   #states: { readonly index: number; readonly confState: ConfState }[];
 
   readonly #replicaId: number;
+  /** Whether this replica is the only voter. */
+  isAlone: boolean;
 
   /** `confState` is the configuration at the applied index on disk. */
   constructor(
@@ -25,11 +27,7 @@ export class ConfHistory {
   ) {
     this.#states = [{ index: appliedIndex, confState }];
     this.#replicaId = replicaId;
-  }
-
-  /** Whether this replica is the only voter. */
-  get isAlone(): boolean {
-    return isAlone(this.#replicaId, this.newest);
+    this.isAlone = isAlone(replicaId, confState);
   }
 
   /** Index of the newest change, or the index on disk if there has been none since. */
@@ -40,6 +38,7 @@ export class ConfHistory {
   /** Replaces the history with the configuration of a snapshot at `index`. */
   replaced(index: number, confState: ConfState): void {
     this.#states = [{ index, confState }];
+    this.isAlone = isAlone(this.#replicaId, confState);
   }
 
   /** Records the configuration that results from the entry at `index`. */
@@ -47,6 +46,7 @@ export class ConfHistory {
     const last = this.#states.at(-1);
     invariant(last !== undefined && index > last.index, `configuration ${index} out of order`);
     this.#states.push({ index, confState });
+    this.isAlone = isAlone(this.#replicaId, confState);
   }
 
   /** The core's current configuration. */

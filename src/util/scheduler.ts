@@ -59,9 +59,7 @@ interface SystemTimer {
 class SystemScheduler implements Scheduler {
   readonly clockCheckMs: number = 1000;
 
-  now(): number {
-    return monotonicMs();
-  }
+  readonly now: () => number = monotonicMs;
 
   wallMs(): number {
     return Date.now();

@@ -30,30 +30,31 @@ export function latin1Of(bytes: Uint8Array, begin: number, end: number): string 
 
 /** A piece of memory that is written sequentially. Unwritten bytes are uninitialized. */
 export class Piece {
+  // The fields are only declared, because initializers would add a function call to each of several pieces a step.
   /** The buffer that contains the piece, and possibly others. */
-  readonly buffer: Buffer;
+  declare readonly buffer: Buffer;
   /** Position in the buffer of the next byte. */
-  at: number;
-  readonly #begin: number;
-  readonly #size: number;
+  declare at: number;
+  declare private readonly begin: number;
+  declare private readonly size: number;
 
   /** Allocates a piece of `size` bytes. */
   constructor(size: number) {
     if (size > PIECE_BYTES_MAX) {
       this.buffer = Buffer.allocUnsafeSlow(size);
-      this.#begin = 0;
+      this.begin = 0;
     } else {
       if (used + size > SLAB_BYTES) {
         slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
         used = 0;
       }
       this.buffer = slab;
-      this.#begin = used;
+      this.begin = used;
       // Pieces are word-aligned, which makes copying fastest.
       used = (used + size + 7) & ~7;
     }
-    this.at = this.#begin;
-    this.#size = size;
+    this.at = this.begin;
+    this.size = size;
   }
 
   byte(value: number): void {
@@ -104,10 +105,10 @@ export class Piece {
   /** Returns the written bytes. Never a Buffer, whose `slice()` returns a view instead of a copy. */
   finish(): Uint8Array {
     const { buffer } = this;
-    const begin = this.#begin;
-    if (this.at !== begin + this.#size) {
-      throw new InvariantError(`${this.at - begin} of ${this.#size} bytes were written`);
+    const begin = this.begin;
+    if (this.at !== begin + this.size) {
+      throw new InvariantError(`${this.at - begin} of ${this.size} bytes were written`);
     }
-    return new Uint8Array(buffer.buffer, buffer.byteOffset + begin, this.#size);
+    return new Uint8Array(buffer.buffer, buffer.byteOffset + begin, this.size);
   }
 }

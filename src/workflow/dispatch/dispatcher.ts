@@ -177,7 +177,7 @@ export class Dispatcher implements TaskHost, RunEndsHost {
       return;
     }
     for (const operation of work.released) this.#release(slot, operation);
-    this.#cancelChildren(slot, executor);
+    if (executor.operations.cancelledChildren !== null) this.#cancelChildren(slot, executor);
     if (executor.lead.hasToCleanUp && !executor.patches.isOpen) {
       executor.lead.hasToCleanUp = false;
       this.#cleanUp(slot, executor);
@@ -351,7 +351,6 @@ export class Dispatcher implements TaskHost, RunEndsHost {
   }
 
   #cancelChildren(slot: RunSlot, executor: RunExecutor): void {
-    if (executor.operations.cancelledChildren === null) return;
     for (const command of childCancels(slot, executor, this.#runs)) {
       this.#own.propose(slot, command, NO_OWNER);
     }

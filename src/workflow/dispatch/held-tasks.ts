@@ -52,6 +52,8 @@ export class HeldTasks {
 
   /** Returns true if the step's function may be called now. Otherwise holds the task and calls its `begin` later. */
   mayStart(task: HeldTask): boolean {
+    const isNoneWaiting = this.#round === null && this.#held.length === 0;
+    if (isNoneWaiting && this.#drains === 0 && this.#canRunSteps()) return true;
     // The next leader would count an attempt whose start is committed, so it must start here.
     if (this.#drains > 0 && task.isStartRecorded && this.#canRunSteps()) return true;
     const mayStart = this.#mayStart(task);
@@ -91,7 +93,6 @@ export class HeldTasks {
 
   #mayStart(task: HeldTask): boolean {
     if (this.#round !== null) return this.#mayStartInRound(task, this.#round);
-    if (this.#held.length === 0 && this.#isOpen()) return true;
     this.#held.push(task);
     this.#arm();
     return false;

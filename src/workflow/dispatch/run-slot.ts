@@ -19,6 +19,8 @@ export interface SettledWaiter {
 /** One active run on this node. */
 export class RunSlot {
   readonly run: ActiveRun;
+  /** The leader's tasks for this run, by operation key. */
+  readonly tasks: SmallMap<Task> = new SmallMap();
   /** Null while the run is out of memory, or its definition is not registered. */
   executor: RunExecutor | null = null;
   /** Events that arrived while the earlier history is being read; null if no read is in progress. */
@@ -58,7 +60,6 @@ export class RunSlot {
   /** Waiters to notify when the executor has reached their seq, or cannot. */
   onSettled: SettledWaiter[] | null = null;
   #runId: Uint8Array | null = null;
-  #tasks: SmallMap<Task> | null = null;
 
   constructor(run: ActiveRun) {
     this.run = run;
@@ -67,11 +68,6 @@ export class RunSlot {
   /** Cached `run.runId`, which allocates a copy on every access. */
   get runId(): Uint8Array {
     return (this.#runId ??= this.run.runId);
-  }
-
-  /** The leader's tasks for this run, by operation key. */
-  get tasks(): SmallMap<Task> {
-    return (this.#tasks ??= new SmallMap());
   }
 
   /** True while no step may start: the run is paused, or its function has not yet reached the resume event. */
@@ -114,8 +110,6 @@ export class RunSlot {
   /** True if the slot holds nothing that cannot be rebuilt from the state. */
   get isEmpty(): boolean {
     if (this.executor !== null || this.later !== null || this.onSettled !== null) return false;
-    return (
-      !this.isReturning && this.closures === 0 && (this.#tasks === null || this.#tasks.size === 0)
-    );
+    return !this.isReturning && this.closures === 0 && this.tasks.size === 0;
   }
 }

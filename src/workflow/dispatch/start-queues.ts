@@ -106,9 +106,9 @@ export class StartQueues {
 
   eventAppended(run: ActiveRun, { command, machineTime }: RunEvent): void {
     if (this.#term === null) return;
-    const deadline = run.pending(START_KEY)?.deadline ?? 0;
     // A later start has moved the start time. Otherwise the run is already queued.
-    const isMoved = command.type === "RunStart" && deadline >= machineTime;
+    const isMoved =
+      command.type === "RunStart" && (run.pending(START_KEY)?.deadline ?? 0) >= machineTime;
     if (isMoved || command.type === "Resume") this.#enqueue(run, true);
   }
 

@@ -13,6 +13,7 @@
  */
 
 import { createHash } from "node:crypto";
+import type { PendingOperation } from "../../machine/effects.ts";
 import { type Failure, ID_BYTES, type Outcome } from "../../model/command.ts";
 import { errorOf, failureOf } from "../../model/failure.ts";
 import type { NotStartedReason, StepAssignment } from "../../model/step-messages.ts";
@@ -60,9 +61,9 @@ type TaskState = "ready" | "announcing" | "running" | "retryDelay" | "proposed" 
 export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttemptOwner {
   readonly slot: RunSlot;
   readonly term: number;
+  operation: Operation;
   isKnownSlow = false;
   readonly #host: TaskHost;
-  #operation: Operation;
   #work: StepWork;
   #state: TaskState = "ready";
   /** The attempt in flight; null unless the task is running. */
@@ -91,13 +92,9 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.slot = slot;
     this.term = term;
     this.#host = host;
-    this.#operation = operation;
+    this.operation = operation;
     this.#work = work;
     this.#placement = host.workers.placementOf(this, work);
-  }
-
-  get operation(): Operation {
-    return this.#operation;
   }
 
   get attempts(): number {
@@ -121,7 +118,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   get isIdle(): boolean {
-    const known = this.slot.run.pending(this.#operation.key);
+    const known = this.slot.run.pending(this.operation.key);
     if (this.#state === "retryDelay") return (known?.attempt ?? 0) >= this.attempts;
     const isNoted = !this.#isNotedNotStarted || known !== undefined;
     return this.#state === "ready" && this.#isHeldByPause && isNoted;
@@ -130,7 +127,10 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   start(): void {
     if (this.#state !== "ready") return;
     this.#mayHaveStarted ??= this.#host.mayHaveStarted(this);
-    const longRunning = this.#newest === null ? reattach(this, this.#host, this.#placement) : null;
+    // Most steps have no record in the state.
+    const known = this.slot.run.pending(this.operation.key);
+    const mayReattach = known !== undefined && this.#newest === null;
+    const longRunning = mayReattach ? reattach(known, this.#host, this.#placement) : null;
     if (longRunning !== null) {
       this.#hasRows = true;
       this.#recordedAttempt = longRunning;
@@ -146,7 +146,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
       );
       return;
     }
-    const recorded = timedOperation(this.slot.run, this.#operation.key);
+    const recorded = known && timedOperation(this.slot.run, this.operation.key);
     if (recorded !== undefined && recorded.deadline > this.#host.machineTimeNow()) {
       this.#state = "retryDelay";
       return;
@@ -193,7 +193,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   }
 
   adopt(operation: Operation): void {
-    this.#operation = operation;
+    this.operation = operation;
     if (operation.work.type === "step") this.#work = operation.work;
   }
 
@@ -220,7 +220,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#attempt = null;
     this.#host.workers.leave(this.#placement);
     if (end.type === "returned") {
-      this.#propose(stepOutcome(this.#operation, end.value, this.#host.payloadBytesMax));
+      this.#propose(stepOutcome(this.operation, end.value, this.#host.payloadBytesMax));
     } else if (end.type === "threw") this.#failed(number, end.error);
     else this.#fail(end.error, number);
   }
@@ -229,7 +229,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     // Ignore heartbeats of an aborted attempt.
     const current = this.#attempt;
     if (!(current instanceof StepAttempt) || current.step !== step) return;
-    if (this.#beatsOf().record(step.attempt, details, this.#operation)) this.#hasRows = true;
+    if (this.#beatsOf().record(step.attempt, details, this.operation)) this.#hasRows = true;
     current.beat();
   }
 
@@ -260,7 +260,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
       return;
     }
     this.#host.workers.leave(this.#placement);
-    if (end.type === "outcome") this.#propose(checkedOutcome(this.#operation, end.outcome));
+    if (end.type === "outcome") this.#propose(checkedOutcome(this.operation, end.outcome));
     else if (end.type === "retry") this.#remoteRetry(number, end);
     else if (end.type === "outOfTime" && end.isTotal) this.#fail(end.error, number);
     else if (end.type === "outOfTime") this.#failed(number, end.error);
@@ -309,7 +309,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
   /** Returns what is known about earlier attempts. */
   #before(): StepBefore {
     return {
-      known: this.slot.run.pending(this.#operation.key),
+      known: this.slot.run.pending(this.operation.key),
       isAtMostOnce: this.#work.isAtMostOnce,
       mayHaveStarted: this.#mayHaveStarted === true,
       isNotedNotStarted: this.#isNotedNotStarted,
@@ -318,7 +318,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
 
   #follow(next: NextAttempt): void {
     if (next.type === "interrupted")
-      this.#propose(interruption(this.#operation, next.interruptions));
+      this.#propose(interruption(this.operation, next.interruptions));
     else if (next.type === "announce") this.#recordStart(next.attempt, next.interrupted);
     else {
       if (this.#isNotedNotStarted) clearNotStartedNote(this, this.#host);
@@ -364,8 +364,8 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     }
     const attempt = new StepAttempt({
       run: this.slot.run,
-      key: this.#operation.key,
-      stepName: this.#operation.name,
+      key: this.operation.key,
+      stepName: this.operation.name,
       work,
       attempt: number,
       term: this.term,
@@ -406,18 +406,18 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#host.failures.attemptFailed(this, told);
     const lastHeartbeat = this.#beats?.takeUnwritten() ?? undefined;
     const failed = { attempt, failure, retryDelayMs: delayMs, lastHeartbeat };
-    const ref = { ...refOf(this.slot), key: this.#operation.key };
+    const ref = { ...refOf(this.slot), key: this.operation.key };
     const command = { ...ref, ...failed, tookMs: reportedDuration(this.#tookMs, this.#host) };
     this.#host.propose({ type: "StepAttemptFailed", ...command }, this, this);
   }
 
   #fail(cause: unknown, attempts: number): void {
-    this.#propose(failedOutcome(this.#operation, { attempts, cause }));
+    this.#propose(failedOutcome(this.operation, { attempts, cause }));
   }
 
   /** Returns the time since the step was called or its run last resumed, in ms. */
   #elapsedMs(): number {
-    return Math.max(0, this.#host.machineTimeNow() - this.#operation.counted.since);
+    return Math.max(0, this.#host.machineTimeNow() - this.operation.counted.since);
   }
 
   /** Reads the clock only if the step has a total timeout. */
@@ -431,7 +431,7 @@ export class StepTask implements Task, ProposalOwner, AttemptHost, RemoteAttempt
     this.#host.workers.leave(this.#placement);
     if (outcome.type === "failure") reportFailure(this, this.#host, outcome);
     const { run, runId } = this.slot;
-    const { key } = this.#operation;
+    const { key } = this.operation;
     const tookMs = reportedDuration(this.#tookMs, this.#host);
     // No spread, because this runs for every step.
     const { workflowId } = run;
@@ -628,8 +628,12 @@ function recordWorker(
  * Reattaches to an attempt that has been running on a worker since an earlier term. Returns its number, or null if there is no such
  * attempt or worker.
  */
-function reattach(task: Task, host: TaskHost, placement: StepPlacement | null): number | null {
-  const longRunning = longRunningAttempt(task.slot.run.pending(task.operation.key));
+function reattach(
+  known: PendingOperation,
+  host: TaskHost,
+  placement: StepPlacement | null,
+): number | null {
+  const longRunning = longRunningAttempt(known);
   if (longRunning === null || placement === null) return null;
   return host.workers.resumeAt(placement, longRunning.replicaId) ? longRunning.attempt : null;
 }

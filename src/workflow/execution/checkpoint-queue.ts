@@ -16,7 +16,7 @@ import {
   type Update,
 } from "../../model/command.ts";
 import type { RunEvent } from "../../model/history-event.ts";
-import { InvariantError, invariant, unreachable } from "../../util/assert.ts";
+import { InvariantError, unreachable } from "../../util/assert.ts";
 import type { RunExecutor } from "./executor.ts";
 import type { FunctionCall } from "./function-call.ts";
 import { isPatchKey } from "./patches.ts";
@@ -30,18 +30,10 @@ const CUT_AT = 1024;
 export class EventQueue {
   #events: RunEvent[] = [];
   #head = 0;
-  /** Seq of the next event to take. */
-  #nextSeq = 0;
-
   /** Number of queued events. */
-  get length(): number {
-    return this.#events.length - this.#head;
-  }
-
+  length = 0;
   /** Seq of the event taken last, -1 before the first. */
-  get consumedThrough(): number {
-    return this.#nextSeq - 1;
-  }
+  consumedThrough = -1;
 
   /** Whether an event of this type is queued. */
   has(type: RunEvent["command"]["type"]): boolean {
@@ -50,11 +42,12 @@ export class EventQueue {
 
   /** Appends the next event. @throws {InvariantError} when there is a gap or a repetition. */
   append(event: RunEvent): void {
-    const expected = this.#nextSeq + this.length;
+    const expected = this.consumedThrough + 1 + this.length;
     if (event.seq !== expected) throw outOfOrder(event, expected);
     // The first push onto an empty array would allocate 17 slots, and a live run rarely queues a second event.
     if (this.#events.length === 0) this.#events = [event];
     else this.#events.push(event);
+    this.length += 1;
   }
 
   /** Returns the next event without removing it. */
@@ -65,9 +58,11 @@ export class EventQueue {
   /** Removes and returns the next event. */
   take(): RunEvent {
     const event = this.#events[this.#head];
-    invariant(event !== undefined, "read from an empty checkpoint queue");
-    if (event.seq !== this.#nextSeq) throw outOfOrder(event, this.#nextSeq);
-    this.#nextSeq += 1;
+    if (event === undefined) throw new InvariantError("read from an empty checkpoint queue");
+    const expected = this.consumedThrough + 1;
+    if (event.seq !== expected) throw outOfOrder(event, expected);
+    this.consumedThrough = expected;
+    this.length -= 1;
     this.#head += 1;
     if (this.#head === this.#events.length) {
       this.#events = [];
@@ -83,6 +78,7 @@ export class EventQueue {
   clear(): void {
     this.#events = [];
     this.#head = 0;
+    this.length = 0;
   }
 }
 

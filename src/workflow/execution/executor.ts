@@ -187,8 +187,9 @@ export class RunExecutor implements TurnTaker {
 
   /** True if the function has not ended and waits for nothing that the log could deliver. */
   get awaitsForeign(): boolean {
+    if (this.operations.awaitable > 0) return false;
     const { isCalled, ending, hasEnded } = this.call;
-    if (!isCalled || ending !== null || this.operations.awaitable > 0) return false;
+    if (!isCalled || ending !== null) return false;
     // A function may wait indefinitely while its handlers do the work.
     return hasEnded || this.signals.handlers === 0 || this.signals.running > 0;
   }
@@ -223,16 +224,14 @@ export class RunExecutor implements TurnTaker {
     // A function that has not consumed all events may still end differently.
     const hasSeenAll = last !== undefined && this.consumedThrough >= last.seq - 1;
     if (hasSeenAll && !this.#halted) this.#inspector.verifyEnding(this.ending, last);
-    this.#state = "closed";
     this.#closedStatus = status;
-    this.#forget();
+    this.#halt("closed");
   }
 
   /** Discards this executor, whatever it is doing. A new one can replay the same history. */
   drop(): void {
     if (this.#state === "closed") return;
-    this.#state = "dropped";
-    this.#forget();
+    this.#halt("dropped");
   }
 
   // ---- turns
@@ -268,9 +267,11 @@ export class RunExecutor implements TurnTaker {
       return;
     }
     this.#state = "idle";
-    if (this.awaitsForeign) this.#onNonDurableAwait();
-    // The check above may have blocked the run.
-    if (this.#halted) return;
+    if (this.awaitsForeign) {
+      this.#onNonDurableAwait();
+      // That may have blocked the run.
+      if (this.#halted) return;
+    }
     const created = this.operations.takeCreated();
     const released = this.operations.takeReleased();
     this.#host.drained(this, { created, released });
@@ -423,9 +424,8 @@ export class RunExecutor implements TurnTaker {
   /** Blocks the run. It has not failed: other code may be able to continue it. */
   block(error: Error): void {
     if (this.#halted) return;
-    this.#state = "blocked";
     this.#blockedBy = error;
-    this.#forget();
+    this.#halt("blocked");
     this.#host.blocked(this, error);
   }
 
@@ -447,7 +447,8 @@ export class RunExecutor implements TurnTaker {
     else this.block(this.#inspector.nonDurableAwait());
   }
 
-  #forget(): void {
+  #halt(state: "blocked" | "closed" | "dropped"): void {
+    this.#state = state;
     this.#queue.clear();
     this.operations.clear();
     this.conditions.clear();
@@ -547,15 +548,11 @@ class OperationTable {
   /** Null instead of empty: most turns create one operation and release none. */
   #created: Operation[] | null = null;
   #released: Operation[] | null = null;
-  /** Number of pending internal operations, which the function cannot await. */
-  #inner = 0;
+  /** Number of pending operations that the function can await, which excludes internal ones. */
+  awaitable = 0;
   #lastKey: string | null = null;
-  #cancelledChildren: Set<string> | null = null;
-
-  /** Number of pending operations that the function can await. */
-  get awaitable(): number {
-    return this.#pending.size - this.#inner;
-  }
+  /** Keys of children to cancel because the scope that started them was cancelled. Some may have ended, or never have started. */
+  cancelledChildren: Set<string> | null = null;
 
   /** True if no operation is pending. */
   get isEmpty(): boolean {
@@ -570,7 +567,7 @@ class OperationTable {
   /** Adds an operation. In a cancelled scope it keeps its key and is rejected at once. */
   add(operation: Operation): void {
     const { key, scope } = operation;
-    if (this.#pending.has(key)) throw new InvariantError(`${key} is already pending`);
+    if (this.#pending.get(key) !== undefined) throw new InvariantError(`${key} is already pending`);
     this.#lastKey = key;
     const isKept = operation.work.type === "child" && operation.onCancel === "wait";
     if (scope.cancelledBy !== null && !isKept) {
@@ -578,7 +575,7 @@ class OperationTable {
       return;
     }
     this.#pending.set(key, operation);
-    if (operation.isInner) this.#inner += 1;
+    if (!operation.isInner) this.awaitable += 1;
     if (this.#created === null) this.#created = [operation];
     else this.#created.push(operation);
   }
@@ -598,7 +595,7 @@ class OperationTable {
     const operation = this.#pending.get(key);
     if (operation === undefined) return undefined;
     this.#pending.delete(key);
-    if (operation.isInner) this.#inner -= 1;
+    if (!operation.isInner) this.awaitable -= 1;
     return operation;
   }
 
@@ -606,11 +603,6 @@ class OperationTable {
   release(operation: Operation): void {
     if (this.take(operation.key) === undefined) return;
     (this.#released ??= []).push(operation);
-  }
-
-  /** Keys of children to cancel because the scope that started them was cancelled. Some may have ended, or never have started. Null if there are none. */
-  get cancelledChildren(): Iterable<string> | null {
-    return this.#cancelledChildren;
   }
 
   /** Cancels a scope. Its pending operations reject in order of creation, except children that are awaited while they clean up. */
@@ -622,8 +614,8 @@ class OperationTable {
       if (cancelledBy === null) continue;
       const { onCancel } = operation;
       if (onCancel === "wait" || onCancel === "try") {
-        this.#cancelledChildren ??= new Set();
-        this.#cancelledChildren.add(operation.key);
+        this.cancelledChildren ??= new Set();
+        this.cancelledChildren.add(operation.key);
       }
       if (onCancel !== "wait") {
         this.release(operation);
@@ -656,9 +648,9 @@ class OperationTable {
 
   clear(): void {
     this.#pending.clear();
-    this.#inner = 0;
+    this.awaitable = 0;
     this.#created = null;
     this.#released = null;
-    this.#cancelledChildren = null;
+    this.cancelledChildren = null;
   }
 }

@@ -289,9 +289,15 @@ export class Operation {
 /** Never settles. Returned to a function that must not continue. */
 export const NEVER: Promise<never> = new Promise(() => {});
 
+/** Up to this size, a loop is faster than a native call. */
+const LOOP_BYTES_MAX = 64;
+
 /** True when two payloads are the same, byte for byte. */
 export function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
-  return Buffer.compare(one, other) === 0;
+  if (one.length !== other.length) return false;
+  if (one.length > LOOP_BYTES_MAX) return Buffer.compare(one, other) === 0;
+  for (let at = 0; at < one.length; at += 1) if (one[at] !== other[at]) return false;
+  return true;
 }
 
 // One executor for all promises, because a closure for each would be a quarter of an operation's memory.
