@@ -33,6 +33,7 @@ export interface NodeCalls {
   measure(workload: string, seconds: number): Promise<Figure[]>;
   /** CPU time that this process has used, in ms. */
   cpuMs(): number;
+  countRuns(): Promise<number>;
   startFailover(workflowId: string): Promise<void>;
   resultOf(workflowId: string): Promise<string[]>;
   /** Values of the steps in the run's history, by step number. */
@@ -116,6 +117,7 @@ const calls: NodeCalls = {
     const { user, system } = process.cpuUsage();
     return (user + system) / 1000;
   },
+  countRuns: () => runtime.countRuns(),
   async startFailover(workflowId) {
     await runtime.startWorkflow(failover, undefined, { workflowId });
   },

@@ -235,7 +235,7 @@ export function measureCluster(
     const before = await cpuMs();
     const figures = await cluster.node(leader).ask("measure", workload, seconds);
     const used = (await cpuMs()) - before;
-    const { runs } = await cluster.node(leader).ask("digest");
+    const runs = await cluster.node(leader).ask("countRuns");
     const figure = { metric: "follower_cpu_ms_per_workflow", value: used / runs, unit: "ms" };
     return [...figures, { workload, nodes: NODE_IDS.length, ...figure }];
   }, tree);
