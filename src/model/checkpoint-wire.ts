@@ -70,14 +70,15 @@ export function decodeCheckpoint(bytes: Uint8Array, from: number, end: number): 
   return { type: "Checkpoint", workflowId, runId, key, outcome, tookMs };
 }
 
-interface Cursor {
+/** A read position, and the end of the command. */
+export interface Cursor {
   readonly bytes: Uint8Array;
   at: number;
   readonly end: number;
 }
 
 /** Skips the tag and length of a field and returns its end offset; 0 if the field has another tag, is empty or is malformed. */
-function readHead(cursor: Cursor, tag: number): number {
+export function readHead(cursor: Cursor, tag: number): number {
   const { bytes } = cursor;
   if (bytes[cursor.at] !== tag) return 0;
   let length = 0;
@@ -107,7 +108,8 @@ function readLast(cursor: Cursor, tag: number): number {
   return 0;
 }
 
-function readBytes(cursor: Cursor, tag: number): Uint8Array | null {
+/** Reads a bytes field as a view; null if the next field is another, is empty or is malformed. */
+export function readBytes(cursor: Cursor, tag: number): Uint8Array | null {
   const end = readHead(cursor, tag);
   if (end === 0) return null;
   const { bytes, at: begin } = cursor;
@@ -117,7 +119,7 @@ function readBytes(cursor: Cursor, tag: number): Uint8Array | null {
 }
 
 /** Decodes the string in one call: strings concatenated from characters are slow to hash. */
-function readAscii(cursor: Cursor, tag: number): string | null {
+export function readAscii(cursor: Cursor, tag: number): string | null {
   const end = readHead(cursor, tag);
   if (end === 0) return null;
   const { bytes, at: begin } = cursor;

@@ -19,7 +19,7 @@ import {
   type TerminateCall,
   type Update,
 } from "./call-commands.ts";
-import { decodeCheckpoint, encodeCheckpoint } from "./checkpoint-wire.ts";
+import { encodeCheckpoint } from "./checkpoint-wire.ts";
 import type { CommandForm, FormsOf } from "./command-form.ts";
 import { GROUP_FORMS, type MemberChange, type Retire } from "./group-commands.ts";
 import { type ClusterRelease, HOLD_FORMS } from "./hold.ts";
@@ -53,6 +53,7 @@ import {
   type Send,
   type Sent,
 } from "./run-links.ts";
+import { decodeUsual } from "./run-wire.ts";
 import { STREAM_FORMS, type StreamWrite } from "./stream-commands.ts";
 import { type Cursor, readVarint } from "./varint.ts";
 import { decodeWith } from "./wire.ts";
@@ -203,7 +204,7 @@ export function encodeCommand(command: Command): Uint8Array {
  */
 export function decodeCommand(encoded: Uint8Array, at: { group: number; index: number }): Command {
   const command =
-    decodeCheckpoint(encoded, 0, encoded.length) ??
+    decodeUsual(encoded, 0, encoded.length) ??
     decodeWith("command", () => decodeAlone(encoded) ?? decodeAny(encoded));
   if (command === null) throw new UnknownCommandError(at);
   return command;

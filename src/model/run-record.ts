@@ -6,7 +6,6 @@
  */
 import { raftwork } from "../gen/raftwork.js";
 import { Piece } from "../util/slab.ts";
-import { decodeCheckpoint } from "./checkpoint-wire.ts";
 import {
   type ChildPolicy,
   type Command,
@@ -20,6 +19,7 @@ import type { RunEvent, RunStatusName } from "./history-event.ts";
 import { encodeMessage } from "./message-writer.ts";
 import { queueEntryFromWire, queueEntryToWire } from "./queue-commands.ts";
 import { childPolicyFromWire, childPolicyToWire } from "./run-links.ts";
+import { decodeUsual } from "./run-wire.ts";
 import type { RunName } from "./state-keys.ts";
 import { type Cursor, readVarint, varintSize } from "./varint.ts";
 import {
@@ -399,7 +399,7 @@ export function decodeCommandOf(
 ): Command {
   const end = record.length - TAIL_BYTES;
   return (
-    decodeCheckpoint(record, end - commandBytes, end) ??
+    decodeUsual(record, end - commandBytes, end) ??
     decodeCommand(commandOf(record, commandBytes), at)
   );
 }
