@@ -25,7 +25,7 @@ import {
 } from "../model/run-record.ts";
 import { parseHistoryKey, parseOperationStateKey, type RunName } from "../model/state-keys.ts";
 import type { StateRow } from "../model/state-reader.ts";
-import { invariant } from "../util/assert.ts";
+import { InvariantError, invariant } from "../util/assert.ts";
 import { ChurnMap, ChurnSet } from "../util/churn-map.ts";
 import { latin1Of } from "../util/slab.ts";
 import type { ActiveRun, PendingOperation } from "./effects.ts";
@@ -70,6 +70,8 @@ const pauseSeqs = new WeakMap<MachineRun, number>();
 const forks = new WeakMap<MachineRun, RunName>();
 /** When runs that had to wait started executing. */
 const executionStarts = new WeakMap<MachineRun, number>();
+
+const NONE_PENDING: readonly PendingOperation[] = [];
 
 /** An active run. */
 export class MachineRun implements ActiveRun, TailOwner {
@@ -197,7 +199,7 @@ export class MachineRun implements ActiveRun, TailOwner {
   }
 
   pendingOperations(): Iterable<PendingOperation> {
-    if (this.#pending === null) return [];
+    if (this.#pending === null) return NONE_PENDING;
     return this.#pending instanceof Map ? this.#pending.values() : [this.#pending];
   }
 
@@ -268,10 +270,9 @@ export class ActiveRuns {
   }
 
   add(run: NewRun): MachineRun {
-    invariant(
-      !this.#byWorkflowId.has(run.workflowId),
-      () => `workflow id ${run.workflowId} already has an active run`,
-    );
+    if (this.#byWorkflowId.has(run.workflowId)) {
+      throw new InvariantError(`workflow id ${run.workflowId} already has an active run`);
+    }
     const added = new MachineRun(run, this.#workflow(run));
     this.#byWorkflowId.set(added.workflowId, added);
     added.count(1);
@@ -279,10 +280,9 @@ export class ActiveRuns {
   }
 
   remove(run: MachineRun): void {
-    invariant(
-      this.#byWorkflowId.get(run.workflowId) === run,
-      () => `run ${run.runNumber} of ${run.workflowId} is not active`,
-    );
+    if (this.#byWorkflowId.get(run.workflowId) !== run) {
+      throw new InvariantError(`run ${run.runNumber} of ${run.workflowId} is not active`);
+    }
     this.#byWorkflowId.delete(run.workflowId);
     this.troubled.ended(run);
     this.queues.ended(run);

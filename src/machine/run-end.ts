@@ -37,7 +37,8 @@ export function endRun(
   if (isPacked) pack(run, changes);
   else spill(run, changes);
   const ended = { status, closedAt, endSeq: event.seq, historyBytes, isPacked };
-  const record = Object.assign(runningRecord(run), ended);
+  const runId = entry.command.type === "RunComplete" ? entry.command.runId : run.runId;
+  const record = Object.assign(runningRecord(run, runId), ended);
   changes.putReadable(runKey(run), encodeRunRecord(record));
   changes.remove(statusKey(run, { status: "running", startedAt }));
   changes.put(statusKey(run, { status, startedAt }), NO_VALUE);

@@ -87,14 +87,14 @@ export function endedKey(
 }
 
 /** Writes the record of an active run. Call it only when the record has changed. */
-export function putRunRecord(run: MachineRun, changes: BatchChanges): void {
-  changes.putReadable(runKey(run), encodeRunRecord(runningRecord(run)));
+export function putRunRecord(run: MachineRun, changes: BatchChanges, runId?: Uint8Array): void {
+  changes.putReadable(runKey(run), encodeRunRecord(runningRecord(run, runId)));
 }
 
-/** Builds the record of an active run from memory. */
-export function runningRecord(run: MachineRun): RunRecord {
+/** Builds the record of an active run from memory. A caller that has the run id saves a copy by passing it. */
+export function runningRecord(run: MachineRun, runId: Uint8Array = run.runId): RunRecord {
   return {
-    runId: run.runId,
+    runId,
     workflowName: run.workflowName,
     workflowVersion: run.workflowVersion,
     status: "running",

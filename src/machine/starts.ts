@@ -140,7 +140,7 @@ export function startRun(
     headKey(workflowId),
     encodeHead({ runNumber, runsKept: runsKept + 1, chainFrom }),
   );
-  putRunRecord(run, changes);
+  putRunRecord(run, changes, runId);
   changes.put(statusKey(name, { status: "running", startedAt }), NO_VALUE);
   const event = recordEvent(run, entry, changes);
   changes.effects.push({ type: "runStarted", run, event });

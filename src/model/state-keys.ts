@@ -34,6 +34,7 @@
  * count of hex digits followed by those digits, so the strings sort like the numbers. Keys, including their workflow ids, are ordered by
  * their UTF-8 bytes.
  */
+import { hexOfId } from "../util/slab.ts";
 import type { RunStatusName } from "./history-event.ts";
 import {
   below,
@@ -75,8 +76,8 @@ export function allHeads(): KeyRange {
 }
 
 /** Key of a run record. */
-export function runKey({ workflowId, runNumber }: RunName): string {
-  return `run/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
+export function runKey(run: RunName): string {
+  return `run/${runPart(run)}`;
 }
 
 /** Key of one history event, or of a whole history of which it is the last. */
@@ -85,8 +86,8 @@ export function historyKey(run: RunName, seq: number): string {
 }
 
 /** Key prefix of a history; an ordered number follows. */
-export function historyPrefix({ workflowId, runNumber }: RunName): string {
-  return `history/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}/`;
+export function historyPrefix(run: RunName): string {
+  return `history/${runPart(run)}/`;
 }
 
 /** Key of a pending operation. */
@@ -98,12 +99,8 @@ export function operationStateKey(run: RunName, key: string): string {
 export type RowsOfRun = "operation" | "outbox" | "held";
 
 /** Key of one of a run's rows in a family. */
-export function keyInRun(
-  family: RowsOfRun,
-  { workflowId, runNumber }: RunName,
-  key: string,
-): string {
-  return `${family}/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}/${key}`;
+export function keyInRun(family: RowsOfRun, run: RunName, key: string): string {
+  return `${family}/${runPart(run)}/${key}`;
 }
 
 /** Parses a key from `keyInRun`. @throws {MalformedBytesError} if it is malformed. */
@@ -120,7 +117,7 @@ export function parseKeyInRun(family: RowsOfRun, key: string): RunName & { key: 
 
 /** Key of a request that is retained with a run. */
 export function heldKey(run: RunName, requestId: Uint8Array): string {
-  return keyInRun("held", run, hexOf(requestId));
+  return keyInRun("held", run, hexOfId(requestId));
 }
 
 /** The requests that are retained with a run. */
@@ -137,15 +134,15 @@ export function parseHeldKey(key: string): Uint8Array {
 
 /** Key of a pending operation in the order of deadlines. */
 export function timerKey(
-  { workflowId, runNumber }: RunName,
+  run: RunName,
   { deadline, key }: { deadline: number; key: string },
 ): string {
-  return `timer/${orderedNumber(deadline)}/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}/${key}`;
+  return `timer/${orderedNumber(deadline)}/${runPart(run)}/${key}`;
 }
 
 /** Key of the outcome of a request. */
 export function requestKey(workflowId: string, requestId: Uint8Array): string {
-  return `request/${workflowId}${END_OF_ID}${hexOf(requestId)}`;
+  return `request/${workflowId}${END_OF_ID}${hexOfId(requestId)}`;
 }
 
 /** Key of a request in the order of machine times. */
@@ -153,46 +150,38 @@ export function requestTimeKey(
   machineTime: number,
   { workflowId, requestId }: { workflowId: string; requestId: Uint8Array },
 ): string {
-  return `requestTime/${orderedNumber(machineTime)}/${workflowId}${END_OF_ID}${hexOf(requestId)}`;
+  return `requestTime/${orderedNumber(machineTime)}/${workflowId}${END_OF_ID}${hexOfId(requestId)}`;
 }
 
 /** Key of an ended run without a retention of its own, in the order of ends. */
 export function closedKey(run: RunName, closedAt: number): string {
-  return timedRunKey("closed", run, closedAt);
+  return `closed/${orderedNumber(closedAt)}/${runPart(run)}`;
 }
 
 /** Key of an ended run with a retention of its own, in order of expiry. */
 export function expiryKey(run: RunName, expiresAt: number): string {
-  return timedRunKey("expiry", run, expiresAt);
+  return `expiry/${orderedNumber(expiresAt)}/${runPart(run)}`;
 }
 
-function timedRunKey(
-  index: "closed" | "expiry",
-  { workflowId, runNumber }: RunName,
-  time: number,
-): string {
-  return `${index}/${orderedNumber(time)}/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
-}
+/** The ends of the ids of the first runs, which nearly all keys have. */
+const FIRST_RUNS = Array.from({ length: 16 }, (_, number) => END_OF_ID + orderedNumber(number));
 
-function hexOf(bytes: Uint8Array): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
+/** Returns the part of a key that names a run. Each concatenation allocates, so this has only one. */
+function runPart({ workflowId, runNumber }: RunName): string {
+  return workflowId + (FIRST_RUNS[runNumber] ?? END_OF_ID + orderedNumber(runNumber));
 }
 
 /** Key of a run in the order of start within its status. */
 export function statusKey(
-  { workflowId, runNumber }: RunName,
+  run: RunName,
   { status, startedAt }: { status: RunStatusName; startedAt: number },
 ): string {
-  return `status/${status}/${runPosition({ workflowId, runNumber, startedAt })}`;
+  return `status/${status}/${orderedNumber(startedAt)}/${runPart(run)}`;
 }
 
 /** Returns the position of a run in start order, which is the suffix of its keys in several indexes. It never changes. */
-export function runPosition({
-  workflowId,
-  runNumber,
-  startedAt,
-}: RunName & { readonly startedAt: number }): string {
-  return `${orderedNumber(startedAt)}/${workflowId}${END_OF_ID}${orderedNumber(runNumber)}`;
+export function runPosition(run: RunName & { readonly startedAt: number }): string {
+  return `${orderedNumber(run.startedAt)}/${runPart(run)}`;
 }
 
 /** All run records of a workflow id, oldest run first. */

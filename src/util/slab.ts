@@ -28,6 +28,16 @@ export function latin1Of(bytes: Uint8Array, begin: number, end: number): string 
   return whole.toString("latin1", byteOffset + begin, byteOffset + end);
 }
 
+/** Reused for every id. */
+const idBytes: Buffer = Buffer.alloc(16);
+
+/** Formats an id in hexadecimal. One of 16 bytes needs no Buffer of its own. */
+export function hexOfId(id: Uint8Array): string {
+  if (id.length !== idBytes.length) return Buffer.from(id).toString("hex");
+  idBytes.set(id);
+  return idBytes.toString("hex");
+}
+
 /** A piece of memory that is written sequentially. Unwritten bytes are uninitialized. */
 export class Piece {
   // The fields are only declared, because initializers would add a function call to each of several pieces a step.
