@@ -226,7 +226,7 @@ export class CachedRuns {
 
   #executor(slot: RunSlot, { fn, steps }: RegisteredWorkflow): RunExecutor {
     const { host } = this.#options;
-    const executor = new RunExecutor({ run: slot.run, fn, host, steps });
+    const executor = new RunExecutor({ run: slot.run, runId: slot.runId, fn, host, steps });
     slot.executor = executor;
     this.#eviction.entered(slot);
     return executor;

@@ -214,7 +214,7 @@ export class ReplayedRun implements ExecutorHost {
       },
     });
     const { fn, steps } = definition;
-    this.executor = new RunExecutor({ run, fn, steps, host: this });
+    this.executor = new RunExecutor({ run, runId: run.runId, fn, steps, host: this });
     // Ignore unhandled rejections: the original execution reported them.
     this.#stopWatching = watchRejections(() => this.#turns.current === this.executor);
   }

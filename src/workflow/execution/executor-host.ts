@@ -86,6 +86,8 @@ export type ExecutorState =
 
 export interface ExecutorOptions {
   readonly run: ActiveRun;
+  /** A copy of `run.runId` that the executor may keep. */
+  readonly runId: Uint8Array;
   readonly fn: AnyWorkflowFn;
   readonly host: ExecutorHost;
   /** Applies the step defaults of the run's definition. */

@@ -55,13 +55,12 @@ export type {
 /** One run on one node. */
 export class RunExecutor implements TurnTaker {
   readonly run: ActiveRun;
+  /** `run.runId`, which allocates a copy on every access. */
+  readonly runId: Uint8Array;
   readonly settings: ExecutorSettings;
   readonly steps: StepOptionsReader;
   readonly signals: Signals;
-  readonly queries: Queries = new Queries();
   readonly operations: OperationTable = new OperationTable();
-  readonly conditions: Conditions = new Conditions();
-  readonly patches: Patches = new Patches(this);
   readonly continuation: Continuation = new Continuation(this);
   readonly lead: Lead = new Lead();
   readonly #host: ExecutorHost;
@@ -69,6 +68,10 @@ export class RunExecutor implements TurnTaker {
   readonly call: FunctionCall;
   readonly #inspector: RunInspector;
   readonly #delivery: Delivery;
+  // Created on first use: most runs need none of them.
+  #queries: Queries | null = null;
+  #conditions: Conditions | null = null;
+  #patches: Patches | null = null;
   #state: ExecutorState = "idle";
   /** The condition that is settled in the next turn. */
   #judged: JudgedCondition | null = null;
@@ -86,8 +89,9 @@ export class RunExecutor implements TurnTaker {
   watchId = 0;
   #blockedBy: Error | null = null;
 
-  constructor({ run, fn, host, steps }: ExecutorOptions) {
+  constructor({ run, runId, fn, host, steps }: ExecutorOptions) {
     this.run = run;
+    this.runId = runId;
     this.settings = host.settings;
     this.steps = steps;
     this.call = new FunctionCall(this, { fn, root: this.operations.root });
@@ -99,6 +103,18 @@ export class RunExecutor implements TurnTaker {
 
   get state(): ExecutorState {
     return this.#state;
+  }
+
+  get queries(): Queries {
+    return (this.#queries ??= new Queries());
+  }
+
+  get conditions(): Conditions {
+    return (this.#conditions ??= new Conditions());
+  }
+
+  get patches(): Patches {
+    return (this.#patches ??= new Patches(this));
   }
 
   /** Machine time in ms of the last event consumed. */
@@ -258,7 +274,7 @@ export class RunExecutor implements TurnTaker {
     if (this.#state === "waitingForKey") this.#host.waitsForKey(this);
     if (this.#state !== "turn") return;
     this.#state = "judging";
-    this.#judged = this.conditions.judge();
+    this.#judged = this.#conditions?.judge() ?? null;
     // A predicate may have caused its own run to be dropped.
     if (this.#halted) return;
     if (this.#judged !== null) {
@@ -279,9 +295,9 @@ export class RunExecutor implements TurnTaker {
   }
 
   /** Called when a listener on one of the function's abort signals throws. */
-  readonly listenerFailed = (error: unknown): void => {
+  listenerFailed(error: unknown): void {
     this.#host.warned(this, { message: "an abort listener threw", error });
-  };
+  }
 
   /** Called before the function of a run with a trace context is called. */
   traced(trace: string): void {
@@ -417,7 +433,7 @@ export class RunExecutor implements TurnTaker {
   /** Ends a scope and removes its handlers. */
   scopeEnded(scope: Scope): void {
     this.signals.scopeEnded(scope);
-    this.queries.scopeEnded(scope);
+    this.#queries?.scopeEnded(scope);
     scope.end();
   }
 
@@ -451,9 +467,9 @@ export class RunExecutor implements TurnTaker {
     this.#state = state;
     this.#queue.clear();
     this.operations.clear();
-    this.conditions.clear();
+    this.#conditions?.clear();
     this.signals.clear();
-    this.queries.clear();
+    this.#queries?.clear();
     this.continuation.clear();
     this.#judged = null;
     this.call.forget();

@@ -28,20 +28,21 @@ import {
 import type { Scope } from "./scope.ts";
 
 const NO_LIMITS: HistoryLimits = { historyEventsMax: 0, historyBytesMax: 0 };
+const NO_SEEDS: readonly EarlierSeed[] = [];
 
 /** The function of one run on this node. */
 export class FunctionCall {
-  readonly attributes: RunAttributes = new RunAttributes();
   readonly #executor: RunExecutor;
   readonly #fn: AnyWorkflowFn;
   readonly #root: Scope;
+  #attributes: RunAttributes | null = null;
   #start: RunStart | null = null;
   #historyLimits: HistoryLimits = NO_LIMITS;
   #rules = 0;
   #storedBytes = 0;
   #parent: ParentRef | null = null;
   #scheduledTime: number | null = null;
-  #earlierRandom: readonly EarlierSeed[] = [];
+  #earlierRandom: readonly EarlierSeed[] = NO_SEEDS;
   #keepsIds = false;
   #isCalled = false;
   /** How the function ended. */
@@ -57,6 +58,10 @@ export class FunctionCall {
     this.#executor = executor;
     this.#fn = fn;
     this.#root = root;
+  }
+
+  get attributes(): RunAttributes {
+    return (this.#attributes ??= new RunAttributes());
   }
 
   /** True once the function has been called. */
@@ -132,9 +137,10 @@ export class FunctionCall {
     this.#rules = rules;
     this.#storedBytes = (start.attributes?.length ?? 0) + (start.memo?.length ?? 0);
     this.#parent = start.parent ?? null;
-    this.attributes.started(start);
+    if (start.attributes !== undefined || start.searchable !== undefined)
+      this.attributes.started(start);
     this.#scheduledTime = start.scheduledTime ?? null;
-    this.#earlierRandom = start.forkedFrom?.dice ?? [];
+    this.#earlierRandom = start.forkedFrom?.dice ?? NO_SEEDS;
     this.#keepsIds = start.forkedFrom?.keepsIds === true;
     if (startsImmediately(start)) this.call();
   }
@@ -234,9 +240,10 @@ export class FunctionCall {
   }
 
   #endingOptions(): EndingOptions {
-    const { run, consumedThrough, settings } = this.#executor;
+    const { run, runId, consumedThrough, settings } = this.#executor;
     const isCancelled = this.#root.cancelledBy !== null;
-    return { run, consumedThrough, limitBytes: settings.payloadBytesMax, isCancelled };
+    const limitBytes = settings.payloadBytesMax;
+    return { workflowId: run.workflowId, runId, consumedThrough, limitBytes, isCancelled };
   }
 }
 

@@ -31,6 +31,7 @@ import { historyLimitStatus } from "../../model/limits.ts";
 import { assertWellFormed } from "../../model/names.ts";
 import { type Duration, parseTimeLeft, timeToMs } from "../../util/duration.ts";
 import type { Logger } from "../../util/logger.ts";
+import { hexOfId } from "../../util/slab.ts";
 import { catchRejection } from "../../util/thenable.ts";
 import { setAttributes } from "./attributes.ts";
 import type { RunExecutor } from "./executor.ts";
@@ -71,7 +72,7 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
     this.#scope = scope;
     this.#calls = new ScopeCalls(executor, scope);
     this.workflowId = run.workflowId;
-    this.runId = outer?.runId ?? Buffer.from(run.runId).toString("hex");
+    this.runId = outer?.runId ?? hexOfId(executor.runId);
     this.runNumber = run.runNumber;
     this.workflowName = run.workflowName;
     this.workflowVersion = run.workflowVersion;
@@ -98,7 +99,9 @@ export class RunContext implements TypedWorkflowContext<unknown, None, None, Non
   }
 
   get abortSignal(): AbortSignal {
-    return this.#scope.abortSignal(this.#executor.listenerFailed);
+    return this.#scope.abortSignal((error) => {
+      this.#executor.listenerFailed(error);
+    });
   }
 
   whenLive(fn: () => void): void {

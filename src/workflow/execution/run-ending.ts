@@ -11,7 +11,6 @@ import {
   SagaFailedError,
   WorkflowContinuedError,
 } from "../../errors/index.ts";
-import type { ActiveRun } from "../../machine/effects.ts";
 import type {
   Command,
   Outcome,
@@ -54,8 +53,7 @@ export type FunctionEnd =
   | { readonly type: "returned"; readonly result: unknown }
   | { readonly type: "threw"; readonly error: unknown };
 
-export interface EndingOptions {
-  readonly run: ActiveRun;
+export interface EndingOptions extends RunRef {
   readonly consumedThrough: number;
   readonly limitBytes: number;
   /** The cancellation of the run has been consumed. */
@@ -68,25 +66,18 @@ export interface EndingOptions {
  */
 export function encodeEnding(end: FunctionEnd, options: EndingOptions): RunEndingCommand {
   if (end.type === "threw") return failedEnding(end.error, options);
-  const { run, consumedThrough, limitBytes } = options;
+  const { workflowId, runId, consumedThrough, limitBytes } = options;
   try {
     // Nothing that cannot be decoded reaches the log.
     const { payload: value } = encodeChecked(end.result, { field: "result", limitBytes });
-    return {
-      type: "RunComplete",
-      workflowId: run.workflowId,
-      runId: run.runId,
-      value,
-      consumedThrough,
-    };
+    return { type: "RunComplete", workflowId, runId, value, consumedThrough };
   } catch (error) {
     return failedEnding(error, options);
   }
 }
 
 function failedEnding(error: unknown, options: EndingOptions): RunFail {
-  const { run, consumedThrough, isCancelled } = options;
-  const { workflowId, runId } = run;
+  const { workflowId, runId, consumedThrough, isCancelled } = options;
   const kind = isCancelled && isCancellation(error) ? "cancelled" : "failed";
   return { type: "RunFail", workflowId, runId, failure: failureOf(error), consumedThrough, kind };
 }
@@ -115,8 +106,7 @@ export function encodeContinuing(
   { input, version }: NextRun,
   options: EndingOptions,
 ): FunctionEnding {
-  const { run, consumedThrough, limitBytes } = options;
-  const { workflowId, runId } = run;
+  const { workflowId, runId, consumedThrough, limitBytes } = options;
   try {
     const { payload } = encodeChecked(input, { field: "ctx.continueAsNew: input", limitBytes });
     const isIntended = end.type === "threw" && isInstance(end.error, WorkflowContinuedError);

@@ -41,7 +41,7 @@ export class RunInspector {
     this.#notesCalls = verifyDeterminism === "always";
     this.#verifies =
       verifyDeterminism === "always" ||
-      (verifyDeterminism === "sampled" && (executor.run.runId[0] ?? 0) % SAMPLE === 0);
+      (verifyDeterminism === "sampled" && (executor.runId[0] ?? 0) % SAMPLE === 0);
   }
 
   /** Records the call site of a context call. `callee` is the internal function that it came through. */
