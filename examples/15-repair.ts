@@ -8,6 +8,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { defineWorkflow, type WorkflowDefinition, WorkflowRuntime } from "raftwork";
+import { serve } from "raftwork/server";
 
 let reservations = 0;
 
@@ -38,6 +39,13 @@ const orders = Array.from({ length: 20 }, async (_, at) => {
 });
 const failed = (await Promise.allSettled(orders)).filter(({ status }) => status === "rejected");
 console.log(`${failed.length} of ${orders.length} orders have failed`);
+
+// The dashboard and `raftwork causes` show this too, and can repair all runs of a cause.
+const { url } = await serve(before, { port: 0 });
+const { causes } = (await (await fetch(`${url}api/v1/causes`)).json()) as {
+  causes: { count: number; step: string; error: string }[];
+};
+for (const { count, step, error } of causes) console.log(`${count} in ${step}: ${error}`);
 await before.close();
 
 // The corrected program is deployed.

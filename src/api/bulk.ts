@@ -61,7 +61,8 @@ export interface BulkCalls {
 }
 
 const CONTINUED = "continuedAsNew";
-const CONCURRENCY = 32;
+/** Default number of runs processed at a time. */
+export const CONCURRENCY = 32;
 const CONCURRENCY_MAX = 1000;
 /** Page size. Small enough that the last summaries of a page are still current when they are processed. */
 const PAGE_RUNS = 250;
@@ -94,25 +95,34 @@ export async function forEachRun(
   let matched = 0;
   let done = 0;
   const found = runsOf(calls, query, abortSignal);
-  const work = async (): Promise<void> => {
-    // The workers share one iterator, so each run goes to exactly one of them.
-    for await (const { run, summary } of found) {
-      matched += 1;
-      try {
-        await action(run, summary);
-        done += 1;
-      } catch (error) {
-        const { workflowId, runNumber } = summary;
-        failures.push({ workflowId, runNumber, error });
-      }
-      onProgress?.({ matched, done, failed: failures.length });
+  await eachConcurrently(found, concurrency, async ({ run, summary }) => {
+    matched += 1;
+    try {
+      await action(run, summary);
+      done += 1;
+    } catch (error) {
+      const { workflowId, runNumber } = summary;
+      failures.push({ workflowId, runNumber, error });
     }
+    onProgress?.({ matched, done, failed: failures.length });
+  });
+  abortSignal?.throwIfAborted();
+  return { matched, done, failures };
+}
+
+/** Calls `action` for each item of an iterator, `concurrency` at a time. */
+export async function eachConcurrently<T>(
+  items: IterableIterator<T> | AsyncIterableIterator<T>,
+  concurrency: number,
+  action: (item: T) => unknown,
+): Promise<void> {
+  // The workers share the iterator, so each item goes to exactly one of them.
+  const work = async (): Promise<void> => {
+    for await (const item of items) await action(item);
   };
   const workers = await Promise.allSettled(Array.from({ length: concurrency }, work));
   const rejected = workers.find((worker) => worker.status === "rejected");
   if (rejected !== undefined) throw rejected.reason;
-  abortSignal?.throwIfAborted();
-  return { matched, done, failures };
 }
 
 async function* runsOf(

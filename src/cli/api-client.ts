@@ -60,7 +60,7 @@ const TIMEOUT_MS = 60_000;
 /** How long a change is repeated after its response was lost, in ms. */
 const REPEAT_MS = 10_000;
 /** Paths whose changes take a request id. */
-const DEDUPLICATED = /^\/(runs|schedules|queues)\b/;
+const DEDUPLICATED = /^\/(runs|schedules|queues|bulk)\b/;
 /** A refused query parameter that the caller knows as a flag of the same name. */
 const FLAG_IN_QUERY =
   /^Expected (status|by|from|to|last|run|attribute)(?: in the query)? (?=to be)/;

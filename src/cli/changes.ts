@@ -2,6 +2,7 @@
 import type { ForkRunRequest, StartedAnswer } from "../server/answers.ts";
 import { ApiClient, runPath, type ServerFlags } from "./api-client.ts";
 import { integerArgument, jsonArgument } from "./arguments.ts";
+import { repairCause } from "./causes.ts";
 import { CommandError, EXIT } from "./command-error.ts";
 import type { OutputFlags } from "./output-flags.ts";
 import { printStarted } from "./run.ts";
@@ -12,6 +13,8 @@ import { oneLine } from "./table.ts";
 export interface ChangeFlags extends ServerFlags, OutputFlags {
   readonly run?: string | undefined;
   readonly reason?: string | undefined;
+  /** Only for `fork` and `retry`, instead of workflow ids. */
+  readonly cause?: string | undefined;
   /** Only for `fork` and `rerun`. */
   readonly workflowVersion?: string | undefined;
 }
@@ -43,6 +46,7 @@ export async function change(
   workflowIds: readonly string[],
   flags: ChangeFlags,
 ): Promise<void> {
+  if (what === "retry" && (await repairedCause(what, workflowIds, flags))) return;
   const { run, reason, json, quiet } = flags;
   const body = reason === undefined ? {} : { reason };
   await forEach(workflowIds, flags, async (client, workflowId) => {
@@ -60,6 +64,7 @@ export async function rerun(workflowIds: readonly string[], flags: ChangeFlags):
 
 /** Forks runs, by default from where they failed. @throws {CommandError} */
 export async function fork(workflowIds: readonly string[], flags: ForkFlags): Promise<void> {
+  if (await repairedCause("fork", workflowIds, flags)) return;
   const { from, id: workflowId, signals } = flags;
   if (workflowId !== undefined && workflowIds.length > 1) {
     throw new CommandError("--id: expected one run to fork, found several", EXIT.usage);
@@ -74,6 +79,20 @@ export async function fork(workflowIds: readonly string[], flags: ForkFlags): Pr
     queued: flags.queued,
   };
   await startEach("fork", { workflowIds, body }, flags);
+}
+
+/** With `--cause`, repairs its runs and returns true. @throws {CommandError} unless there is either a cause or a workflow id. */
+async function repairedCause(
+  action: "fork" | "retry",
+  workflowIds: readonly string[],
+  { cause, ...flags }: ChangeFlags,
+): Promise<boolean> {
+  if ((cause === undefined) === (workflowIds.length === 0)) {
+    const found = cause === undefined ? "neither" : "both";
+    throw new CommandError(`Expected workflow ids or --cause, found ${found}`, EXIT.usage);
+  }
+  if (cause !== undefined) await repairCause(action, { ...flags, cause });
+  return cause !== undefined;
 }
 
 function versionOf({ workflowVersion }: ChangeFlags): number | undefined {

@@ -55,6 +55,7 @@ function withRunFilters(command: Command): Command {
 function addLists(raftwork: Command): void {
   withRunFilters(raftwork.command("list").description("list runs, newest first"))
     .addOption(consistencyOption())
+    .option("--cause <id>", "only the runs of a cause, see `raftwork causes`")
     .option("-n, --limit <count>", "maximum number of runs", "100")
     .addOption(new Option("-a, --all", "list all runs").conflicts("limit"))
     .option("-q, --quiet", "print ids only")
@@ -71,6 +72,15 @@ function addLists(raftwork: Command): void {
     .action(async (words: readonly string[], flags: CountFlags) => {
       const { count } = await import("./list.ts");
       await count({ ...flags, words });
+    });
+  withServerFlags(
+    raftwork.command("causes").description("group the runs that need attention by cause"),
+  )
+    .addOption(consistencyOption())
+    .option("--watch", "refresh every second")
+    .action(async (flags: ServerFlags & OutputFlags) => {
+      const { causes } = await import("./causes.ts");
+      await causes(flags);
     });
   withServerFlags(raftwork.command("workflows").description("list workflows with their versions"))
     .addOption(consistencyOption())
@@ -260,9 +270,16 @@ const CHANGES: ReadonlyArray<readonly [Change, string]> = [
   ["retry", "immediately retry blocked runs, and steps that wait for their next attempt"],
 ];
 
+function causeOption(description: string): Option {
+  const others = ["run", "from", "workflowVersion", "input", "id", "signals", "quiet"];
+  return new Option("--cause <id>", `${description}; see \`raftwork causes\``).conflicts(others);
+}
+
 function addChanges(raftwork: Command): void {
   for (const [what, description] of CHANGES) {
-    const command = withRunFlags(raftwork.command(`${what} <id...>`).description(description));
+    const ids = what === "retry" ? "[id...]" : "<id...>";
+    const command = withRunFlags(raftwork.command(`${what} ${ids}`).description(description));
+    if (what === "retry") command.addOption(causeOption("retry all runs of a cause"));
     if (what !== "resume" && what !== "retry") command.option("--reason <text>", "why");
     command
       .option("-q, --quiet", "print ids only")
@@ -273,7 +290,7 @@ function addChanges(raftwork: Command): void {
   }
   withRunFlags(
     raftwork
-      .command("fork <id...>")
+      .command("fork [id...]")
       .description("resume runs from their failure in new runs; completed steps do not run again"),
   )
     .option("--from <place>", "first step to run again, such as step:charge#0, or an event index")
@@ -281,6 +298,7 @@ function addChanges(raftwork: Command): void {
     .option("--input <json>", "use a different input")
     .option("--id <id>", "workflow id of the new run")
     .option("--no-signals", "do not copy signals and updates received after the fork point")
+    .addOption(causeOption("fork all runs of a cause, through their queues"))
     .option("--queued", "wait in the workflow's queue, within its limits")
     .option("-q, --quiet", "print ids only")
     .action(async (ids: readonly string[], flags: ForkFlags) => {

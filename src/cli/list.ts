@@ -29,6 +29,7 @@ interface SelectionFlags {
 
 /** Flags of `list`. */
 export interface ListFlags extends ServerFlags, OutputFlags, SelectionFlags {
+  readonly cause?: string | undefined;
   readonly limit: string;
   readonly all?: boolean | undefined;
 }
@@ -50,7 +51,7 @@ const STYLES: Readonly<Record<Mark, Style>> = {
 
 /** Lists runs. @throws {CommandError} */
 export async function list(flags: ListFlags): Promise<void> {
-  const query = queryOf(flags);
+  const query = { ...queryOf(flags), cause: flags.cause };
   const countMax = flags.all
     ? Number.POSITIVE_INFINITY
     : integerArgument(flags.limit, "--limit", 1);

@@ -139,6 +139,10 @@ async function main(): Promise<void> {
     const { addCompletion } = await import("./completion.ts");
     await addCompletion(raftwork, words);
   }
+  if (command === undefined && process.stdout.isTTY) {
+    const { overview } = await import("./causes.ts");
+    if (await overview()) return;
+  }
   await raftwork.parseAsync();
 }
 

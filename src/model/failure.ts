@@ -256,7 +256,8 @@ function tryEncode(
   }
 }
 
-function readFields(fields: Uint8Array): Record<string, unknown> {
+/** Decodes the fields of a failure. */
+export function readFields(fields: Uint8Array): Record<string, unknown> {
   if (fields.length === 0) return {};
   try {
     const decoded = decodePayload(fields, "Failure.fields");

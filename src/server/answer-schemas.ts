@@ -72,7 +72,8 @@ export const STATUSES: readonly RunStatusText[] = [
 /** Status of a run. */
 export const status: v.GenericSchema<RunStatusText> = v.picklist(STATUSES);
 
-const asOf: v.GenericSchema<AsOf> = v.object({
+/** The state that a response reflects. */
+export const asOf: v.GenericSchema<AsOf> = v.object({
   index: v.number(),
   time: v.number(),
   nodeId: v.string(),

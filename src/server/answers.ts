@@ -17,6 +17,9 @@ import type {
   ScheduledRun,
 } from "../api/description.ts";
 import type { RunMatch } from "../util/search-text.ts";
+import type { BulkAnswer, CauseAnswer } from "../view/causes.ts";
+
+export type { BulkAnswer, BulkRequest, CauseAnswer } from "../view/causes.ts";
 
 /** Role of a caller. Each role includes the permissions of those before it. */
 export type Role = "metrics" | "read" | "operate" | "admin";
@@ -723,4 +726,12 @@ export interface FiguresAnswer {
     readonly nodeId: string;
     readonly entries: readonly (number | null)[];
   }[];
+}
+
+/** `GET /causes` */
+export interface CausesAnswer {
+  readonly asOf: AsOf;
+  readonly causes: readonly CauseAnswer[];
+  /** This node's three newest bulk operations of the last day. */
+  readonly bulk: readonly BulkAnswer[];
 }

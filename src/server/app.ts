@@ -175,11 +175,11 @@ export class ServerApp {
     if (method !== "GET") access.checkChange(request, role !== null);
     const context: RequestContext = { request, env, caller, about: { workflowId: null } };
     // A backup changes nothing, but it contains every value.
-    if (!isChange(route) && role !== "admin") return this.#answer(route, context);
+    if (!isChange(route) && role !== "admin") return this.#answer(route, context, "");
     const requestId = request.headers.get("x-request-id") ?? "";
     const id = REQUEST_ID.test(requestId) ? requestId : randomUUID();
     try {
-      const response = await this.#answer(route, context);
+      const response = await this.#answer(route, context, id);
       this.#audit(route, context, { id, outcome: `${response.status}` });
       response.headers.set("x-request-id", id);
       return response;
@@ -189,7 +189,7 @@ export class ServerApp {
     }
   }
 
-  async #answer(route: Route, context: RequestContext): Promise<Response> {
+  async #answer(route: Route, context: RequestContext, auditId: string): Promise<Response> {
     const { request, env, caller } = context;
     const { access, basePath, node } = this.#options;
     const url = new URL(request.url);
@@ -224,6 +224,9 @@ export class ServerApp {
       request,
       env,
       view,
+      idempotencyKey: key || null,
+      auditRun: (workflowId: string, outcome: string) =>
+        this.#audit(route, { ...context, about: { workflowId } }, { id: auditId, outcome }),
     };
     const tracing = activeTracing(node.core.logger);
     const handle = (): ReturnType<Route["handle"]> => handleConsistently(route, call);

@@ -2,6 +2,7 @@
  * Prometheus metrics of a node: runs and steps, Raft and storage, and HTTP requests. Samples are computed on each scrape; prom-client
  * formats them and adds the process metrics.
  */
+import { setTimeout as delay } from "node:timers/promises";
 import { InvalidArgumentError } from "../errors/index.ts";
 import type { ActiveRun, RunEndedEffect } from "../machine/effects.ts";
 import type { RunEvent } from "../model/history-event.ts";
@@ -13,6 +14,7 @@ import { diskSizes } from "../workflow/calls/node-stats.ts";
 import type { RunWatcher } from "../workflow/calls/run-waits.ts";
 import type { WorkflowGroup } from "../workflow/group.ts";
 import { bounded } from "./bounded-map.ts";
+import type { Causes } from "./causes.ts";
 import type { ServedNode } from "./served-node.ts";
 import { attemptOf } from "./step-attempts.ts";
 
@@ -27,6 +29,7 @@ export interface MetricsRegistry {
 /** The metrics of one node. */
 export class Metrics {
   readonly #node: ServedNode;
+  readonly #causes: Causes;
   readonly #counts: RunCounts;
   readonly #requests = new HttpTimes();
   readonly #stopCounting: () => void;
@@ -37,9 +40,10 @@ export class Metrics {
   #leaderChanges = 0;
 
   /** `userRegistry` is the user's own registry, which has other metrics too. If null, the server creates one. */
-  constructor(node: ServedNode, userRegistry: MetricsRegistry | null) {
+  constructor(node: ServedNode, userRegistry: MetricsRegistry | null, causes: Causes) {
     const { group, events } = node.core;
     this.#node = node;
+    this.#causes = causes;
     this.#userRegistry = userRegistry;
     this.#counts = new RunCounts(group);
     const undo = [
@@ -85,7 +89,8 @@ export class Metrics {
   }
 
   #register(registry: MetricsRegistry): void {
-    const metrics = [...this.#counted(), ...nodeMetrics(this.#node.core)];
+    const byCause = causeMetric(this.#node.local(), this.#causes);
+    const metrics = [...this.#counted(), ...nodeMetrics(this.#node.core, [byCause])];
     for (const metric of metrics) {
       try {
         registry.registerMetric(registered(metric) as never);
@@ -203,10 +208,11 @@ interface Metric {
 }
 
 /** Returns the metrics of a node. They have no samples unless the node is open. */
-export function nodeMetrics(core: NodeCore): Metric[] {
+export function nodeMetrics(core: NodeCore, more: readonly Metric[] = []): Metric[] {
   const figures = sharedFigures(core);
   const metrics = [
     ...runMetrics(core),
+    ...more,
     ...timeMetrics(core, figures),
     ...raftMetrics(core, figures),
   ];
@@ -264,6 +270,28 @@ function runMetrics({ group }: NodeCore): Metric[] {
       },
     ),
   ];
+}
+
+const CAUSES_MAX = 10;
+/** If the causes take longer than this, a scrape gets the previous ones. */
+const CAUSES_WAIT_MS = 3000;
+
+/** The role `metrics` may not see values, so these causes are formed without error messages. */
+function causeMetric(node: ServedNode, causes: Causes): Metric {
+  let last: Sample[] = [];
+  const update = async (): Promise<void> => {
+    const largest = (await causes.all(node, true)).slice(0, CAUSES_MAX);
+    last = largest.map(({ answer: { id, workflowName, step, reason, count } }) => ({
+      labels: { cause: id, workflow: workflowName ?? "", step: step ?? "", reason: reason ?? "" },
+      value: count,
+    }));
+  };
+  const help = "Runs that need attention, for the ten largest causes; only on the leader";
+  return gauge("runs_by_cause", help, async () => {
+    if (!node.core.group.leads) return [];
+    await Promise.race([update(), delay(CAUSES_WAIT_MS, null, { ref: false })]);
+    return last;
+  });
 }
 
 function timeMetrics({ group, dataDir }: NodeCore, figures: Figures): Metric[] {

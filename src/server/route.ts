@@ -3,6 +3,8 @@ import type * as v from "valibot";
 import type { RunClient } from "../runtime/run-client.ts";
 import type { Access, RequestBindings } from "./access.ts";
 import type { Role } from "./answers.ts";
+import type { BulkOperations } from "./bulk-operations.ts";
+import type { Causes } from "./causes.ts";
 import type { ChangeFeed } from "./changes.ts";
 import type { Figures } from "./figures.ts";
 import type { CheckedOptions } from "./serve-options.ts";
@@ -24,6 +26,8 @@ export interface RouteParts {
   readonly access: Access;
   readonly changes: ChangeFeed;
   readonly figures: Figures;
+  readonly causes: Causes;
+  readonly bulk: BulkOperations;
   /** Path prefix of the server; `/` for none. */
   readonly basePath: string;
   readonly editor: CheckedOptions["editor"];
@@ -42,6 +46,10 @@ export interface RouteCall<Query, Body> extends RouteParts {
   /** The socket of the request, if there is one. */
   readonly env: RequestBindings;
   readonly view: ValueView;
+  /** The header `idempotency-key` or the parameter `requestId`; null without either. */
+  readonly idempotencyKey: string | null;
+  /** Writes an audit line for one of several runs that the request changes. */
+  readonly auditRun: (workflowId: string, outcome: string) => void;
 }
 
 /** Result of a handler. Without `body`, the response is empty. A Response is sent unchanged. */

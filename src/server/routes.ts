@@ -3,6 +3,7 @@ import * as v from "valibot";
 import { apiDocument } from "./api-document.ts";
 import { approvalRoutes } from "./approval-routes.ts";
 import { backupRoute } from "./backup-route.ts";
+import { causeRoutes } from "./cause-routes.ts";
 import { clusterCalls, clusterReads } from "./cluster-routes.ts";
 import { queueCalls } from "./queue-calls.ts";
 import { type Route, route } from "./route.ts";
@@ -20,6 +21,7 @@ export const ROUTES: readonly Route[] = [
   ...streamReads,
   ...runCalls,
   ...approvalRoutes,
+  ...causeRoutes,
   ...scheduleRoutes,
   ...clusterReads,
   ...clusterCalls,

@@ -12,6 +12,7 @@ import { parseSearch } from "../util/search-text.ts";
 import { summarizeStatus } from "../view/status.ts";
 import type { RunStatusSummary } from "../workflow/calls/run-reader.ts";
 import type { RunCountsAnswer, RunRow, RunStatusText, RunsAnswer, Value } from "./answers.ts";
+import type { GroupPage } from "./cause-routes.ts";
 import type { RunShapes } from "./histories.ts";
 import type { ServedNode } from "./served-node.ts";
 import { decodeInput, type ValueView } from "./values.ts";
@@ -48,6 +49,8 @@ interface RowsRequest extends SearchRequest {
   readonly limit: number;
   readonly cursor?: string | undefined;
   readonly shape: boolean;
+  /** The runs to show, if they are not those of the filter. */
+  readonly page?: GroupPage | null | undefined;
 }
 
 interface CountsRequest extends SearchRequest {
@@ -67,7 +70,7 @@ export async function listRows(
   const { limit, cursor, abortSignal } = request;
   const query = withSearch(listRequest(request.filter, { limit, cursor }), request);
   const { group } = node.core;
-  const page = await group.calls.list(query, { ...node.bounds(), abortSignal });
+  const page = request.page ?? (await group.calls.list(query, { ...node.bounds(), abortSignal }));
   const asOf = node.asOf();
   const matchOf = query.text && group.reader.matcher(query.text);
   const rows = page.runs.flatMap((run) => {

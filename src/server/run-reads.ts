@@ -14,6 +14,7 @@ import {
   runsAnswer,
 } from "./answer-schemas.ts";
 import type { FailureAnswer, ResultAnswer } from "./answers.ts";
+import { causeId, groupPage } from "./cause-routes.ts";
 import { RequestRefusedError } from "./errors.ts";
 import { eventLines, historyPage, recordingPage } from "./histories.ts";
 import {
@@ -88,6 +89,8 @@ export const runReads: readonly Route[] = [
     summary: "Lists runs, newest first; as CSV with accept: text/csv",
     query: {
       ...selection,
+      cause: v.optional(causeId),
+      failedAgain: v.pipe(text, v.description("Id of a bulk operation")),
       limit: whole({ min: 1, max: LIST_RUNS_MAX }),
       cursor: text,
       shape: flag,
@@ -99,8 +102,9 @@ export const runReads: readonly Route[] = [
       const filter = filterIn(query, call.view);
       checkValueAccess(call, filter.attributes !== undefined);
       const limit = query.limit ?? LIST_RUNS_DEFAULT;
+      const group = await groupPage(call, { ...query, limit });
       const search = { ...query, filter, view: call.view, abortSignal: request.signal };
-      const page = await listRows(node, { ...search, limit }, call.figures.shapes);
+      const page = await listRows(node, { ...search, limit, page: group }, call.figures.shapes);
       const body = { ...page, runs: await new ApprovalSearch(node, call.view).addTo(page.runs) };
       const isCsv = request.headers.get("accept")?.includes("text/csv") === true;
       return isCsv ? csvResponse(body) : { status: 200, body };

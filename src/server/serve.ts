@@ -11,6 +11,8 @@ import { insideOf, type WorkflowRuntime } from "../runtime/workflow-runtime.ts";
 import { untraced } from "../workflow/execution/tracing.ts";
 import { Access, type RequestBindings } from "./access.ts";
 import { ServerApp, type ServerAppOptions } from "./app.ts";
+import { BulkOperations } from "./bulk-operations.ts";
+import { Causes } from "./causes.ts";
 import { ChangeFeed } from "./changes.ts";
 import { Figures } from "./figures.ts";
 import { Health } from "./health.ts";
@@ -138,15 +140,21 @@ function withBody(
 
 /** The parts of a server that watch its node until they are closed. */
 interface Watchers {
-  readonly parts: Pick<ServerAppOptions, "changes" | "figures" | "health" | "metrics">;
+  readonly parts: Pick<
+    ServerAppOptions,
+    "bulk" | "causes" | "changes" | "figures" | "health" | "metrics"
+  >;
   readonly close: () => void;
 }
 
 function watchersOf(node: ServedNode, checked: CheckedOptions): Watchers {
+  const causes = new Causes(node);
   // Metrics come first: if the registry refuses them, nothing else has to be closed.
-  const metrics = new Metrics(node, checked.metrics.registry ?? null);
+  const metrics = new Metrics(node, checked.metrics.registry ?? null, causes);
   const parts = {
     metrics,
+    causes,
+    bulk: new BulkOperations(),
     changes: new ChangeFeed(node),
     health: new Health(node),
     figures: new Figures(node),

@@ -14,6 +14,8 @@ import type { AsOf } from "./answers.ts";
 const READ_MS = 10_000;
 /** Longest wait of a request, in ms. Proxies time out soon after that. */
 const WAIT_MS_MAX = 5 * 60_000;
+/** Time for which a long computation holds the main thread at once, in ms. */
+const SLICE_MS = 5;
 /** A position after every event. */
 const END = Number.MAX_SAFE_INTEGER;
 
@@ -56,6 +58,20 @@ export class ServedNode {
     return new Promise((resolve) => {
       this.core.scheduler.setImmediate(resolve);
     });
+  }
+
+  /** Visits items, and yields the main thread between slices. `visit` may read the state. @throws {RuntimeClosedError} */
+  async inSlices<T>(items: Iterable<T>, visit: (item: T) => void): Promise<void> {
+    const { scheduler, group } = this.core;
+    let until = scheduler.now() + SLICE_MS;
+    for (const item of items) {
+      visit(item);
+      if (scheduler.now() < until) continue;
+      await this.pause();
+      // A read waits while the state is replaced by a snapshot.
+      await group.calls.countNeedsLook(this.local().bounds());
+      until = scheduler.now() + SLICE_MS;
+    }
   }
 
   /** Reads a page of events or stream parts. If there are none yet, waits up to `waitMs` for one. */

@@ -32,10 +32,18 @@ const letter = defineWorkflow(
   async (ctx) => ctx.waitForSignal("sent"),
 );
 
+let isFixed = false;
+const print = defineWorkflow({ name: "print", version: 1 }, async (ctx, page: number) => {
+  const render = (): void => {
+    if (!isFixed) throw new Error(`page ${page} \u001b[2Jis\ntorn`);
+  };
+  await ctx.step("render", render, { retry: { maximumAttempts: 1 } });
+});
+
 let served: Served;
 let shell: Shell;
 beforeEach(async () => {
-  served = await openServed([cart, letter]);
+  served = await openServed([cart, letter, print]);
   shell = new Shell(served.server.url);
 });
 afterEach(async () => {
@@ -50,6 +58,23 @@ test.each(["run", "messages", "changes", "queues", "completion"])(
     expect(actual).toBe(expected);
   },
 );
+
+test("causes are listed, also by the bare command in a terminal, and repaired", async () => {
+  await Promise.allSettled([1, 2].map((page) => served.runtime.runWorkflow(print, page)));
+  const terminal = "Object.assign(process.stdout,{isTTY:true,columns:100,getColorDepth:()=>1})";
+  const [table, overview] = await Promise.all([
+    shell.run("raftwork causes"),
+    shell.run("raftwork", { NODE_OPTIONS: `--import=data:text/javascript,${terminal}` }),
+  ]);
+  expect(table).toMatch(/^CAUSE +RUNS +WHERE +ERROR\n\S{17} +2 +print \/ render +page … .+torn\n$/);
+  expect(table).not.toContain("\u001b");
+  expect(overview).toContain(`2 runs need attention, for 1 cause:\n\n${table}`);
+  const [command = ""] = /raftwork fork --cause \S+/.exec(overview) ?? [];
+  isFixed = true;
+  expect(await shell.run(`${command}; ${command}`)).toMatch(
+    /^Resumed 2 runs: .+\nNo runs have the cause .+\n\[exit code 3\]\n$/,
+  );
+});
 
 test("a closed pipe is not an error", async () => {
   const line = "set -o pipefail; raftwork --help | head -1";

@@ -6,6 +6,7 @@ import { defineQueue, defineWorkflow, query, update } from "raftwork";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { RemoteService } from "../../src/client/remote-service.ts";
 import { scheduleRunId } from "../../src/schedules/schedule.ts";
+import type { CausesAnswer } from "../../src/server/answers.ts";
 import { ROUTES } from "../../src/server/routes.ts";
 import { ClientRuntime, type Fetch } from "../support/client-runtime.ts";
 
@@ -27,6 +28,9 @@ const open = defineWorkflow(
   },
 );
 const short = defineWorkflow({ name: "short", version: 1 }, async () => "done");
+const broken = defineWorkflow({ name: "broken", version: 1 }, async () => {
+  throw new Error("bug");
+});
 const failing = defineWorkflow({ name: "failing", version: 1 }, async (ctx) => {
   const retry = { initialInterval: "1d", maximumInterval: "1d", maximumAttempts: 9 } as const;
   await ctx.step("fail", () => Promise.reject(new Error("down")), { retry });
@@ -69,7 +73,8 @@ const lossy: Fetch = async (url, init) => {
 async function http(method: string, path: string, body: object = {}): Promise<unknown> {
   const url = new URL(`http://balancer.test/api/v1${path}`);
   const headers = { "content-type": "application/json", "idempotency-key": "key" };
-  const send = (): Promise<Response> => lossy(url, { method, headers, body: JSON.stringify(body) });
+  const text = method === "GET" ? null : JSON.stringify(body);
+  const send = (): Promise<Response> => lossy(url, { method, headers, body: text });
   const response = await client.inside.cluster.pump.during(send().catch(send));
   return [response.status, await response.text()];
 }
@@ -96,7 +101,7 @@ interface Case {
   /** The routes of its requests. */
   readonly routes: readonly string[];
   /** The workflow whose run has the id before the call. @defaultValue open */
-  readonly before?: "short" | "failing" | "asking" | "schedule" | null;
+  readonly before?: "short" | "broken" | "failing" | "asking" | "schedule" | null;
   readonly call: (id: string) => Promise<unknown>;
   /** Runs between the lost response and the repeat. */
   readonly meanwhile?: (id: string) => Promise<unknown>;
@@ -270,6 +275,20 @@ const CHANGES: readonly Case[] = [
     call: (id) => http("POST", `/runs/${id}/rerun`),
     meanwhile: () => node.sleep("1s"),
     result: [201, expect.stringContaining('"runNumber":2')],
+    after: ["RunStart", "RunStart"],
+  },
+  {
+    name: "bulk fork of a run that has failed again at the repeat",
+    routes: ["GET /causes", "POST /bulk"],
+    before: "broken",
+    call: async () => {
+      const [, text] = (await http("GET", "/causes")) as [number, string];
+      const { causes } = JSON.parse(text) as CausesAnswer;
+      const cause = causes.find(({ workflowName }) => workflowName === "broken")?.id;
+      return http("POST", "/bulk", { filter: { cause }, do: "fork" });
+    },
+    meanwhile: () => node.sleep("1s"),
+    result: [202, expect.stringContaining('"matched":1')],
     after: ["RunStart", "RunStart"],
   },
   {
@@ -450,7 +469,7 @@ const READS: readonly Case[] = [
     runs: [{ runNumber: 1 }],
   }),
   read("count", "GET /run-counts", (workflowId) => client.countRuns({ workflowId }), 1),
-  read("countNeedsLook", "GET /needs-look", () => client.countNeedsLook(), { failed: 0 }),
+  read("countNeedsLook", "GET /needs-look", () => client.countNeedsLook(), { blocked: 0 }),
   read("describeQueue", "GET /queues/{name}", (id) => client.getQueue(id).describe(), {
     waiting: 0,
   }),
@@ -480,7 +499,7 @@ describe("with a lost response", () => {
     } as const;
     client = await ClientRuntime.open(
       mode,
-      { workflows: [open, short, failing, asking, queued] },
+      { workflows: [open, short, broken, failing, asking, queued] },
       (fetch) => {
         direct = fetch;
         return lossy;

@@ -139,6 +139,7 @@ test("15: failed orders resume at the failed step after the program is fixed", a
   const output = await example("15-repair.ts");
   expect(output.trim().split("\n")).toEqual([
     "12 of 20 orders have failed",
+    "12 in charge: RangeError: …,50 is not a price",
     "12 resumed, 0 could not be resumed",
     "order-1 is charged: 150 cents",
     "0 need attention, 20 reservations for 20 orders",

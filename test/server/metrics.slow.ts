@@ -32,9 +32,16 @@ function promtool(
 }
 
 test("promtool finds nothing wrong with the metrics of a node", async () => {
-  await using served = await openServed([work]);
+  const broken = defineWorkflow({ name: 'a "b" \\', version: 1 }, async () => {
+    throw new Error('two\n"lines"');
+  });
+  await using served = await openServed([work, broken]);
   await served.runtime.runWorkflow(work, undefined);
+  await served.runtime.runWorkflow(broken).catch(() => {});
   await served.get("/runs");
+  await expect
+    .poll(async () => (await got(`${served.server.url}metrics`)).text)
+    .toContain("runs_by_cause{");
   const { text } = await got(`${served.server.url}metrics`);
   const own = text.split("\n").filter((line) => /^(# \w+ )?raftwork_/.test(line));
   expect(own.filter((line) => line.startsWith("# TYPE")).length).toBeGreaterThan(25);

@@ -7,6 +7,8 @@ import { type ConnectOptions, HttpClient } from "../../src/client/connect.ts";
 import type { NodeCore } from "../../src/runtime/node-core.ts";
 import { Access } from "../../src/server/access.ts";
 import { ServerApp, type ServerAppOptions } from "../../src/server/app.ts";
+import { BulkOperations } from "../../src/server/bulk-operations.ts";
+import { Causes } from "../../src/server/causes.ts";
 import { ROUTES } from "../../src/server/routes.ts";
 import { checkServeOptions } from "../../src/server/serve-options.ts";
 import { ServedNode } from "../../src/server/served-node.ts";
@@ -103,8 +105,9 @@ function appOf(node: ServedNode): ServerApp {
   const checked = checkServeOptions({ listen: false, auth: { anonymous: "operate" } });
   const access = new Access({ ...checked, tokens: null });
   const unused = { metrics: { answered: () => {} }, figures: {}, page: null };
+  const repairs = { causes: new Causes(node), bulk: new BulkOperations() };
   const parts = { ...unused, node, access, routes: ROUTES, audit: silentLogger, basePath: "/" };
-  return new ServerApp(parts as unknown as ServerAppOptions);
+  return new ServerApp({ ...parts, ...repairs } as unknown as ServerAppOptions);
 }
 
 /** Time passes while the client has a timer, which it has during each request and each pause. */

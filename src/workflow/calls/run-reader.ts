@@ -201,6 +201,11 @@ export class RunReader {
     };
   }
 
+  /** Returns a run by its number, or the newest one; undefined if there is none. */
+  findRun(workflowId: string, runNumber?: number): RunView | undefined {
+    return this.#options.host.machine.findRun(workflowId, runNumber);
+  }
+
   /** False when a later run has the same workflow id. */
   isNewest(run: RunName): boolean {
     return this.#options.host.machine.isNewest(run);

@@ -1,0 +1,128 @@
+/** `raftwork causes`, `raftwork` alone in a terminal, and `fork --cause` and `retry --cause`. */
+import { setTimeout as delay } from "node:timers/promises";
+import type { CausesAnswer } from "../server/answers.ts";
+import type { BulkAnswer, CauseAnswer } from "../view/causes.ts";
+import {
+  bulkOutcomes,
+  bulkTitle,
+  causePlace,
+  causeState,
+  causeTitle,
+  repairOf,
+} from "../view/causes.ts";
+import { ApiClient, type ServerFlags } from "./api-client.ts";
+import { CommandError, EXIT } from "./command-error.ts";
+import type { OutputFlags } from "./output-flags.ts";
+import { type Frame, jsonLines, Screen, writeLines } from "./screen.ts";
+import { oneLine, tableLines } from "./table.ts";
+
+const HEADINGS = [
+  { name: "CAUSE" },
+  { name: "RUNS", isFigure: true },
+  { name: "WHERE" },
+  { name: "ERROR" },
+] as const;
+const OVERVIEW_CAUSES = 10;
+const OVERVIEW_MS = 3000;
+const POLL_MS = 200;
+const MISSES_MAX = 25;
+
+/** Lists the causes. @throws {CommandError} */
+export async function causes(flags: ServerFlags & OutputFlags): Promise<void> {
+  const client = await ApiClient.open(flags);
+  const screen = new Screen();
+  await screen.show(async (): Promise<Frame> => {
+    const answer = await client.request<CausesAnswer>("/causes");
+    if (flags.json) return { lines: jsonLines(answer.causes) };
+    const notes = answer.bulk.map(bulkLine);
+    if (answer.causes.length === 0) return { lines: [], notes: [summary([]), ...notes] };
+    return { lines: causeLines(answer.causes, screen), notes };
+  }, flags.watch);
+}
+
+/** Prints the largest causes and the commands that help. Returns false, and prints nothing, if no node answers. */
+export async function overview(): Promise<boolean> {
+  let all: readonly CauseAnswer[];
+  try {
+    const client = await ApiClient.open({});
+    all = (await client.request<CausesAnswer>("/causes", { timeoutMs: OVERVIEW_MS })).causes;
+  } catch (error) {
+    if (error instanceof CommandError) return false;
+    throw error;
+  }
+  const screen = new Screen();
+  const [first] = all;
+  const action = first === undefined ? null : repairOf(first);
+  const hints = [
+    first === undefined
+      ? ["list", "list the runs"]
+      : [`list --cause ${first.id}`, "list the runs of a cause"],
+    action === null
+      ? ["open", "open the dashboard"]
+      : [`${action} --cause ${first?.id}`, "repair all of them"],
+    all.length > OVERVIEW_CAUSES ? ["causes", "list all causes"] : ["--help", "list all commands"],
+  ];
+  const width = Math.max(...hints.map(([command = ""]) => command.length));
+  writeLines([
+    screen.paint("strong", summary(all)),
+    ...(first === undefined ? [] : ["", ...causeLines(all.slice(0, OVERVIEW_CAUSES), screen)]),
+    "",
+    ...hints.map(
+      ([command = "", text = ""]) =>
+        `  raftwork ${command.padEnd(width)}  ${screen.paint("soft", text)}`,
+    ),
+  ]);
+  return true;
+}
+
+/** Has the node fork or retry all runs of a cause, and waits until it has handled each. @throws {CommandError} */
+export async function repairCause(
+  action: BulkAnswer["do"],
+  flags: ServerFlags & OutputFlags & { readonly cause: string },
+): Promise<void> {
+  const { cause } = flags;
+  const client = await ApiClient.open(flags);
+  let bulk = await client.request<BulkAnswer>("/bulk", { body: { filter: { cause }, do: action } });
+  if (bulk.matched === 0) {
+    throw new CommandError(`No runs have the cause ${cause}; see raftwork causes`, EXIT.notFound);
+  }
+  for (let misses = 0; !bulk.isOver; ) {
+    await delay(POLL_MS);
+    try {
+      bulk = await client.request<BulkAnswer>(`/bulk/${bulk.id}`);
+      misses = 0;
+    } catch (error) {
+      if (!(error instanceof CommandError) || error.exitCode !== EXIT.notFound) throw error;
+      // A load balancer may have picked another node.
+      misses += 1;
+      if (misses < MISSES_MAX) continue;
+      const message = `Node ${bulk.nodeId} no longer reports the operation; see raftwork causes`;
+      throw new CommandError(message, EXIT.unreached);
+    }
+  }
+  writeLines(flags.json ? jsonLines([bulk]) : [oneLine(bulkLine(bulk))]);
+  if (bulk.refused > 0 || bulk.done === 0) process.exitCode = EXIT.refused;
+}
+
+function summary(all: readonly CauseAnswer[]): string {
+  const runs = all.reduce((sum, { count }) => sum + count, 0);
+  if (runs === 0) return "No runs need attention.";
+  const need = runs === 1 ? "1 run needs" : `${runs} runs need`;
+  return `${need} attention, for ${all.length === 1 ? "1 cause" : `${all.length} causes`}:`;
+}
+
+function causeLines(all: readonly CauseAnswer[], screen: Screen): string[] {
+  const rows = all.map((cause) => {
+    const state = causeState(cause);
+    const isPlain = state === "failed" || cause.error === null;
+    const text = isPlain ? causeTitle(cause) : `${causeTitle(cause)} (${state})`;
+    const style = cause.reason === "failed" ? "bad" : "look";
+    return [cause.id, `${cause.count}`, causePlace(cause), { text, style }] as const;
+  });
+  return tableLines(HEADINGS, rows, screen);
+}
+
+function bulkLine(bulk: BulkAnswer): string {
+  const again = bulk.failedAgain > 0 ? [`${bulk.failedAgain} failed again`] : [];
+  return `${bulkTitle(bulk)}: ${[...bulkOutcomes(bulk), ...again].join(", ")}`;
+}

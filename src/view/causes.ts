@@ -1,0 +1,107 @@
+/** Causes and bulk operations: their types in the HTTP API, and the wording that the page and the CLI share. */
+import type { LookReason } from "../api/description.ts";
+
+/** Runs that need attention for the same reason. The cause `other` stands for all beyond the 200 largest, and has only a count. */
+export interface CauseAnswer {
+  /** The same on every node. */
+  readonly id: string;
+  readonly workflowName: string | null;
+  readonly step: string | null;
+  readonly reason: LookReason | null;
+  /** Name and message of the error, with `…` where the runs differ; null if values are hidden. */
+  readonly error: string | null;
+  /** Number of runs, including `parents`. */
+  readonly count: number;
+  /** Number of runs that failed only because a child did. */
+  readonly parents: number;
+  /** Null unless the runs have failed. */
+  readonly firstFailedAt: number | null;
+  readonly lastFailedAt: number | null;
+  /** The newest run that is not among `parents`. */
+  readonly newestWorkflowId: string | null;
+}
+
+/** The body of `POST /bulk`. */
+export interface BulkRequest {
+  readonly filter: { readonly cause: string };
+  readonly do: "fork" | "retry";
+}
+
+/** `POST /bulk`, `GET /bulk/{id}` */
+export interface BulkAnswer {
+  readonly id: string;
+  /** The node that runs it. No other node knows it. */
+  readonly nodeId: string;
+  readonly do: BulkRequest["do"];
+  readonly startedAt: number;
+  /** Number of runs that the cause had at the start. */
+  readonly matched: number;
+  /** True once `done`, `skipped` and `refused` add up to `matched`. */
+  readonly isOver: boolean;
+  /** Runs that were forked or retried. */
+  readonly done: number;
+  /** Runs to which the action does not apply, and children that their parent's fork starts again. */
+  readonly skipped: number;
+  readonly refused: number;
+  /** Error of the first refusal. */
+  readonly refusal: string | null;
+  /** Outcomes of `done`. `GET /runs?failedAgain={id}` lists the runs that failed again. */
+  readonly completed: number;
+  readonly running: number;
+  readonly failedAgain: number;
+}
+
+const REASONS = {
+  failed: "failed",
+  retrying: "retrying",
+  paused: "paused, out of attempts",
+  blocked: "blocked",
+  definition: "workflow not registered",
+  schedule: "blocking a schedule",
+} as const;
+
+/** Returns the error of a cause without its class, or what is known without the error. */
+export function causeTitle({ error, reason, step, workflowName }: CauseAnswer): string {
+  if (reason === null) return "Other causes";
+  return error?.replace(/^[\w$]+: (?=.)/, "") || `${step ?? workflowName}: ${REASONS[reason]}`;
+}
+
+/** Returns a text such as `send_invoice / render_pdf`. */
+export function causePlace({ workflowName, step }: CauseAnswer): string {
+  return [workflowName, step].filter((name) => name !== null).join(" / ");
+}
+
+/** Returns a text such as `failed, and 2 parents with it`. */
+export function causeState({ reason, parents, count }: CauseAnswer): string {
+  if (reason === null) return "";
+  if (parents === 0) return REASONS[reason];
+  const them = count - parents === 1 ? "it" : "them";
+  return `failed, and ${parents} ${parents === 1 ? "parent" : "parents"} with ${them}`;
+}
+
+/** Returns the bulk action that repairs the runs of a cause; null if there is none. */
+export function repairOf({ reason }: CauseAnswer): BulkAnswer["do"] | null {
+  if (reason === "failed") return "fork";
+  return reason === "retrying" || reason === "paused" || reason === "blocked" ? "retry" : null;
+}
+
+/** Returns a text such as `Resumed 80 runs`, or `Resuming 12 of 80 runs`. */
+export function bulkTitle({ do: action, isOver, done, matched }: BulkAnswer): string {
+  const [during, after] = action === "fork" ? ["Resuming", "Resumed"] : ["Retrying", "Retried"];
+  const runs = (isOver ? done : matched) === 1 ? "run" : "runs";
+  return isOver ? `${after} ${done} ${runs}` : `${during} ${done} of ${matched} ${runs}`;
+}
+
+/** Returns texts such as `78 completed`. It leaves out the runs that failed again, because the page links to those. */
+export function bulkOutcomes(bulk: BulkAnswer): string[] {
+  const { done, completed, running, failedAgain, skipped, refused, refusal } = bulk;
+  const skipReason = bulk.do === "fork" ? "left to a parent, or repaired already" : "not waiting";
+  const counts = [
+    [completed, "completed"],
+    [running, "in progress"],
+    [done - completed - running - failedAgain, "ended otherwise"],
+    [skipped, `skipped (${skipReason})`],
+    [refused, `refused (${refusal})`],
+  ] as const;
+  return counts.filter(([count]) => count > 0).map(([count, text]) => `${count} ${text}`);
+}
