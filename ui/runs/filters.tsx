@@ -99,12 +99,11 @@ function Period() {
   const shown = (text: string, time: number | undefined): string =>
     time === undefined || Number.isNaN(time) || isAge(text) ? text : fieldTimeText(time);
   const texts = { from: shown(from, known.from), to: shown(to, known.to) };
-  const draft = useSignal(texts);
-  useEffect(() => {
-    draft.value = texts;
-  }, [texts.from, texts.to]);
+  /** What the user has typed and not applied yet. */
+  const draft = useSignal<Partial<typeof texts>>({});
   const apply = (): void => {
-    const typed = draft.peek();
+    const typed = { from, to, ...draft.peek() };
+    draft.value = {};
     const parsed = parsePeriod(typed.from, typed.to, now.peek());
     // A link must mean the same time on another day and in another zone.
     const fixed = (text: string, time: number | undefined): string =>
@@ -117,7 +116,7 @@ function Period() {
     <label>
       {label}
       <input
-        value={draft.value[name]}
+        value={draft.value[name] ?? texts[name]}
         placeholder={placeholder}
         title={`Enter ${PERIOD_FORMS}`}
         autocomplete="off"
