@@ -253,13 +253,23 @@ export function startRequest(
   given: StartParts<SignalRequest | Promise<SignalRequest>>,
 ): StartRequest | Promise<StartRequest> {
   const { payloadBytesMax: limitBytes, signal } = given;
-  const encodedInput = withValidated({ schema: workflow.input, field: "input" }, input, (value) =>
-    encoded(value, "input", limitBytes),
-  );
+  const encodedInput =
+    workflow.input === undefined
+      ? encoded(input, "input", limitBytes)
+      : validatedInput(workflow, input, limitBytes);
   if (encodedInput instanceof Promise || signal instanceof Promise) {
     return requestOnceValidated(workflow, encodedInput, given);
   }
   return requestOf(workflow, encodedInput, given as StartParts<SignalRequest>);
+}
+
+function validatedInput(
+  { input: schema }: StartableWorkflow,
+  input: unknown,
+  limitBytes: number,
+): Uint8Array | Promise<Uint8Array> {
+  const field = "input";
+  return withValidated({ schema, field }, input, (value) => encoded(value, field, limitBytes));
 }
 
 async function requestOnceValidated(

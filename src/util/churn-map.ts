@@ -62,7 +62,10 @@ export class ChurnMap<K, V> implements Iterable<[K, V]> {
     const { size } = this.#map;
     if (this.#removals < REMOVALS_MIN + size || size > SIZE_MAX) return;
     this.#removals = 0;
-    this.#map = new Map(this.#map);
+    // Unlike the constructor of Map, an optimized loop allocates no array for each entry.
+    const moved = new Map<K, V>();
+    for (const [key, value] of this.#map) moved.set(key, value);
+    this.#map = moved;
   }
 }
 

@@ -51,6 +51,11 @@ export function scheduleThrough(wrap: <T>(schedule: () => T) => T): void {
 /** Longest delay that Node's timers accept, in ms. */
 const NODE_DELAY_MAX_MS = 2 ** 31 - 1;
 
+/** Node rounds delays down to whole milliseconds. Rounding up here saves a second timer. */
+function nodeDelayMs(delayMs: number): number {
+  return Math.min(Math.ceil(Math.max(0, delayMs)), NODE_DELAY_MAX_MS);
+}
+
 /** A timer that is rearmed until its whole delay has elapsed. */
 interface SystemTimer {
   current: NodeJS.Timeout;
@@ -67,16 +72,12 @@ class SystemScheduler implements Scheduler {
 
   setTimeout(callback: () => void, delayMs: number): TimerHandle {
     const due = monotonicMs() + delayMs;
-    const arm = (): NodeJS.Timeout => {
-      const rest = Math.max(0, due - monotonicMs());
-      // Node rounds delays down to whole milliseconds. Rounding up here saves a second timer.
-      return setTimeout(fire, Math.min(Math.ceil(rest), NODE_DELAY_MAX_MS));
-    };
     const fire = (): void => {
-      if (monotonicMs() < due) timer.current = arm();
+      const restMs = due - monotonicMs();
+      if (restMs > 0) timer.current = setTimeout(fire, nodeDelayMs(restMs));
       else callback();
     };
-    const timer: SystemTimer = { current: arm() };
+    const timer: SystemTimer = { current: setTimeout(fire, nodeDelayMs(delayMs)) };
     return timer;
   }
 
