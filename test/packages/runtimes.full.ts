@@ -62,8 +62,6 @@ process.on("exit", () => {
 });
 `,
   });
-  // The first one tells of its new directory, and loads the logger for that.
-  await project.run("node", "count.cjs");
   const [printed, loaded = "[]"] = (await project.run("node", "count.cjs")).split(/(?<=\n)/);
   expect(printed).toBe(PRINTED);
   const files = JSON.parse(loaded) as string[];

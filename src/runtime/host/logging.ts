@@ -4,6 +4,7 @@
  */
 
 import { constants, fstatSync, openSync, writeSync } from "node:fs";
+import { hostname } from "node:os";
 import { setTimeout } from "node:timers";
 import { isatty } from "node:tty";
 import { type DestinationStream, pino } from "pino";
@@ -27,44 +28,59 @@ export function defaultLogger(
   format: LogFormat,
   destination?: DestinationStream,
 ): Logger {
-  return new LazyLogger(level, () => pinoLogger(level, format, destination));
+  const output = { level, format, destination };
+  return new LazyLogger(level, () => pinoLogger(output), output);
 }
 
-const LEVELS: readonly LogLevel[] = ["debug", "info", "warn", "error", "silent"];
+/** The numbers of the levels in JSON lines, as in pino. */
+const LEVELS = { debug: 20, info: 30, warn: 40, error: 50, silent: Infinity };
 
-/** Creates its logger for the first line. Most nodes log nothing at startup, and the built package loads pino only then. */
+type LineLevel = Exclude<LogLevel, "silent">;
+
+interface Output {
+  readonly level: LogLevel;
+  readonly format: LogFormat;
+  readonly destination: DestinationStream | undefined;
+}
+
+/** Creates its logger for the first line that needs it. The built package loads pino only then, which takes 10 ms. */
 class LazyLogger implements Logger {
   readonly level: LogLevel;
   readonly #create: () => Logger;
+  /** Null for a child, which leaves all lines to pino. */
+  readonly #output: Output | null;
   #instance: Logger | null = null;
 
-  constructor(level: LogLevel, make: () => Logger) {
+  constructor(level: LogLevel, create: () => Logger, output: Output | null) {
     this.level = level;
-    this.#create = make;
+    this.#create = create;
+    this.#output = output;
   }
 
   debug(fields: object, message: string): void {
-    if (this.#isEnabled("debug")) this.#logger().debug(fields, message);
+    this.#write("debug", fields, message);
   }
 
   info(fields: object, message: string): void {
-    if (this.#isEnabled("info")) this.#logger().info(fields, message);
+    this.#write("info", fields, message);
   }
 
   warn(fields: object, message: string): void {
-    if (this.#isEnabled("warn")) this.#logger().warn(fields, message);
+    this.#write("warn", fields, message);
   }
 
   error(fields: object, message: string): void {
-    if (this.#isEnabled("error")) this.#logger().error(fields, message);
+    this.#write("error", fields, message);
   }
 
   child(fields: object): Logger {
-    return new LazyLogger(this.level, () => this.#logger().child(fields));
+    return new LazyLogger(this.level, () => this.#logger().child(fields), null);
   }
 
-  #isEnabled(level: LogLevel): boolean {
-    return LEVELS.indexOf(level) >= LEVELS.indexOf(this.level);
+  #write(level: LineLevel, fields: object, message: string): void {
+    if (LEVELS[level] < LEVELS[this.level]) return;
+    if (this.#output !== null && writePlain(this.#output, level, fields, message)) return;
+    this.#logger()[level](fields, message);
   }
 
   #logger(): Logger {
@@ -73,11 +89,41 @@ class LazyLogger implements Logger {
   }
 }
 
+/**
+ * Writes a line whose fields are all strings, such as the warning about a new data directory, exactly as pino would. Returns false for any
+ * other line.
+ */
+function writePlain(output: Output, level: LineLevel, fields: object, message: string): boolean {
+  try {
+    const isPlain = fields?.constructor === Object;
+    if (!isPlain || [message, ...Object.values(fields)].some((one) => typeof one !== "string")) {
+      return false;
+    }
+    if (output.format === "text") {
+      writeLine(output, textLine(level, message, { ...fields }));
+      return true;
+    }
+    const head = { level: LEVELS[level], time: Date.now(), pid: process.pid, hostname: hostname() };
+    const pairs = [head, { name: "raftwork" }, fields, { msg: message }].flatMap(Object.entries);
+    const json = pairs.map(([key, value]) => `${JSON.stringify(key)}:${JSON.stringify(value)}`);
+    writeLine(output, `{${json.join(",")}}\n`);
+  } catch (error) {
+    warnOfLoggerError(error);
+  }
+  return true;
+}
+
+function writeLine({ format, destination }: Output, line: string): void {
+  if (destination === undefined) standardError().lines.write(line, format === "text");
+  else destination.write(line);
+}
+
 /** Keys that cannot collide with the user's fields, as `level` and `msg` would. */
 const LEVEL_KEY = "raftwork.level";
 const MESSAGE_KEY = "raftwork.message";
 
-function pinoLogger(level: LogLevel, format: LogFormat, destination?: DestinationStream): Logger {
+function pinoLogger(output: Output): Logger {
+  const { level, format, destination } = output;
   const options = {
     level,
     serializers: { err: written },
@@ -99,9 +145,7 @@ function pinoLogger(level: LogLevel, format: LogFormat, destination?: Destinatio
     const entry = JSON.parse(json) as Record<string, unknown>;
     const { [LEVEL_KEY]: label, [MESSAGE_KEY]: message = "", ...fields } = entry;
     const text = typeof message === "string" ? message : JSON.stringify(message);
-    const line = textLine(label as string, text, fields);
-    if (destination === undefined) standardError().lines.write(line, true);
-    else destination.write(line);
+    writeLine(output, textLine(label as string, text, fields));
   };
   const formatters = { level: (label: string) => ({ [LEVEL_KEY]: label }) };
   const bare = { base: null, timestamp: false, messageKey: MESSAGE_KEY, formatters };
